@@ -123,11 +123,9 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
     const { query, ignored } = parseQuery(req.url, parameters);
     warnIgnored(res, ignored);
     const params = req.params as Readonly<Record<string, string>>;
-    const reply = await handler({ api: caller ? { ...api, node: caller.node } : api, req, res, params, query }).finally(
-      () => {
-        if (api.drain.begun) res.shouldKeepAlive = false;
-      },
-    );
+    const reply = await handler({ api: apiFor(api, caller), req, res, params, query }).finally(() => {
+      if (api.drain.begun) res.shouldKeepAlive = false;
+    });
     if (caller && reply && isChange && reply.changed !== false) audit(api, caller, req, reply);
     if (reply) sendReply(res, reply);
   } catch (error) {
@@ -137,6 +135,15 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
   api.metrics.observe({ route, method, code }, (performance.now() - startedMs) / 1000);
+}
+
+const guardedApis = new WeakMap<Node, Api>();
+
+function apiFor(api: Api, caller: Caller | undefined): Api {
+  if (caller === undefined) return api;
+  let guarded = guardedApis.get(caller.node);
+  if (guarded === undefined) guardedApis.set(caller.node, (guarded = { ...api, node: caller.node }));
+  return guarded;
 }
 
 const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);

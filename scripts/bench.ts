@@ -23,6 +23,7 @@ import { large } from "../test/bench/runs/large.js";
 import { longProcess } from "../test/bench/runs/long-process.js";
 import { profileText } from "../test/bench/runs/profile.js";
 import { scale } from "../test/bench/runs/scale.js";
+import { security } from "../test/bench/runs/security.js";
 import { steps } from "../test/bench/runs/steps.js";
 import { soak } from "../test/bench/runs/soak.js";
 import { suite } from "../test/bench/runs/suite.js";
@@ -82,6 +83,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return onCluster(options, (cluster, dir) => budget(cluster, dir, options, found));
     case "ingress":
       return inDirectory(options, (dir) => ingress(dir, options.workers, options, found));
+    case "security":
+      return inDirectory(options, (dir) => security(dir, options, found));
     case "guard":
       return onCluster(options, (cluster, dir) => guard(cluster, dir, options.runs, found));
   }

@@ -24,9 +24,10 @@ export class PipeLog {
     pipe.on("drain", () => this.#report());
   }
 
+  /** One line or several. */
   write(line: string): void {
     this.#last = line;
-    if (this.#pipe.writableLength + line.length > waitingBytesMax) this.#dropped++;
+    if (this.#pipe.writableLength + line.length > waitingBytesMax) this.#dropped += line.split("\n").length - 1;
     else this.#pipe.write(line);
   }
 

@@ -4,6 +4,7 @@
 import { closeSync, existsSync, fstatSync, readdirSync, readlinkSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { pino, type Logger } from "pino";
+import { JoinedChanges } from "./joined-changes.js";
 import { PipeLog } from "./pipe-log.js";
 
 /** Log lines up to this size wait in memory while the file cannot be written. Further lines are dropped. */
@@ -17,13 +18,13 @@ export function openLog(level: string, base: object): Logger {
     const lines = new PipeLog(process.stderr, (count) =>
       logger.warn({ event: "log_dropped", count }, "log lines were dropped: nobody read them"),
     );
-    const logger = pino({ level, base }, lines);
+    const logger = pino({ level, base }, new JoinedChanges(lines));
     return logger;
   }
   const lines = pino.destination({ dest: 2, sync: true, maxLength: logBytesMax });
   // The node must continue if the log cannot be written, for example because the disk is full.
   lines.on("error", () => undefined);
-  return pino({ level, base }, lines);
+  return pino({ level, base }, new JoinedChanges(lines));
 }
 
 /** Ends the process with code 70 after an uncaught error. The returned function does the same with a caught one. */

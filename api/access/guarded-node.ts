@@ -40,12 +40,15 @@ export class GuardedNode implements Node {
   }
 
   async submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    await this.#check(command);
-    return this.#node.submit(signCallbacks(command, this.#token));
+    checkCommand(this.#token, command);
+    if (this.#needsAdmission(command)) await this.#admit(command);
+    return await this.#node.submit(signCallbacks(command, this.#token));
   }
 
   async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<AnswerOf<C>>> {
-    await this.#check(build(noRef));
+    const command = build(noRef);
+    checkCommand(this.#token, command);
+    if (this.#needsAdmission(command)) await this.#admit(command);
     const signed = (ref: Ref) => signCallbacks(build(ref), this.#token);
     return this.#budget.wait(options.waitMs, () => this.#node.submitAndWait(signed, options));
   }
@@ -111,8 +114,12 @@ export class GuardedNode implements Node {
     return this.#node.metrics();
   }
 
-  async #check(command: Command): Promise<void> {
-    checkCommand(this.#token, command);
+  #needsAdmission(command: Command): boolean {
+    return this.#token.rights.states !== undefined || hasCallback(command);
+  }
+
+  /** The checks that have to ask the node. */
+  async #admit(command: Command): Promise<void> {
     await this.#budget.create(createdBy(command), this.#node);
     if (hasCallback(command) && !this.#token.rights.admin)
       await checkUpgraded(this.#node, "A token of some names can set a callback");

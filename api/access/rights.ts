@@ -4,7 +4,7 @@
  */
 import { SlctError } from "../../src/errors.js";
 import type { Command, SpawnSpec } from "../../src/select/command.js";
-import type { Callback, CaseSpec, SelectSpec } from "../../src/select/types.js";
+import type { Callback, SelectSpec } from "../../src/select/types.js";
 import type { Token } from "./tokens.js";
 
 /**
@@ -36,11 +36,18 @@ export function namesIn(command: Command): readonly string[] {
     case "patch": {
       const { id, make = [], close = [], own = [], disown = [], spawn = [] } = command;
       const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
-      const chans = [...make, ...close].map(({ chan }) => chan);
-      return [id, ...chans, ...own, ...disown, ...chansOf(selects), ...spawn.flatMap(namesOf)];
+      const names = [id, ...own, ...disown];
+      for (const { chan } of make) names.push(chan);
+      for (const { chan } of close) names.push(chan);
+      addChans(names, selects);
+      for (const one of spawn) {
+        names.push(one.id, ...(one.own ?? []));
+        addChans(names, one.selects);
+      }
+      return names;
     }
     case "select":
-      return chansIn(command.cases);
+      return addChans([], [command]);
     case "make":
     case "close":
     case "drop":
@@ -65,16 +72,10 @@ export function namesIn(command: Command): readonly string[] {
   }
 }
 
-function namesOf({ id, own = [], selects }: SpawnSpec): readonly string[] {
-  return [id, ...own, ...chansOf(selects)];
-}
-
-function chansOf(selects: readonly SelectSpec[]): readonly string[] {
-  return selects.flatMap(({ cases }) => chansIn(cases));
-}
-
-function chansIn(cases: readonly CaseSpec[]): readonly string[] {
-  return cases.flatMap((one) => ((one.op === "recv" || one.op === "send") && one.chan !== null ? [one.chan] : []));
+function addChans(names: string[], selects: readonly Pick<SelectSpec, "cases">[]): string[] {
+  for (const { cases } of selects)
+    for (const one of cases) if ((one.op === "recv" || one.op === "send") && one.chan !== null) names.push(one.chan);
+  return names;
 }
 
 /** How many states the command may create. */
@@ -90,7 +91,7 @@ interface WithCallback {
 
 export function hasCallback(command: Command): boolean {
   const { callback, spawn = [] } = command as Command & WithCallback;
-  return [callback, ...spawn.map((one) => one.callback)].some(Boolean);
+  return Boolean(callback) || spawn.some((one) => one.callback);
 }
 
 /**

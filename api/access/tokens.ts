@@ -7,7 +7,7 @@
  * grafana metrics                           60303ae22b998861…
  * ```
  */
-import { createHash } from "node:crypto";
+import { hash as digest } from "node:crypto";
 import { memberIdPattern } from "../addresses.js";
 
 /** What a token may do. An empty prefix stands for all names, of states and channels alike. */
@@ -122,5 +122,5 @@ function writePrefix(prefix: string): string {
 }
 
 export function hashOf(token: string): string {
-  return createHash("sha256").update(token).digest("hex");
+  return digest("sha256", token);
 }

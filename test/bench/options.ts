@@ -17,6 +17,7 @@ what, one of
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --budget         the CPU that each step of a PUT needs
   --workers N,N    clusters with these numbers of ingress workers per node, alternately, with three nodes and with one
+  --security       a cluster with tokens and one with encrypted links, alternately with an open one
   --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
   --report         measures nothing: prints the targets from all figures so far, and updates docs/performance.md
 
@@ -25,7 +26,7 @@ how
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get'
   --seconds N        duration of each measurement (8; with --peer and --workers 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --peer and --workers 1)
-  --rounds N         with --peer, --workers, --steps and --scale (5)
+  --rounds N         with --peer, --workers, --security, --steps and --scale (5)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
   --peer-cache DIR   where Restate is installed when needed (slct-peers in the directory for temporary files)
@@ -45,6 +46,7 @@ const modes = {
   process: "process",
   budget: "budget",
   workers: "ingress",
+  security: "security",
   guard: "guard",
   report: "report",
 } as const;
@@ -79,7 +81,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   if (flags.length > 1) throw new Error("only one thing can be measured at a time: see --help");
   const [flag] = flags;
   const mode = flag === undefined ? "load" : modes[flag];
-  const inRounds = mode === "peer" || mode === "ingress";
+  const inRounds = mode === "peer" || mode === "ingress" || mode === "security";
   const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process;
   return {
     mode,
@@ -117,6 +119,7 @@ function parseFlags(argv: readonly string[]) {
     process: text,
     budget: yes,
     workers: text,
+    security: yes,
     guard: yes,
     report: yes,
   };

@@ -34,8 +34,12 @@ export interface SlctOptions {
   readonly dir: string;
   /** Default 3. */
   readonly nodes?: number;
-  /** Ingress workers of each node, default 0. No other setting may differ from the defaults. */
+  /** Ingress workers of each node, default 0. */
   readonly workers?: number;
+  /** Flags whose cost is measured. No other setting may differ from the defaults. */
+  readonly flags?: readonly string[];
+  /** Sent with the load. It also needs the right `metrics`. */
+  readonly token?: string;
   /** Where each node writes its CPU profile when it ends. */
   readonly profileDir?: string;
   /** For {@link SlctCluster.longestStepsMs}. It costs a node about 1 % of a core. */
@@ -86,7 +90,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   open(worker: number): Promise<Connection> {
-    return Connection.open(this.apis[worker % this.apis.length] ?? "");
+    return Connection.open(this.apis[worker % this.apis.length] ?? "", this.#options.token);
   }
 
   async syncs(): Promise<number> {
@@ -99,7 +103,9 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   metricTexts(): Promise<string[]> {
-    return Promise.all(this.apis.map(async (api) => (await fetch(`${api}/metrics`)).text()));
+    const { token } = this.#options;
+    const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
+    return Promise.all(this.apis.map(async (api) => (await fetch(`${api}/metrics`, { headers })).text()));
   }
 
   /** The CPU time of the longest step of each node, during which it did nothing else. The window is in `Date.now()`. */
@@ -137,9 +143,12 @@ export class SlctCluster implements Subject<Connection> {
     const command = [process.execPath, ...profile, ...name, ...(watched ? watchFlags : []), mainFile];
     const env = watched ? watchVariables(this.#stepsFile(id)) : {};
     const dir = join(this.#options.dir, "slct");
-    const { workers = 0 } = this.#options;
-    const flags = workers === 0 ? [] : [workersFlag, String(workers)];
-    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), flags, { command, env }));
+    this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.#flags, { command, env }));
+  }
+
+  get #flags(): readonly string[] {
+    const { workers = 0, flags = [] } = this.#options;
+    return workers === 0 ? flags : [workersFlag, String(workers), ...flags];
   }
 
   /** @throws Error with the end of the node's log */
@@ -170,8 +179,7 @@ export class SlctCluster implements Subject<Connection> {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
       const variables = list("environ").map((one) => one.split("=")[0] ?? "");
-      const wanted = (this.#options.workers ?? 0) === 0 ? [] : [workersFlag];
-      const found = deviations(list("cmdline"), variables).filter((one) => !wanted.includes(one));
+      const found = deviations(list("cmdline"), variables).filter((one) => !this.#flags.includes(one));
       if (found.length > 0) throw new Error(`node ${id} does not run with the defaults: ${found.join(", ")}`);
     }
   }

@@ -71,7 +71,7 @@ export const matrix: readonly Row[] = [
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },
   {
-    from: /^src\/(main|program|signals|worker|process|pipe-log|config|command-line|options|http-options|option-kinds|peer-links|restore|shutdown|token-command|tokens|follow-files|help|create-api)\.ts$/,
+    from: /^src\/(main|program|signals|worker|process|pipe-log|joined-changes|config|command-line|options|http-options|option-kinds|peer-links|restore|shutdown|token-command|tokens|follow-files|help|create-api)\.ts$/,
     may: [anything],
   },
   { from: errors, may: [] },

@@ -21,7 +21,8 @@ export async function openSocket(url: string): Promise<Socket> {
 
 export class Connection {
   readonly #socket: Socket;
-  readonly #host: string;
+  /** Header lines of every request. */
+  readonly #always: string;
   #received: Buffer[] = [];
   #receivedBytes = 0;
   /** Length of the answer that is arriving, known when its head has arrived. */
@@ -29,16 +30,17 @@ export class Connection {
   #waiting: { resolve: (answer: Answer) => void; reject: (error: Error) => void } | undefined;
   #failure: Error | undefined;
 
-  private constructor(socket: Socket, host: string) {
+  private constructor(socket: Socket, always: string) {
     this.#socket = socket;
-    this.#host = host;
+    this.#always = always;
     socket.on("data", (chunk) => this.#onData(chunk));
     socket.on("error", (error) => this.#fail(error));
     socket.on("close", () => this.#fail(new Error("connection closed")));
   }
 
-  static async open(url: string): Promise<Connection> {
-    return new Connection(await openSocket(url), new URL(url).host);
+  static async open(url: string, token?: string): Promise<Connection> {
+    const authorization = token === undefined ? "" : `Authorization: Bearer ${token}\r\n`;
+    return new Connection(await openSocket(url), `Host: ${new URL(url).host}\r\n${authorization}`);
   }
 
   /** @param headers lines, each with its CRLF */
@@ -46,7 +48,7 @@ export class Connection {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const bytes = body === undefined ? 0 : Buffer.byteLength(body);
     const type = body === undefined ? "" : "Content-Type: application/json\r\n";
-    const head = `${method} ${path} HTTP/1.1\r\nHost: ${this.#host}\r\n${type}${headers}Content-Length: ${bytes}\r\n\r\n`;
+    const head = `${method} ${path} HTTP/1.1\r\n${this.#always}${type}${headers}Content-Length: ${bytes}\r\n\r\n`;
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       this.#socket.cork();
