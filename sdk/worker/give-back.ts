@@ -5,6 +5,7 @@
 import type { Client } from "../client.js";
 import { isLasting, isSlctError, writeError } from "../client/errors.js";
 import { wellFormed } from "../client/excerpt.js";
+import { hashOf } from "../client/fingerprint.js";
 import { Retake } from "./holder.js";
 import type { Lease } from "./lease.js";
 import type { Subject } from "./logger.js";
@@ -12,14 +13,14 @@ import type { Reports } from "./reports.js";
 
 /**
  * Pauses before a process is offered again. The first is the shortest; each is twice the one before, up to `maxMs`.
- * After another error, the next worker may have better luck.
+ * After another error, the next worker may have better luck. `short` pauses come before the second one.
  */
 const pauses = {
-  /** The next worker may know the process, and begins at once. */
-  unknown: { firstMs: 0, maxMs: 5000 },
-  passing: { firstMs: 50, maxMs: 60_000 },
+  /** The next worker may know the process, and begins at once. By chance the wrong one gets it many times in a row. */
+  unknown: { firstMs: 0, short: 12, maxMs: 5000 },
+  passing: { firstMs: 50, short: 0, maxMs: 60_000 },
   /** Others are tried first. */
-  trial: { firstMs: 100, maxMs: 5000 },
+  trial: { firstMs: 100, short: 0, maxMs: 5000 },
 } as const;
 const secondMs = 100;
 /** The most processes whose failures are counted. */
@@ -81,8 +82,11 @@ export class Returns {
     const count = before?.event === event ? before.count + 1 : 0;
     if (this.#counts.size >= countedMax) this.#counts.clear();
     this.#counts.set(id, { event, count });
-    const { firstMs, maxMs } = pauses[kind];
-    return count === 0 ? firstMs : Math.min(secondMs * 2 ** (count - 1), maxMs);
+    const { firstMs, short, maxMs } = pauses[kind];
+    if (count === 0) return firstMs;
+    // With equal pauses, two processes would meet the same two workers in the same order each time.
+    if (count <= short) return hashOf(id, count) % secondMs;
+    return Math.min(secondMs * 2 ** (count - short - 1), maxMs);
   }
 }
 

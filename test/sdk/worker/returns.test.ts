@@ -76,6 +76,19 @@ test("old and new workers side by side: a process comes to one that knows it wit
   expect(await cluster.complete(cluster.client.result(await cluster.client.start(wake, null)))).toBe(15_000);
 });
 
+test("two workers that get each other's processes again and again delay none for long", async () => {
+  const versions = [1, 2].map((version) =>
+    process("cross", { version }, async (p) => {
+      for (let n = 0; n < 3; n++) await p.sleep("2s");
+    }),
+  );
+  for (const one of versions) cluster.worker({ processes: [one], linger: 0, warn });
+  for (let n = 0; n < 20; n++) for (const one of versions) await cluster.client.start(one);
+  await cluster.advance("8s");
+  const { States } = await cluster.client.listStates();
+  expect(States.filter(({ Status }) => Status === "done")).toHaveLength(40);
+});
+
 test("a reason with emoji pauses the process, however it is cut", async () => {
   const mail = (name: string) =>
     process("mail", { version: 1 }, async (p) => (await p.step(name, () => 1), await p.recv(`go-${p.info.key}`)));
