@@ -1,5 +1,5 @@
 /**
- * Three nodes behind nginx and HAProxy with ordinary settings are restarted one after the other. Clients of both notice nothing.
+ * Three nodes behind nginx and HAProxy with the settings of deploy/ are restarted one after the other. Clients of both notice nothing.
  */
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";

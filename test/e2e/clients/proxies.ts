@@ -1,10 +1,11 @@
 /**
- * nginx and HAProxy before a cluster, with the settings that their packages and guides begin with.
+ * nginx and HAProxy before a cluster, with the settings of deploy/.
  */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { shipped } from "../../deploy/files.js";
 import { waitFor } from "../harness.js";
 
 export const proxies = ["nginx", "haproxy"] as const;
@@ -54,7 +55,15 @@ export async function startProxy(name: ProxyName, front: Front): Promise<Proxy> 
   };
 }
 
-function nginxConf({ dir, port, nodes }: Front): string {
+/** A file of deploy/ with the addresses of this test. In a cluster of one, that node stands for all three. */
+function adapted(file: string, { port, nodes }: Front): string {
+  return shipped(file)
+    .replace(/:?8080/, `127.0.0.1:${port}`)
+    .replace(/10\.0\.0\.(\d):8081/g, (_, n: string) => nodes[(Number(n) - 1) % nodes.length] ?? "");
+}
+
+function nginxConf(front: Front): string {
+  const { dir } = front;
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${dir}/${kind};`);
   return `
 # Its workers must be able to read the page.
@@ -62,31 +71,12 @@ user root; daemon off; pid ${dir}/nginx.pid;
 events {}
 http {
   access_log off; ${paths.join(" ")}
-  upstream slct { ${nodes.map((node) => `server ${node};`).join(" ")} keepalive 16; }
-  server {
-    listen 127.0.0.1:${port};
-    location = /page.html { root ${dir}; }
-    location / { proxy_pass http://slct; proxy_http_version 1.1; proxy_set_header Connection "";
-      # It has no health checks, so it may ask a node that is just closing its port. Requests with a Request-Id can be repeated.
-      proxy_next_upstream error timeout non_idempotent; }
-  }
+  ${adapted("nginx.conf", front).replace("location / {", `location = /page.html { root ${dir}; } $&`)}
 }
 `;
 }
 
-function haproxyConf({ port, nodes }: Front): string {
-  return `
-defaults
-  mode http
-  timeout connect 5000
-  timeout client 50000
-  timeout server 50000
-frontend all
-  bind 127.0.0.1:${port}
-  default_backend slct
-backend slct
-  balance roundrobin
-  option httpchk GET /readyz
-${nodes.map((node, i) => `  server n${i + 1} ${node} check`).join("\n")}
-`;
+function haproxyConf(front: Front): string {
+  // Only root can change the user.
+  return adapted("haproxy.cfg", front).replace(/^ +(user|group) .*$/gm, "");
 }

@@ -1,0 +1,22 @@
+# In the root of the repository: docker build -f deploy/Dockerfile -t slct:0.2.0 .
+FROM node:22-slim AS build
+WORKDIR /build
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts
+COPY . .
+RUN npm run build && npm pack --ignore-scripts && tar -xzf slct-*.tgz && cp package-lock.json package/
+WORKDIR /build/package
+RUN npm ci --omit=dev --ignore-scripts && chmod +x dist/src/main.js
+
+FROM node:22-slim
+COPY --from=build /build/package /opt/slct
+RUN ln -s /opt/slct/dist/src/main.js /usr/local/bin/slct && install -d -o 10001 -g 10001 -m 700 /var/lib/slct
+USER 10001:10001
+ENV SLCT_DATA_DIR=/var/lib/slct SLCT_HOST=0.0.0.0 SLCT_PORT=8081
+VOLUME /var/lib/slct
+EXPOSE 8081 7001
+# It does not ask /readyz: a node without a leader needs the other nodes, not a restart.
+HEALTHCHECK --interval=10s --start-period=60s \
+  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.SLCT_PORT}/healthz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
+ENTRYPOINT ["slct"]
+CMD ["serve"]

@@ -1,0 +1,82 @@
+# Three nodes. Their settings and keys are in the Secret "slct": docs/production.md.
+apiVersion: v1
+kind: Service
+metadata: { name: slct }
+spec:
+  selector: { app: slct }
+  ports: [{ name: api, port: 8081 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: slct-peers }
+spec:
+  clusterIP: None
+  # A node is ready only after it has found the others.
+  publishNotReadyAddresses: true
+  selector: { app: slct }
+  ports: [{ name: api, port: 8081 }, { name: peer, port: 7001 }]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: slct }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: slct } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: slct }
+spec:
+  serviceName: slct-peers
+  replicas: 3
+  # The first pod cannot become ready alone. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector: { matchLabels: { app: slct } }
+  template:
+    metadata: { labels: { app: slct } }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # After SIGTERM a node serves for 7 s while the Service drops it, so it needs no preStop hook.
+      terminationGracePeriodSeconds: 30
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: slct } } }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: slct
+          image: slct:0.2.0
+          # Each pod has its own file, because a pod that lost its volume keeps its name but needs a new node ID.
+          command: [node, "--env-file=/etc/slct/$(POD).env", /usr/local/bin/slct, serve]
+          # These variables win over the file.
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: SLCT_HOST, value: 0.0.0.0 }
+            - { name: SLCT_PEER_LISTEN, value: "0.0.0.0:7001" }
+          ports: [{ name: api, containerPort: 8081 }, { name: peer, containerPort: 7001 }]
+          # After a crash the start may have to check all records.
+          startupProbe: { httpGet: { path: /healthz, port: api }, periodSeconds: 2, failureThreshold: 900 }
+          livenessProbe: { httpGet: { path: /healthz, port: api }, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: api }, timeoutSeconds: 2, periodSeconds: 2 }
+          # There is no CPU limit: a throttled leader misses its heartbeats.
+          resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/slct }
+            - { name: settings, mountPath: /etc/slct, readOnly: true }
+      volumes:
+        - { name: settings, secret: { secretName: slct } }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 20Gi } } }

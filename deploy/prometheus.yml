@@ -1,0 +1,11 @@
+# Add this to the settings of Prometheus. The rules and the dashboard need the job "slct" and the label "cluster".
+rule_files: [slct.rules.yml]
+
+scrape_configs:
+  - job_name: slct
+    scrape_interval: 15s
+    # The token of `slct token new prometheus --metrics`.
+    authorization: { credentials_file: slct.token }
+    static_configs:
+      - targets: ["10.0.0.1:8081", "10.0.0.2:8081", "10.0.0.3:8081"]
+        labels: { cluster: prod }

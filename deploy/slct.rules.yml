@@ -1,0 +1,105 @@
+# Alerts for the job in prometheus.yml. docs/operations.md says what to do about them.
+groups:
+  - name: slct
+    rules:
+      - alert: SlctNoLeader
+        expr: max by (cluster) (slct_raft_leader or 0 * up{job="slct"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no leader. Start a majority of its nodes.
+
+      - alert: SlctNotScraped
+        expr: absent(up{job="slct"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus has no target in the job slct.
+
+      - alert: SlctNodeDown
+        expr: up{job="slct"} == 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} does not answer, or refuses the token.
+
+      # A node that hears no leader does not know its own lag.
+      - alert: SlctNodeBehind
+        expr: slct_raft_applied_index < on (cluster) group_left max by (cluster) (slct_raft_commit_index offset 1m)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} is over a minute behind. Check its links and its load.
+
+      - alert: SlctCriticalAlarm
+        expr: slct_alarm{kind=~"disk_critical|state_mismatch"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.instance }} has the alarm {{ $labels.kind }}.
+
+      - alert: SlctAlarm
+        expr: slct_alarm{kind!~"disk_critical|state_mismatch"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} has the alarm {{ $labels.kind }}.
+
+      # A rolling restart changes the leader up to once for each node.
+      - alert: SlctLeaderChanges
+        expr: max by (cluster) (increase(slct_leader_changes_total[1h])) > 8
+        labels: { severity: warning }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} changes its leader often. Look for stalls and slow disks.
+
+      - alert: SlctRequestsFail
+        expr: |
+          sum by (cluster) (rate(slct_http_answers_total{code=~"overloaded|no_leader|timeout|internal", route!="/readyz"}[5m]))
+            / sum by (cluster) (rate(slct_http_answers_total{route!~"/readyz|/healthz|/metrics"}[5m])) > 0.01
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} fails more than 1 % of its requests.
+
+      - alert: SlctSlowCommits
+        expr: histogram_quantile(0.99, rate(slct_commit_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Writes at {{ $labels.instance }} take more than 500 ms.
+
+      - alert: SlctSlowDisk
+        expr: histogram_quantile(0.99, rate(slct_log_sync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.instance }} takes more than 100 ms to sync.
+
+      - alert: SlctTimersLate
+        expr: histogram_quantile(0.99, rate(slct_timer_lag_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Timers of cluster {{ $labels.cluster }} are more than a second late.
+
+      # 10000 is the default of --waits-max.
+      - alert: SlctManyWaits
+        expr: slct_waits_open > 0.8 * 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} is near --waits-max.
+
+      - alert: SlctStatesPaused
+        expr: max by (cluster) (slct_states{status="paused"} - min_over_time(slct_states{status="paused"}[1h])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: States of cluster {{ $labels.cluster }} were paused in the last hour.
+
+      - alert: SlctCallbackHostDown
+        expr: max by (cluster) (slct_callback_hosts_down) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Cluster {{ $labels.cluster }} cannot reach a receiver of callbacks.
+

@@ -1,0 +1,45 @@
+/**
+ * The files of deploy/, and the programs that read them.
+ */
+import { execFile, spawn, spawnSync, type SpawnOptions } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { onTestFinished, test } from "vitest";
+import { projectDir } from "../../cli/local/project.js";
+
+export const run = promisify(execFile);
+export const deployFile = (name: string) => join(projectDir, "deploy", name);
+export const shipped = (name: string) => readFileSync(deployFile(name), "utf8");
+
+/** A test that is skipped, with the reason in its name, unless these programs are installed. */
+export function testWith(programs: readonly string[], name: string, body: () => Promise<void>): void {
+  const missing = programs.filter((program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0);
+  test.skipIf(missing.length > 0)(missing.length > 0 ? `${name} (needs ${missing.join(", ")})` : name, body);
+}
+
+/** An empty folder until the end of the test. */
+export function scratch(): string {
+  const dir = mkdtempSync(join(tmpdir(), "slct-deploy-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}
+
+/** Runs a server until the end of the test, or until the returned function kills it. Shows its log if the test fails. */
+export function background([program = "", ...args]: readonly string[], options: SpawnOptions = {}): () => Promise<unknown> {
+  const child = spawn(program, args, { ...options, stdio: ["ignore", "ignore", "pipe"] });
+  const ended = once(child, "exit");
+  let log = "";
+  child.stderr.on("data", (piece: Buffer) => (log = (log + piece.toString()).slice(-3000)));
+  const kill = () => {
+    child.kill("SIGKILL");
+    return ended;
+  };
+  onTestFinished(async ({ task }) => {
+    await kill();
+    if (task.result?.state === "fail") console.error(`${program}: ${log}`);
+  });
+  return kill;
+}
