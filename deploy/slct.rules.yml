@@ -102,4 +102,3 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Cluster {{ $labels.cluster }} cannot reach a receiver of callbacks.
-

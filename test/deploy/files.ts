@@ -28,7 +28,10 @@ export function scratch(): string {
 }
 
 /** Runs a server until the end of the test, or until the returned function kills it. Shows its log if the test fails. */
-export function background([program = "", ...args]: readonly string[], options: SpawnOptions = {}): () => Promise<unknown> {
+export function background(
+  [program = "", ...args]: readonly string[],
+  options: SpawnOptions = {},
+): () => Promise<unknown> {
   const child = spawn(program, args, { ...options, stdio: ["ignore", "ignore", "pipe"] });
   const ended = once(child, "exit");
   let log = "";

@@ -24,13 +24,25 @@ const slow = (name: string): Series => ({
 const answers = (code: string, route = "/state/:id") => `slct_http_answers_total code="${code}" route="${route}"`;
 
 const stories: readonly (readonly [name: string, series: Series, alerts: readonly string[]])[] = [
-  ["a restart", { up: "1x5 0 1x13", slct_raft_leader: "1x5 stale 1x13", slct_leader_changes_total: "1x5 2 3 1 2x11" }, []],
+  [
+    "a restart",
+    { up: "1x5 0 1x13", slct_raft_leader: "1x5 stale 1x13", slct_leader_changes_total: "1x5 2 3 1 2x11" },
+    [],
+  ],
   ["a follower is down", { 'up instance="n2"': "0x20" }, ["NodeDown"]],
   ["all nodes are down", { up: "0x20", slct_raft_leader: "1 stale" }, ["NodeDown", "NoLeader"]],
   ["no majority", { slct_raft_leader: "0x20" }, ["NoLeader"]],
   ["no targets", { up: "1 stale" }, ["NotScraped"]],
-  ["a follower is cut off", { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "9x20" }, ["NodeBehind"]],
-  ["a follower keeps up", { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "0+60x20" }, []],
+  [
+    "a follower is cut off",
+    { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "9x20" },
+    ["NodeBehind"],
+  ],
+  [
+    "a follower keeps up",
+    { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "0+60x20" },
+    [],
+  ],
   ["a disk fills", { 'slct_alarm kind="disk_low"': "1x20" }, ["Alarm"]],
   ["records differ", { 'slct_alarm kind="state_mismatch"': "1x20" }, ["CriticalAlarm"]],
   ["an election a minute", { slct_leader_changes_total: "1+1x20" }, ["LeaderChanges"]],

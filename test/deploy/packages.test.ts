@@ -1,21 +1,21 @@
 /** Both packages as their users install them: in empty folders, with nothing of this repository beside them. */
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freeRun } from "../../cli/local/free-ports.js";
 import { builtFile, projectDir } from "../../cli/local/project.js";
+import { run } from "./files.js";
 
 const names = ["slct", "slct-sdk"];
-const run = promisify(execFile);
 const dir = mkdtempSync(join(tmpdir(), "slct-packages-"));
 const inApp = (name: string, program: string, ...args: string[]) =>
   run(program, args, { cwd: join(dir, name) }).then(({ stdout }) => stdout.trim());
 
 beforeAll(async () => {
+  for (const ending of ["js", "d.ts"]) writeFileSync(builtFile(`sdk/client/orphan.${ending}`), "");
   await run(process.execPath, [builtFile("scripts/packages.js")]);
   const files = readdirSync(builtFile("packages"));
   const install = async (name: string) => {
@@ -28,11 +28,27 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
+const installed = (name: string) =>
+  readdirSync(join(dir, name, "node_modules", name), { recursive: true, encoding: "utf8" });
+
+test("slct has the manual and the production files, and no tests or leftovers of older builds", () => {
+  expect(installed("slct")).toEqual(expect.arrayContaining(["docs/operations.md", "deploy/slct.service"]));
+  expect(installed("slct").filter((file) => /(^|\/)(test|sim|chaos)\/|orphan\./.test(file))).toEqual([]);
+});
+
+test("slct-sdk has no service and no dependencies", () => {
+  expect(readdirSync(join(dir, "slct-sdk/node_modules"))).toEqual([".package-lock.json", "slct-sdk"]);
+  expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
+});
+
 test.each(names)("import and require find the same modules of %s", async (name) => {
   const imported = `console.log(typeof (await import("${name}/client")).createClient, typeof (await import("${name}/sdk")).worker)`;
   const required = `console.log(typeof require("${name}/client").createClient, typeof require("${name}/sdk").worker)`;
   expect(await inApp(name, process.execPath, "--input-type=module", "--eval", imported)).toBe("function function");
   expect(await inApp(name, process.execPath, "--input-type=commonjs", "--eval", required)).toBe("function function");
+  // Jest and older versions of Node.js cannot require ES modules, and get the CommonJS build.
+  const older = ["--no-experimental-require-module", "--input-type=commonjs", "--eval", required];
+  expect(await inApp(name, process.execPath, ...older)).toBe("function function");
 });
 
 test("programs compile as ES modules and as CommonJS, with the declarations of both packages", async () => {
