@@ -7,9 +7,9 @@ import { Failure, isSlctError, type SlctErrorCode } from "../sdk/client.js";
 import { visible } from "./text.js";
 
 export const exits = {
-  /** The command line is wrong. */
+  /** The command line or the input is wrong. */
   usage: 64,
-  /** The service refuses the content, or the input is no JSON. */
+  /** The service refuses the content, or a backup is damaged. */
   data: 65,
   notFound: 66,
   /** No node can be reached. */
@@ -22,8 +22,12 @@ export const exits = {
   later: 75,
   /** The token is missing or has no right. */
   denied: 77,
+  /** The settings of a node are wrong. */
+  config: 78,
   /** After SIGINT, as shells report it. */
   interrupted: 130,
+  /** The reader of the output has ended, as shells report SIGPIPE. */
+  brokenPipe: 141,
 } as const;
 
 /** The command line or a file of the user is wrong. `next` is the command that helps. */
@@ -68,18 +72,28 @@ const byCode: Readonly<Partial<Record<SlctErrorCode, number>>> = {
   bad_answer: exits.unreachable,
 };
 
+/** Errors of a node's code. Importing their classes would slow down the start of every command. */
+const byName: Readonly<Record<string, number>> = { ConfigError: exits.config, ArchiveError: exits.data };
+
+/** Whether the same request may succeed later. */
+export function isPassing(error: unknown): boolean {
+  const code = exitCodeOf(error);
+  return code === exits.unreachable || code === exits.later;
+}
+
 export function exitCodeOf(error: unknown): number {
   if (error instanceof Unfinished) return exitCodeOf(error.cause);
   if (error instanceof UsageError) return exits.usage;
   if (error instanceof Failure) return 1;
-  if (!isSlctError(error)) return exits.failed;
+  if (!isSlctError(error)) return byName[(error as Error).name] ?? exits.failed;
   const { code, status = 0 } = error;
   return byCode[code] ?? byStatus[status] ?? (status >= 400 && status < 500 ? exits.data : exits.failed);
 }
 
 /** What went wrong, and what to type next. */
 export function messageOf(error: unknown): string {
-  return [`slct: ${visible(textOf(error))}`, ...adviceOf(error)].join("\n  ") + "\n";
+  const lines = exitCodeOf(error) === exits.config ? textOf(error).split("\n  ") : [textOf(error)];
+  return "slct: " + [...lines, ...adviceOf(error)].map(visible).join("\n  ") + "\n";
 }
 
 function adviceOf(error: unknown): readonly string[] {
@@ -89,5 +103,8 @@ function adviceOf(error: unknown): readonly string[] {
   const { code, status } = error;
   if (code === "unreachable" || code === "bad_answer")
     return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev"];
+  if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
+  if (status === 403) return ["Make a token with this right: slct token new --help"];
+  if (status === 404) return ["See what exists: slct state ls, slct chan ls, or slct status"];
   return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : [];
 }

@@ -1,8 +1,11 @@
 /**
- * Lines of the standard input, as people save them: with or without a byte order mark, `\r`, and an end of the last line.
+ * Reads the standard input and files as people save them: with or without a byte order mark, `\r`, and a last line end.
  */
+import { readFileSync } from "node:fs";
+import { createInterface } from "node:readline/promises";
 import { addAbortSignal } from "node:stream";
 import { UsageError } from "./errors.js";
+import { visible } from "./text.js";
 
 /** More than the service takes as one value. */
 const lineLengthMax = 4 * 1024 * 1024;
@@ -20,6 +23,25 @@ export async function* inputLines(signal: AbortSignal): AsyncGenerator<string> {
   }
   rest += decoded(() => decoder.decode());
   if (rest !== "") yield rest.replace(/\r$/, "");
+}
+
+/** A small file, without white space around it. @throws UsageError */
+export function readText(file: string): string {
+  try {
+    return readFileSync(file, "utf8").trim();
+  } catch (error) {
+    throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+/** Asks the person at the terminal. Scripts are not asked. Ctrl-C and Ctrl-D mean no. */
+export async function confirm(question: string, signal: AbortSignal): Promise<boolean> {
+  if (!process.stdin.isTTY) return true;
+  process.stderr.write(`${visible(question)} (y/n) `);
+  const terminal = createInterface({ input: process.stdin, signal });
+  const answer = await terminal[Symbol.asyncIterator]().next();
+  terminal.close();
+  return !answer.done && /^y/i.test(answer.value);
 }
 
 function decoded(decode: () => string): string {

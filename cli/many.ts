@@ -4,13 +4,13 @@
 import { isSlctError } from "../sdk/client.js";
 import { pages, type Page } from "../sdk/client/request.js";
 import type { Call } from "../sdk/client/transport.js";
-import { exitCodeOf, messageOf, UsageError } from "./errors.js";
+import { exitCodeOf, messageOf } from "./errors.js";
 import { inputLines } from "./input.js";
 import type { Columns } from "./output.js";
 import { show, type Shell } from "./shell.js";
 
 export interface ListOptions {
-  readonly limit?: string;
+  readonly limit?: number;
   readonly watch?: true;
 }
 
@@ -29,23 +29,30 @@ interface Answer<T> {
 
 const pageMax = 1000;
 
-/** Prints all, or the first `limit`. With `watch` those of the first page. */
+/** Prints all, or the first `limit`. A watched list has 1,000 rows unless `limit` is given. */
 export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { path, query, columns, nameOf }: List<T>) {
-  let left = limit === undefined ? Infinity : Number(limit);
-  if (!(left > 0)) throw new UsageError(`${limit} is no number of rows`, "For example --limit 20");
+  const rowsMax = limit ?? (watch ? pageMax : Infinity);
   const ask = async ({ cursor }: Page) => {
-    const page = await shell.call("GET", path, { query: { ...query, cursor, limit: Math.min(left, pageMax) } });
+    const page = await shell.call("GET", path, { query: { ...query, cursor, limit: Math.min(rowsMax, pageMax) } });
     const { Cursor, States, Channels = [] } = page as unknown as Answer<T>;
     return { Cursor, items: States ?? Channels };
   };
-  if (watch) return show(shell, true, async () => shell.out.list((await ask({})).items, columns, nameOf));
-  let titled = true;
-  for await (const { items } of pages(ask, {})) {
-    await shell.out.write(shell.out.list(items.slice(0, left), columns, nameOf, titled));
-    titled &&= items.length === 0;
-    left -= items.length;
-    if (left <= 0) return;
-  }
+  const readPages = async (use: (text: string) => unknown) => {
+    let left = rowsMax;
+    let titled = true;
+    for await (const { items } of pages(ask, {})) {
+      await use(shell.out.list(items.slice(0, left), columns, nameOf, titled));
+      titled &&= items.length === 0;
+      left -= items.length;
+      if (left <= 0) return;
+    }
+  };
+  if (!watch) return readPages((text) => shell.out.write(text));
+  await show(shell, watch, async () => {
+    const texts: string[] = [];
+    await readPages((text) => texts.push(text));
+    return texts.join("");
+  });
 }
 
 /**
@@ -61,10 +68,10 @@ export async function each(
   let code = 0;
   for (const given of ids)
     for await (const id of given === "-" ? inputLines(shell.signal) : [given]) {
+      shell.signal.throwIfAborted();
       if (id === "") continue;
       try {
-        const done = await run(id);
-        await (shell.out.format === "json" ? shell.out.json(done) : shell.out.write(`${shell.out.plain(id)}\n`));
+        await shell.out.done(await run(id), id);
       } catch (error) {
         if (!isSlctError(error) || error.status === undefined) throw error;
         process.stderr.write(messageOf(error));

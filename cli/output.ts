@@ -2,6 +2,7 @@
  * Prints results: tables for people, JSON lines or names for programs.
  */
 import type { Writable } from "node:stream";
+import { styleText } from "node:util";
 import { writeJson } from "./json.js";
 import { aligned, visible } from "./text.js";
 
@@ -11,7 +12,7 @@ export type Format = (typeof formats)[number];
 /** Columns of a table, by their title. */
 export type Columns<T> = Readonly<Record<string, (item: T) => string>>;
 
-const clearScreen = "\u001b[H\u001b[2J\u001b[3J";
+const clearScreen = "\u001b[H\u001b[2J";
 
 export class Output {
   readonly format: Format;
@@ -28,8 +29,23 @@ export class Output {
     if (this.format === "name") return lines(items.map((item) => this.plain(nameOf(item))));
     if (items.length === 0) return "";
     const titles = Object.keys(columns);
-    const rows = aligned([titles, ...items.map((item) => titles.map((title) => columns[title]?.(item) ?? ""))]);
-    return lines(titled ? rows : rows.slice(1));
+    const [head = "", ...rows] = aligned([
+      titles,
+      ...items.map((item) => titles.map((title) => columns[title]?.(item) ?? "")),
+    ]);
+    return lines(titled ? [this.styled("bold", head), ...rows] : rows);
+  }
+
+  /** Prints what a command has done: the answer as JSON, the name, or a sentence. */
+  done(answer: unknown, name: string, sentence = name): Promise<void> {
+    if (this.format === "json") return this.json(answer);
+    return this.write(`${this.plain(this.format === "name" ? name : sentence)}\n`);
+  }
+
+  /** Only terminals get colours, and only without `NO_COLOR`. */
+  styled(style: "bold" | "green" | "red", text: string): string {
+    const isWanted = this.#stream.isTTY && !process.env["NO_COLOR"] && process.env["TERM"] !== "dumb";
+    return isWanted ? styleText(style, text) : text;
   }
 
   /** Text of users: as it is for programs, and with escapes for a terminal. */

@@ -3,31 +3,49 @@
  */
 import tab from "@bomb.sh/tab/commander";
 import { Command, CommanderError, Option } from "@commander-js/extra-typings";
+import { flagOf, options } from "../src/options.js";
 import { onSignal } from "../src/signals.js";
+import { addCluster } from "./commands/cluster.js";
 import { addContexts } from "./commands/context.js";
-import { addProcesses } from "./commands/processes.js";
+import { addNodes, addTokens } from "./commands/nodes.js";
+import { addEvents, addProcesses } from "./commands/processes.js";
 import { addChannels, addStates } from "./commands/states.js";
 import { addValues } from "./commands/values.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
+import { addExamples } from "./examples.js";
 import { formats } from "./output.js";
 import { interrupt } from "./shell.js";
 
-const groups = [addValues, addStates, addChannels, addProcesses, addContexts] as const;
+const groups = {
+  "Run nodes:": [addNodes, addTokens],
+  "Use channels:": [addValues],
+  "Inspect and repair:": [addStates, addChannels, addProcesses, addEvents],
+  "Operate a cluster:": [addCluster],
+  "Set up your shell:": [addContexts],
+};
+
+/** After a signal, a command has this long to clean up. */
+const stopMs = 3000;
 
 export function buildProgram(): Command {
   const program = new Command("slct")
-    .description("durable concurrency with one primitive, select")
-    .addOption(
-      new Option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)"),
-    )
-    .addOption(new Option("--context <name>", "a cluster of `slct context` (SLCT_CONTEXT)"))
-    .addOption(new Option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)"))
-    .addOption(new Option("-o, --output <format>", "how lists are printed").choices(formats))
+    .description("Durable concurrency with one primitive, select. To try it: slct dev")
+    .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
+    .option("--context <name>", "a cluster of `slct context` (SLCT_CONTEXT)")
+    .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
+    .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name() })
+    .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))
     .showHelpAfterError("(--help shows all options)")
     .exitOverride();
-  for (const add of groups) add(program);
-  tab(program as never);
-  return program;
+  for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(program.commandsGroup(title));
+  program.helpCommand("help [command]", "show the options of a command, with examples");
+  tab(program as never, { completionCommandName: "completion" });
+  addExamples(program);
+  const flags = [...Object.keys(options), "version"].map((name) => `--${flagOf(name)}`).join(" ");
+  return program.addHelpText(
+    "after",
+    `\nNode flags, also without "serve":\n${program.createHelp().boxWrap(flags, 80)}`,
+  );
 }
 
 /** Runs one command and sets the exit code of this process. */
@@ -36,15 +54,18 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
   onSignal(() => {
     interrupted = true;
     interrupt();
+    setTimeout(() => process.exit(exits.interrupted), stopMs).unref();
   });
   // The reader of a pipe may end first, as `head` does. Then writing throws.
-  process.stdout.on("error", () => undefined);
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   try {
     await buildProgram().parseAsync(argv, { from: "user" });
   } catch (error) {
     process.exitCode = interrupted ? exits.interrupted : codeOf(error);
     if (interrupted) process.stderr.write(error instanceof Unfinished ? `\n${error.next}\n` : "");
     else if (!isReported(error)) process.stderr.write(messageOf(error));
+    // Ends the other requests of the command.
+    interrupt();
   }
 }
 
@@ -54,6 +75,7 @@ function isReported(error: unknown): boolean {
 }
 
 function codeOf(error: unknown): number {
+  if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
   if (!(error instanceof CommanderError)) return exitCodeOf(error);
   return error.exitCode === 0 ? 0 : exits.usage;
 }

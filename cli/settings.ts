@@ -3,10 +3,13 @@
  *
  * Contexts are in `slct/contexts.json` below the user's configuration directory (XDG). Only the user can read it.
  */
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { baseUrl } from "../api/addresses.js";
+import { replaceFile } from "../cluster/disk/directory.js";
 import { UsageError } from "./errors.js";
+import { readText } from "./input.js";
 
 export interface Place {
   readonly endpoints: readonly string[];
@@ -39,7 +42,7 @@ export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: r
     written !== undefined && chosen.context === undefined ? undefined : contextOf(readContexts(env), name);
   const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);
   const tokenFile = chosen.tokenFile ?? context?.tokenFile;
-  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readToken(tokenFile);
+  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(tokenFile);
   return {
     endpoints: endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints),
     ...(token && { token }),
@@ -50,22 +53,19 @@ export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: r
 export function listOf(text: string): readonly string[] {
   const endpoints = text.split(/[\s,]+/).filter(Boolean);
   if (endpoints.length === 0) throw new UsageError("there is no endpoint in the list");
-  return endpoints.map((one) => (one.includes("://") ? one : `http://${one}`));
+  return endpoints.map((one) => {
+    const url = baseUrl(one.includes("://") ? one : `http://${one}`);
+    if (url === undefined) throw new UsageError(`not an endpoint: ${one}`, "For example: -e http://10.0.0.1:8081");
+    return url;
+  });
 }
 
-function contextOf({ current, contexts }: Contexts, name = current): Place | undefined {
+/** @throws UsageError */
+export function contextOf({ current, contexts }: Contexts, name = current): Place | undefined {
   if (name === undefined) return undefined;
   const found = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
   if (found === undefined) throw new UsageError(`there is no context ${name}`, "slct context ls");
   return found;
-}
-
-function readToken(file: string): string {
-  try {
-    return readFileSync(file, "utf8").trim();
-  } catch (error) {
-    throw new UsageError(`the token cannot be read: ${(error as Error).message}`);
-  }
 }
 
 // --------------------------------------------------------------------------------------------------------- contexts
@@ -77,7 +77,7 @@ function fileOf(env: Variables): string {
 export function readContexts(env: Variables): Contexts {
   const file = fileOf(env);
   try {
-    const { current, contexts = {} } = JSON.parse(readFileSync(file, "utf8")) as Partial<Contexts>;
+    const { current, contexts = {} } = JSON.parse(readFileSync(file, "utf8").trim()) as Partial<Contexts>;
     return { ...(current !== undefined && { current }), contexts };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return { contexts: {} };
@@ -88,6 +88,5 @@ export function readContexts(env: Variables): Contexts {
 export function writeContexts(env: Variables, contexts: Contexts): void {
   const file = fileOf(env);
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(file, `${JSON.stringify(contexts, null, 2)}\n`, { mode: 0o600 });
-  chmodSync(file, 0o600);
+  replaceFile(file, `${JSON.stringify(contexts, null, 2)}\n`);
 }

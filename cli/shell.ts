@@ -4,23 +4,23 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { createClient, type CallOptions, type Client, type Json, type SlctError } from "../sdk/client.js";
+import { createClient, type CallOptions, type Client, type Json } from "../sdk/client.js";
 import { Requester, type MutationOptions } from "../sdk/client/request.js";
 import { Transport, type Call } from "../sdk/client/transport.js";
+import { isPassing, messageOf } from "./errors.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
-import { placeOf, type Chosen } from "./settings.js";
+import { placeOf } from "./settings.js";
 
 export interface Shell {
-  readonly chosen: Common;
   readonly endpoints: readonly string[];
   /** For calls whose answers are read by the program. */
   readonly client: Client;
   /** For calls with values of users: their numbers stay as they were written. */
   readonly call: (method: Call["method"], path: string, request?: Request) => Promise<Json>;
   readonly requester: Requester;
-  /** Options of a call that waits long: it outlives a restart of the cluster, if there is one. */
-  readonly patient: CallOptions;
+  /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
+  readonly patient: () => Promise<CallOptions>;
   readonly out: Output;
   /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
@@ -34,11 +34,6 @@ export interface Request extends MutationOptions {
   readonly lock?: string;
 }
 
-/** Options of the program, which every command takes. */
-export interface Common extends Chosen {
-  readonly output?: Format;
-}
-
 /** When a command gives up: if no node answers from the beginning, and if the cluster is away later. */
 const contactMs = 5_000;
 const outageMs = 600_000;
@@ -46,22 +41,21 @@ const outageMs = 600_000;
 /** How often `--watch` looks. */
 const watchMs = 1000;
 
-function openShell(common: Common, signal: AbortSignal): Shell {
-  const place = { ...placeOf(common, process.env), retry: { timeoutMs: contactMs } };
+export function outputOf(command: CommandUnknownOpts): Output {
+  return new Output(process.stdout, (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
+}
+
+function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
+  const place = { ...placeOf(command.optsWithGlobals(), process.env), retry: { timeoutMs: contactMs } };
   const requester = new Requester(new Transport(place));
   const client = createClient(place);
-  const begunMs = performance.now();
-  const onRetry = (error: SlctError) => {
-    const isUnknown = client.index + requester.transport.index === 0;
-    if (isUnknown && performance.now() - begunMs > contactMs) throw error;
-  };
+  let contact: Promise<CallOptions> | undefined;
   return {
-    chosen: common,
     endpoints: place.endpoints,
     client,
     requester,
-    patient: { signal, timeoutMs: outageMs, onRetry },
-    out: new Output(process.stdout, common.output ?? "table"),
+    patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),
+    out: outputOf(command),
     signal,
     call: async (method, path, { query, body, waitMs, ...options } = {}) => {
       const content = { query, waitMs, ...(body !== undefined && { body: writeJson(body) }) };
@@ -86,16 +80,20 @@ export function act<Args extends unknown[]>(
 ): (...args: Args) => Promise<void> {
   return async (...args) => {
     const command = args.at(-1) as CommandUnknownOpts;
-    const code = await run(openShell(command.optsWithGlobals(), stopped.signal), ...args);
+    const code = await run(openShell(command, stopped.signal), ...args);
     process.exitCode = code ?? 0;
   };
 }
 
-/** Prints what `read` gives. With `watch`, prints it again whenever it has changed, until the user ends it. */
+/** Prints what `read` gives. With `watch`, prints it again whenever it has changed, also after an outage. */
 export async function show(shell: Shell, watch: boolean | undefined, read: () => Promise<string>): Promise<void> {
   let last: string | undefined;
   do {
-    const text = await read();
+    const text = await read().catch((error: unknown) => {
+      if (last === undefined || !isPassing(error)) throw error;
+      process.stderr.write(messageOf(error));
+      return "";
+    });
     if (text !== last) await shell.out.screen(text, watch === true);
     last = text;
     if (watch) await pause(watchMs, undefined, { signal: shell.signal });

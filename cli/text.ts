@@ -4,7 +4,6 @@
 import stringWidth from "string-width";
 
 /** Control characters, and marks that change the direction of what follows. */
-
 const hidden = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /** `text` in one line, with escapes as in JSON for what a terminal would obey. */
@@ -22,6 +21,10 @@ export function aligned(rows: readonly (readonly string[])[]): string[] {
   );
   const pad = (cell: string, column: number) => cell + " ".repeat((widths[column] ?? 0) - stringWidth(cell));
   return shown.map((row) => row.map(pad).join("  ").trimEnd());
+}
+
+export function sizeText(bytes: number): string {
+  return bytes < 2 ** 30 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 }
 
 const units = [

@@ -4,13 +4,11 @@
  * When all nodes serve requests, it prints one line on stdout: READY and a JSON object. SIGTERM, SIGINT or the end of the
  * parent process stops the nodes. The script does not restart a node that dies.
  */
-import { setTimeout as pause } from "node:timers/promises";
-import { openCluster, type ClusterFile, type Wanted } from "../cli/local/cluster-file.js";
-import { addToCluster, prepareMember, removeFromCluster } from "../cli/local/cluster-members.js";
-import { isReady, leaderAt, poll } from "../cli/local/cluster-status.js";
-import { isFree } from "../cli/local/free-ports.js";
-import { greeting } from "../cli/local/greeting.js";
-import { apiOf, logTail, startNode, type NodeProcess } from "../cli/local/node-process.js";
+import { openCluster, type Wanted } from "../cli/local/cluster-file.js";
+import { apiOf } from "../cli/local/node-process.js";
+import { runNodes, untilStopped } from "../cli/local/run-nodes.js";
+import { addToCluster, prepareMember, removeFromCluster } from "./cluster-members.js";
+import { greeting } from "./greeting.js";
 
 interface Options extends Wanted {
   readonly data: string;
@@ -34,10 +32,6 @@ const usage = `usage: npm run cluster -- [--nodes N] [--port P] [--data DIR] [--
 
 All other flags, and everything after --, go to the nodes: see docs/configuration.md.
 `;
-const readyMs = 60_000;
-/** An added node first copies all records, which can take long. */
-const joinMs = 24 * 3_600_000;
-const orphanCheckMs = 500;
 
 function parseOptions(argv: readonly string[]): Options {
   const own = new Map<string, string>();
@@ -78,89 +72,32 @@ function parseOptions(argv: readonly string[]): Options {
   };
 }
 
-async function start(options: Options, cluster: ClusterFile): Promise<NodeProcess[]> {
-  const members = cluster.members.filter(({ id }) => options.only === undefined || id === options.only);
-  if (members.length === 0) {
-    throw new Error(
-      `there is no node ${options.only}; the nodes are ${cluster.members.map(({ id }) => id).join(", ")}`,
-    );
-  }
-  for (const { id, apiPort, peerPort } of members) {
-    for (const port of [apiPort, peerPort]) {
-      if (!(await isFree(port)))
-        throw new Error(`port ${port} of node ${id} is in use: is the cluster running already?`);
-    }
-  }
-  return members.map((member) => startNode(options.data, cluster, member, options.nodeFlags));
-}
-
-/**
- * @returns the leader's ID
- * @throws Error with the last log lines of a node that does not become ready
- */
-async function untilReady(nodes: readonly NodeProcess[], withinMs: number): Promise<string> {
-  const deadline = performance.now() + withinMs;
-  const leaders = nodes.map(async (node) => {
-    let end: string | undefined;
-    void node.ended.then((how) => (end = how));
-    const leader = await poll(
-      async () => end ?? ((await isReady(node.api)) ? await leaderAt(node.api) : undefined),
-      deadline - performance.now(),
-    );
-    if (end === undefined && leader !== undefined) return leader;
-    const why = end === undefined ? `is not ready after ${withinMs / 1000} s` : `ended at once (${end})`;
-    throw new Error(`node ${node.id} ${why}; the end of ${node.logFile}:\n${logTail(node)}`);
-  });
-  const [leader = ""] = (await Promise.all(leaders)).slice(-1);
-  return leader;
-}
-
-/** Resolves on SIGTERM, SIGINT or the end of the parent process. */
-async function untilStopped(parent: number): Promise<void> {
-  await new Promise<void>((resolve) => {
-    // A terminal and npm may both send a signal. The second one must not end this process before the nodes have stopped.
-    process.on("SIGTERM", resolve);
-    process.on("SIGINT", resolve);
-    void (async () => {
-      while (process.ppid === parent) await pause(orphanCheckMs);
-      resolve();
-    })();
-  });
-}
-
-async function run(options: Options, parent: number): Promise<void> {
-  const stopped = untilStopped(parent);
+async function run(options: Options): Promise<void> {
+  const stopped = untilStopped({ withParent: true });
   const found = await openCluster(options.data, options);
   if (options.remove !== undefined) return await removeFromCluster(options.data, found, options.remove);
   const added = options.add === undefined ? undefined : await prepareMember(options.data, found, options.add);
   const cluster = added === undefined ? found : await openCluster(options.data, {});
-  const nodes = await start(added === undefined ? options : { ...options, only: added.id }, cluster);
-  let stopping = false;
-  for (const node of nodes) {
-    void node.ended.then((how) => {
-      if (!stopping) process.stderr.write(`node ${node.id} ended: ${how}; its log: ${node.logFile}\n`);
-    });
-  }
-  try {
-    if (added !== undefined) await addToCluster(cluster, added);
-    const leader = await Promise.race([untilReady(nodes, added === undefined ? readyMs : joinMs), stopped]);
-    if (leader === undefined) return;
-    const shown = nodes.map(({ id, api, pid }) => ({ id, api, pid }));
-    const ready = `READY ${JSON.stringify({ nodes: shown, leader })}\n`;
-    process.stdout.write(options.greet ? greeting(cluster.members.map(apiOf), options.data) : ready);
-    await stopped;
-  } finally {
-    stopping = true;
-    await Promise.all(nodes.map((node) => node.stop()));
-  }
+  const join = added && (() => addToCluster(cluster, added));
+  const only = added?.id ?? options.only;
+  await runNodes(
+    { dir: options.data, cluster, flags: options.nodeFlags, stopped, only, join },
+    async (nodes, leader) => {
+      const shown = nodes.map(({ id, api, pid }) => ({ id, api, pid }));
+      const ready = `READY ${JSON.stringify({ nodes: shown, leader })}\n`;
+      process.stdout.write(options.greet ? greeting(cluster.members.map(apiOf), options.data) : ready);
+      await stopped;
+    },
+  );
 }
 
-const parent = process.ppid;
+// The script outlives its nodes: the one who started it ends it.
+setInterval(() => undefined, 3_600_000);
 process.umask(0o077);
 try {
   const options = parseOptions(process.argv.slice(2));
   if (options.help) process.stdout.write(usage);
-  else await run(options, parent);
+  else await run(options);
   process.exit(0);
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { checkUnused, inspectArchive, restoreNode } from "../cluster/snapshots/restore.js";
 import { options } from "../src/options.js";
-import { described } from "../src/restore.js";
+import { described } from "../cli/backups.js";
 import { createCluster, type ClusterFile, type Wanted } from "../cli/local/cluster-file.js";
 import { membersOf } from "../cli/local/node-process.js";
 

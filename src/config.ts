@@ -17,6 +17,7 @@ export interface Config {
   readonly node: NodeConfig;
   readonly api: ApiConfig;
   readonly logLevel: Values["logLevel"];
+  readonly logFormat: Values["logFormat"];
   /** Values that the node lowers, for its log. */
   readonly warnings: readonly string[];
 }
@@ -217,6 +218,7 @@ function assemble(values: Values, areCallbacksCounted: boolean): Config {
       },
     },
     logLevel: values.logLevel,
+    logFormat: values.logFormat,
     warnings: warningsOf(values),
   };
 }

@@ -25,7 +25,7 @@ export function helpText(): string {
   const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
   return [
     "With flags, slct runs one node. Each is also an environment variable (--tick-ms: SLCT_TICK_MS); flags win.",
-    "All commands: slct help",
+    "All commands: slct --help",
     "",
     ...lines,
     "",
@@ -45,7 +45,7 @@ export function configurationPage(): string {
     "A node reads flags and environment variables once, at its start; flags win. If something is wrong, it lists all",
     "problems and exits with code 78. Separate the items of a list by commas or white space. Variables that Kubernetes",
     "makes for a service named `slct` or `slct-…`, such as `SLCT_PORT=tcp://…`, are no options.",
-    "`node dist/src/main.js --help` prints the same table. This page is made from [src/options.ts](../src/options.ts).",
+    "`slct serve --help` prints the same table, and `slct check` tests your settings. This page is made from [src/options.ts](../src/options.ts).",
     "",
     "These belong to the cluster, and the leader's values count, so set them alike on all nodes: `--retention-ms`,",
     "`--attempts-max`, `--request-memory-ms`, `--selects-max`, `--callback-lease-ms`, `--callback-retry-ms`.",

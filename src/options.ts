@@ -86,8 +86,9 @@ export const options = {
   }),
   logLevel: choice(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     default: "info",
-    about: "lowest level of the JSON lines on stderr; none is below `info`",
+    about: "lowest level of the log lines on stderr; none is below `info`",
   }),
+  logFormat: choice(["json", "text"], { default: "json", about: "log lines for programs, or for people" }),
 
   tickMs: integer("ms", {
     default: 25,

@@ -6,25 +6,27 @@ import { join } from "node:path";
 import { pino, type Logger } from "pino";
 import { JoinedChanges } from "./joined-changes.js";
 import { PipeLog } from "./pipe-log.js";
+import { textLine } from "./text-log.js";
 
 /** Log lines up to this size wait in memory while the file cannot be written. Further lines are dropped. */
 const logBytesMax = 1024 * 1024;
 const exitFatal = 70;
 
-/** Writes JSON lines, each with the properties of `base`. */
-export function openLog(level: string, base: object): Logger {
+/** Writes lines, each with the properties of `base`. */
+export function openLog(level: string, base: object, format: "json" | "text" = "json"): Logger {
+  const options = { level, base, ...(format === "text" && { hooks: { streamWrite: textLine } }) };
   const stderr = fstatSync(2);
   if (stderr.isFIFO() || stderr.isSocket()) {
     const lines = new PipeLog(process.stderr, (count) =>
       logger.warn({ event: "log_dropped", count }, "log lines were dropped: nobody read them"),
     );
-    const logger = pino({ level, base }, new JoinedChanges(lines));
+    const logger = pino(options, new JoinedChanges(lines));
     return logger;
   }
   const lines = pino.destination({ dest: 2, sync: true, maxLength: logBytesMax });
   // The node must continue if the log cannot be written, for example because the disk is full.
   lines.on("error", () => undefined);
-  return pino({ level, base }, new JoinedChanges(lines));
+  return pino(options, new JoinedChanges(lines));
 }
 
 /** Ends the process with code 70 after an uncaught error. The returned function does the same with a caught one. */

@@ -2,7 +2,7 @@
  * Composition root: reads the configuration, starts the node and the API, and handles signals.
  *
  * Exit codes: 0 after SIGTERM or SIGINT, and after the node was removed from the cluster; 70 after a failed start, a
- * storage error or a broken invariant; 78 for a wrong configuration. Log lines are JSON on stderr.
+ * storage error or a broken invariant; 78 for a wrong configuration. Log lines go to stderr.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -24,9 +24,7 @@ import { ConfigError, parseConfig, type Config } from "./config.js";
 import { helpText } from "./help.js";
 import { peerLinks } from "./peer-links.js";
 import { openLog, stopOn } from "./process.js";
-import { restoreCommand } from "./restore.js";
 import { onSignal } from "./signals.js";
-import { tokenCommand } from "./token-command.js";
 import { openTokens } from "./tokens.js";
 import { closeServer, drain, shutDown, type Listener } from "./shutdown.js";
 
@@ -41,7 +39,7 @@ function readConfig(argv: readonly string[]): Config {
     return parseConfig({ argv, env: process.env });
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    const help = argv.length === 0 ? "\nslct help lists the commands.\n" : "";
+    const help = argv.length === 0 ? "\nTo try slct: slct dev. All commands: slct --help\n" : "";
     process.stderr.write(`${error.message}\n${help}`);
     process.exit(exitConfig);
   }
@@ -103,13 +101,11 @@ async function serve(node: Node, { api }: Config, options: ApiOptions): Promise<
 
 process.umask(0o077);
 const argv = process.argv.slice(2);
-if (argv[0] === "restore") process.exitCode = await restoreCommand(argv.slice(1));
-else if (argv[0] === "token") process.exitCode = tokenCommand(argv.slice(1));
-else if (argv.includes("--help")) process.stdout.write(helpText());
+if (argv.includes("--help") || argv[0] === "-h") process.stdout.write(helpText());
 else if (argv.includes("--version")) process.stdout.write(`${version}\n`);
 else {
   const config = readConfig(argv);
-  const logger = openLog(config.logLevel, { nodeId: config.node.id });
+  const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat);
   const onFatal = stopOn(logger, "the node stops");
   for (const warning of config.warnings) logger.warn({ event: "configuration" }, warning);
   await run(config, logger, onFatal).catch((error: unknown) => {

@@ -21,9 +21,9 @@ import { closeInherited, openLog, stopOn } from "./process.js";
 import { openTokens } from "./tokens.js";
 import { closeServer } from "./shutdown.js";
 
-const { node, api, logLevel } = parseConfig({ argv: process.argv.slice(2), env: process.env });
+const { node, api, logLevel, logFormat } = parseConfig({ argv: process.argv.slice(2), env: process.env });
 closeInherited(node.dataDir, rpcFd);
-const logger = openLog(logLevel, { nodeId: node.id, worker: cluster.worker?.id });
+const logger = openLog(logLevel, { nodeId: node.id, worker: cluster.worker?.id }, logFormat);
 stopOn(logger, "the worker stops");
 // A terminal or supervisor may signal all processes. The worker ignores that, because the node tells it when to stop.
 process.on("SIGTERM", () => undefined);

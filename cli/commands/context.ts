@@ -1,10 +1,12 @@
 /**
  * `slct context`: names for clusters, with their addresses and tokens.
  */
+import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { UsageError } from "../errors.js";
-import { listOf, readContexts, writeContexts } from "../settings.js";
-import { act } from "../shell.js";
+import type { Columns } from "../output.js";
+import { contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
+import { outputOf } from "../shell.js";
 
 export function addContexts(program: Command): void {
   const context = program.command("context").description("clusters by name: their addresses and tokens");
@@ -12,38 +14,36 @@ export function addContexts(program: Command): void {
   context
     .command("ls")
     .description("list them; the current one has a *")
-    .action(
-      act(async ({ out }) => {
-        const { current, contexts } = readContexts(process.env);
-        const columns = {
-          NAME: ([name]: [string, unknown]) => name,
-          CURRENT: ([name]: [string, unknown]) => (name === current ? "*" : ""),
-          ENDPOINTS: ([, { endpoints }]: [string, { endpoints: readonly string[] }]) => endpoints.join(","),
-        };
-        await out.write(out.list(Object.entries(contexts), columns, ([name]) => name));
-      }),
-    );
+    .action((_, command) => {
+      const { current, contexts } = readContexts(process.env);
+      const rows = Object.entries(contexts).map(([name, place]) => ({ name, current: name === current, ...place }));
+      const columns: Columns<(typeof rows)[number]> = {
+        NAME: (row) => row.name,
+        CURRENT: (row) => (row.current ? "*" : ""),
+        ENDPOINTS: (row) => row.endpoints.join(","),
+      };
+      const out = outputOf(command);
+      return out.write(out.list(rows, columns, (row) => row.name));
+    });
 
   context
     .command("set <name>")
     .description("store the --endpoints and the --token-file of this command line under a name, and use it")
-    .action(
-      act(({ chosen: { endpoints, tokenFile } }, name) => {
-        const example = `slct context set ${name} --endpoints URL,…`;
-        if (endpoints === undefined) throw new UsageError("--endpoints is missing", example);
-        const { contexts } = readContexts(process.env);
-        const place = { endpoints: listOf(endpoints), ...(tokenFile !== undefined && { tokenFile }) };
-        writeContexts(process.env, { current: name, contexts: { ...contexts, [name]: place } });
-        return Promise.resolve();
-      }),
-    );
+    .action((name) => {
+      const { endpoints, tokenFile }: Chosen = program.opts();
+      const example = `slct context set ${name} --endpoints URL,…`;
+      if (endpoints === undefined) throw new UsageError("--endpoints is missing", example);
+      const { contexts } = readContexts(process.env);
+      const place = { endpoints: listOf(endpoints), ...(tokenFile !== undefined && { tokenFile: resolve(tokenFile) }) };
+      writeContexts(process.env, { current: name, contexts: { ...contexts, [name]: place } });
+    });
 
   context
     .command("use <name>")
     .description("make it the current one")
     .action((name) => {
       const { contexts } = readContexts(process.env);
-      if (!Object.hasOwn(contexts, name)) throw new UsageError(`there is no context ${name}`, "slct context ls");
+      contextOf({ contexts }, name);
       writeContexts(process.env, { current: name, contexts });
     });
 
@@ -52,8 +52,8 @@ export function addContexts(program: Command): void {
     .description("forget it")
     .action((name) => {
       const { current, contexts } = readContexts(process.env);
-      const { [name]: gone, ...rest } = contexts;
-      if (gone === undefined) throw new UsageError(`there is no context ${name}`, "slct context ls");
+      contextOf({ contexts }, name);
+      const rest = Object.fromEntries(Object.entries(contexts).filter(([other]) => other !== name));
       writeContexts(process.env, { ...(current !== undefined && current !== name && { current }), contexts: rest });
     });
 }

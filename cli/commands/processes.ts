@@ -3,6 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { EventOut, Json } from "../../sdk/client.js";
+import { key, time, whole } from "../arguments.js";
 import { valueOf, writeJson } from "../json.js";
 import { each } from "../many.js";
 import { act, show } from "../shell.js";
@@ -11,23 +12,23 @@ export function addProcesses(program: Command): void {
   program
     .command("start <name> [input]")
     .description("start a process, and print its ID")
-    .option("--id <key>", "a second start with the same key has no effect (default: a new key)")
+    .option("--id <key>", "a second start with the same key has no effect (default: a new key)", key)
     .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z")
     .option("--code-version <version>", "the version of its code", "1")
     .action(
       act(async ({ client, out }, name, input, { id, at, codeVersion: version }) => {
         const given = input === undefined ? undefined : (JSON.parse(writeJson(valueOf(input))) as Json);
         const started = await client.start({ name, version }, given, { ...(id && { id }), ...(at && { startAt: at }) });
-        await (out.format === "json" ? out.json(started) : out.write(`${out.plain(started.id)}\n`));
+        await out.done(started, started.id);
       }),
     );
   program
     .command("result <id>")
     .description("wait for the end of a process, and print its result. The exit code is 1 if it has failed")
-    .option("--wait <time>", "give up after this time, such as 10s (default: never)")
+    .option("--wait <time>", "give up after this time, such as 10s (default: never)", time)
     .action(
       act(async ({ client, out, patient }, id, { wait = Infinity }) =>
-        out.json((await client.result(id, { ...patient, wait })) ?? null),
+        out.json((await client.result(id, { ...(await patient()), wait })) ?? null),
       ),
     );
   program
@@ -52,11 +53,14 @@ export function addProcesses(program: Command): void {
     .action(
       act((shell, id, { watch }) => show(shell, watch, async () => `${writeJson(await shell.client.vars(id))}\n`)),
     );
+}
+
+export function addEvents(program: Command): void {
   program
     .command("events")
     .description("print the changes of states and channels that the node still has")
     .option("--prefix <text>", "only names that begin like this")
-    .option("--after <index>", "only those after this log index")
+    .option("--after <index>", "only those after this log index", whole(0, Number.MAX_SAFE_INTEGER))
     .option("-f, --follow", "go on with those that come")
     .action(
       act(async ({ client, out, patient }, { prefix = "", after, follow }) => {
@@ -67,8 +71,8 @@ export function addProcesses(program: Command): void {
           TYPE: ({ Type }: EventOut) => Type.padEnd(16),
           NAME: nameOf,
         };
-        const options = { ...patient, prefix, wait: follow ? "40s" : 0 };
-        for (let seen = after === undefined ? undefined : Number(after); ;) {
+        const options = { ...(await patient()), prefix, wait: follow ? "40s" : 0 };
+        for (let seen = after; ;) {
           const events = await client.listEvents({ ...options, ...(seen !== undefined && { after: seen }) });
           await out.write(out.list(events, columns, nameOf, false));
           if (events.length === 0 && !follow) return;

@@ -2,18 +2,17 @@
  * `slct state` and `slct chan`: look at states and channels, and repair them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import { createInterface } from "node:readline/promises";
 import type { ChannelOut, StateOut } from "../../sdk/client.js";
 import { channelPath } from "../../sdk/client/channels.js";
 import { readJournal } from "../../sdk/client/journal.js";
 import { statePath } from "../../sdk/client/states.js";
+import { instant, whole } from "../arguments.js";
 import { since, stateText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
-import { inputLines } from "../input.js";
+import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
 import { each, list } from "../many.js";
 import { act, show, type Shell } from "../shell.js";
-import { visible } from "../text.js";
 
 const idsHelp = "IDs, or - for those in the input";
 
@@ -25,7 +24,7 @@ export function addStates(program: Command): void {
     .option("--prefix <text>", "only IDs that begin like this")
     .option("--status <status>", "only waiting, pending, running, done, failed or paused ones")
     .option("--chan <name>", "only those that wait at this channel")
-    .option("--limit <n>", "at most so many")
+    .option("--limit <n>", "at most so many", whole(1))
     .option("-w, --watch", "show changes")
     .action(
       act((shell, { prefix, status, chan, ...options }) => {
@@ -35,12 +34,7 @@ export function addStates(program: Command): void {
           FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
           "WAITS FOR": waitText,
         };
-        return list(shell, options, {
-          path: "/state",
-          query: { prefix, status, chan },
-          columns,
-          nameOf: ({ ID }) => ID,
-        });
+        return list(shell, options, { path: "/state", query: { prefix, status, chan }, columns, nameOf: columns.ID });
       }),
     );
   state
@@ -77,10 +71,11 @@ export function addChannels(program: Command): void {
     .command("ls")
     .description("list them, in the order of their names")
     .option("--prefix <text>", "only names that begin like this")
-    .option("--limit <n>", "at most so many")
+    .option("--before <time>", "only those that were closed before this time", instant)
+    .option("--limit <n>", "at most so many", whole(1))
     .option("-w, --watch", "show changes")
     .action(
-      act((shell, { prefix, ...options }) => {
+      act((shell, { prefix, before, ...options }) => {
         const columns = {
           CHAN: ({ Chan }: ChannelOut) => Chan,
           VALUES: ({ Values, Buffer }: ChannelOut) => `${Values}/${Buffer}`,
@@ -89,19 +84,19 @@ export function addChannels(program: Command): void {
           "OLDEST WAITER": ({ OldestWaiter }: ChannelOut) => (OldestWaiter === null ? "" : since(OldestWaiter)),
           CLOSED: ({ Closed }: ChannelOut) => (Closed ? "closed" : ""),
         };
-        return list(shell, options, { path: "/channel", query: { prefix }, columns, nameOf: ({ Chan }) => Chan });
+        return list(shell, options, { path: "/channel", query: { prefix, before }, columns, nameOf: columns.CHAN });
       }),
     );
   chan
     .command("get <chan>")
     .description("show one as JSON")
-    .action(act(async (shell, name) => shell.out.json(await shell.call("GET", channelPath(name)))));
+    .option("-w, --watch", "show changes")
+    .action(act((shell, name, { watch }) => show(shell, watch, () => readChannel(shell, name))));
   chan
-    .command("make <chan> [buffer]")
-    .description("make a channel with a buffer for so many values (default 0)")
-    .action(
-      act(async (shell, name, buffer = "0") => shell.out.json(await shell.client.makeChannel(name, Number(buffer)))),
-    );
+    .command("make <chan>")
+    .description("make a channel with a buffer")
+    .argument("[buffer]", "how many values it holds", whole(0), 0)
+    .action(act(async ({ client, out }, name, buffer) => out.json(await client.makeChannel(name, buffer))));
   addRemoval(chan, channelPath);
 }
 
@@ -113,20 +108,21 @@ function addRemoval(group: Command, pathOf: (name: string) => string): void {
     .option("-y, --yes", "do not ask")
     .action(
       act(async (shell, names, { yes }) => {
-        if (!yes && process.stdin.isTTY) {
-          const terminal = createInterface({ input: process.stdin, output: process.stderr });
-          const answer = await terminal.question(`Delete ${names.map(visible).join(", ")}? (y/n) `, shell);
-          terminal.close();
-          if (!/^y/i.test(answer)) return 1;
-        }
+        if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
         return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query: { force: true } }));
       }),
     );
 }
 
+async function readChannel({ call, out }: Shell, name: string): Promise<string> {
+  const channel = await call("GET", channelPath(name));
+  return `${out.format === "name" ? out.plain(name) : writeJson(channel)}\n`;
+}
+
 async function readState(shell: Shell, id: string): Promise<string> {
   const state = (await shell.call("GET", statePath(id))) as unknown as StateOut;
-  if (shell.out.format !== "json") return stateText(state);
+  if (shell.out.format === "name") return `${shell.out.plain(id)}\n`;
+  if (shell.out.format === "table") return stateText(state);
   const Journal = state.JournalLength ? await readJournal(shell.requester, state, shell) : undefined;
   return `${writeJson({ ...state, Journal })}\n`;
 }

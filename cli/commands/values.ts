@@ -6,9 +6,10 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { CaseBody } from "../../api/requests.js";
-import { durationMs, isSlctError, SlctError, type Json, type ResultOut } from "../../sdk/client.js";
+import { isSlctError, SlctError, type Json, type ResultOut } from "../../sdk/client.js";
 import { channelPath } from "../../sdk/client/channels.js";
 import { inLegs, randomHex } from "../../sdk/client/request.js";
+import { key, time } from "../arguments.js";
 import { readCase } from "../cases.js";
 import { Unfinished, UsageError } from "../errors.js";
 import { inputLines } from "../input.js";
@@ -28,12 +29,12 @@ const idHelp = "repeat the command with the same ID, and it takes effect once";
 
 export function addValues(program: Command): void {
   program
-    .command("select <cases...>")
+    .command("select")
+    .argument("<cases...>", "'recv CHAN', 'send CHAN VALUE', 'after DURATION', 'at TIME' or 'default'")
     .description("wait for one of the cases. The exit code is its number, from 0")
     .option("--text", "values are text, not JSON")
-    .option("--wait <time>", waitHelp)
-    .option("--request-id <id>", idHelp)
-    .addHelpText("after", `\nExample:\n  slct select 'recv approvals' 'send audit {"a":1}' 'after 10s'`)
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
     .action(
       act(async (shell, cases, options) => {
         if (cases.length > casesMax) throw new UsageError(`a select has at most ${casesMax} cases here`);
@@ -49,8 +50,8 @@ export function addValues(program: Command): void {
     .command("send <chan> [value]")
     .description("send a value, or each line of the input")
     .option("--text", "values are text, not JSON")
-    .option("--wait <time>", waitHelp)
-    .option("--request-id <id>", idHelp)
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
     .action(
       act(async (shell, chan, value, options) => {
         const lines = value === undefined ? inputLines(shell.signal) : [value];
@@ -63,15 +64,15 @@ export function addValues(program: Command): void {
     .description("receive a value. The exit code is 1 if the channel is closed")
     .option("-f, --follow", "print a line for each value, until the channel is closed")
     .option("--text", "print text without quotes")
-    .option("--wait <time>", waitHelp)
-    .option("--request-id <id>", idHelp)
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
     .action(act((shell, chan, options) => repeatable(options, (id) => receive(shell, { ...options, chan, id }))));
 
   program
     .command("close <chan> [value]")
     .description("close a channel. Receivers get the value, now and later")
     .option("--text", "the value is text, not JSON")
-    .option("--request-id <id>", idHelp)
+    .option("--request-id <id>", idHelp, key)
     .action(
       act(async (shell, chan, value, { text, requestId }) => {
         const body = value === undefined ? {} : { Value: valueOf(value, text) };
@@ -88,10 +89,11 @@ interface One {
 
 /** Waits for one result. @throws SlctError `not_ready` when the time of `--wait` is over */
 async function run({ requester, call, patient }: Shell, { wait }: Options, { id: requestId, path, body }: One) {
-  const waited = await inLegs(requester, wait === undefined ? Infinity : timeOf(wait), async (leg) => {
+  const options = { requestId, ...(await patient()) };
+  const waited = await inLegs(requester, wait ?? Infinity, async (leg) => {
     const content = { waitMs: leg.waitMs, ...(body && { body: body(leg.elapsedMs) }) };
     try {
-      return (await call("POST", path, { requestId, ...patient, ...content })) as unknown as ResultOut;
+      return (await call("POST", path, { ...options, ...content })) as unknown as ResultOut;
     } catch (error) {
       if (isSlctError(error, "not_ready")) return undefined;
       throw error;
@@ -99,14 +101,6 @@ async function run({ requester, call, patient }: Shell, { wait }: Options, { id:
   });
   if (waited === undefined) throw new SlctError("not_ready", `nothing happened within ${wait}`, { status: 409 });
   return waited;
-}
-
-function timeOf(text: string): number {
-  try {
-    return durationMs(text);
-  } catch (error) {
-    throw new UsageError((error as Error).message, "A time is a number with a unit: --wait 10s");
-  }
 }
 
 type Channel = Options & { readonly chan: string; readonly id: string };

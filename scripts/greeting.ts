@@ -1,5 +1,5 @@
 /**
- * The first commands to try, which `npm start` and `npm run dev` print. A user can copy and run each of them.
+ * The first commands to try, which `npm start` prints. A user can copy and run each of them.
  */
 
 /** @param apis base URLs of the nodes, at least one */

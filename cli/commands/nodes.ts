@@ -1,0 +1,80 @@
+/**
+ * `slct dev`, `init`, `check`, `serve`, `restore` and `token new`: commands that work on this machine.
+ *
+ * They load the code of a node only when they run, so that all other commands start quickly.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import { whole } from "../arguments.js";
+import { exits } from "../errors.js";
+import { outputOf } from "../shell.js";
+import { newToken } from "../token.js";
+
+export function addNodes(program: Command): void {
+  program
+    .command("dev [node-flags...]")
+    .description("start a cluster on this machine, to try slct")
+    .option("--nodes <n>", "how many nodes (default: 1)", whole(1, 9))
+    .option("--port <port>", "port of the first node; the others follow (default: 8081)", whole(1, 65_000))
+    .option("--data <dir>", "keep the data here (default: delete it at the end)")
+    .allowUnknownOption()
+    .action(async (flags, options) => (await import("../local/dev.js")).dev(flags, options));
+  program
+    .command("init <machines...>")
+    .description("write settings and secrets for each machine: HOST, ID=HOST or ID=HOST:PORT=URL")
+    .option("--out <dir>", "where to write them", ".")
+    .option("--cluster-id <id>", "name of a new cluster (default: a random one)")
+    .option("--join <dir>", "the node joins a cluster: copy the rest from this folder of one of its nodes")
+    .action(async (hosts, options) => void process.stdout.write((await import("../init.js")).init(hosts, options)));
+  program
+    .command("check [node-flags...]")
+    .description("test the settings, disk, ports and clock of a node without starting it")
+    .option("--settings <file>", "read the SLCT_* variables from this file, not from the environment")
+    .allowUnknownOption()
+    .action(async (flags, { settings }, command) => {
+      process.exitCode = await (await import("../check.js")).check(outputOf(command), flags, settings);
+    });
+  // src/main.ts starts the node without this parser.
+  program
+    .command("serve [node-flags...]")
+    .description("run a node. `slct serve --help` explains its flags")
+    .action(() => program.error("error: serve must be the first argument"));
+  program
+    .command("restore")
+    .description("make the data directory for a node of a new cluster from a backup")
+    .requiredOption("--from <file>", "a file of `slct backup`")
+    .option("--check", "only read the file, and print what is in it")
+    .option("--settings <file>", "the slct.env of the node, in place of the following flags")
+    .option("--data-dir <dir>", "directory of the node, new or empty")
+    .option("--id <id>", "ID of the node")
+    .option("--cluster-id <id>", "ID of the new cluster, not that of the old one")
+    .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
+    // Scripts for release 0.1.0 expect this code for wrong flags.
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : exits.config))
+    .action(async (options) => {
+      process.umask(0o077);
+      await (await import("../backups.js")).restore(options);
+    });
+}
+
+export function addTokens(program: Command): void {
+  const prefixes = (text: string, earlier: string[] = []) => {
+    const given = text.split(",").filter(Boolean);
+    return [...earlier, ...given.map((prefix) => (prefix === "*" ? "" : prefix))];
+  };
+  const token = program.command("token").description("make tokens for clients");
+  token
+    .command("new <name>")
+    .description("print a token, which is stored nowhere, and its line for the file of --tokens-file")
+    .option("--read <prefixes>", "read states and channels whose names begin like this; '*' for all", prefixes)
+    .option("--write <prefixes>", "read and change them; a process named order needs order/", prefixes)
+    .option("--metrics", "read /metrics")
+    .option("--admin", "everything, also the members and backups")
+    .option("--rate <n>", "at most so many requests a second on each node", whole(1))
+    .option("--waits <n>", "at most so many requests that wait on each node", whole(1))
+    .option("--states <n>", "at most so many states", whole(1))
+    .action((name, rights, command) => {
+      const [made, out] = [newToken(name, rights), outputOf(command)];
+      process.stderr.write("The token, which is shown only now, and its line for the tokens file:\n");
+      return out.format === "json" ? out.json(made) : out.write(`${made.Token}\n${made.Line}\n`);
+    });
+}

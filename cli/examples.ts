@@ -1,0 +1,49 @@
+/**
+ * Examples for `--help`. The help of a command shows all lines that use it.
+ */
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+
+const examples = `
+slct dev --nodes 3 --data ./data
+slct select 'recv approvals' 'send audit {"a":1}' 'after 10s'
+slct send jobs '{"n":1}'
+slct send jobs --request-id import-7 < jobs.jsonl
+slct recv jobs --follow > done.jsonl
+slct close jobs
+slct state ls --status paused -o name | slct state resume -
+slct state get order/17 --watch
+slct state put cart-1 '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"till"}]}]}'
+slct state pause order/17 --reason 'wrong price' && slct state edit order/17
+slct state rm cart-1
+slct chan make jobs 100 && slct chan get jobs
+slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
+slct start order '{"total":30}' --id 17 && slct result order/17
+slct cancel order/17 --reason 'out of stock'
+slct vars order/17 --watch
+slct events --prefix order/ --follow
+slct wait --timeout 2m && slct status
+slct init 10.0.0.1 10.0.0.2 10.0.0.3 --out prod
+slct init n4=10.0.0.4 --join prod/n1 --out prod
+slct member add n4=10.0.0.4 && slct wait --healthy
+slct member move n3=10.0.0.9:7001=http://10.0.0.9:8081
+slct lead n2 && slct member rm n1
+slct backup prod.slctarc
+slct restore --from prod.slctarc --settings /etc/slct/slct.env
+slct bench --duration 30s --pairs 64
+slct check --settings /etc/slct/slct.env
+slct serve --id n1 --cluster-id test --data-dir data --callback-slots 0 --log-format text
+slct token new shop --write order/,paid-
+slct context set prod --endpoints 10.0.0.1:8081,10.0.0.2:8081 --token-file admin.token
+slct context use prod && slct context rm test && slct context ls
+source <(slct completion bash)
+source <(slct completion zsh)
+slct completion fish | source`.split("\n");
+
+export function addExamples(parent: CommandUnknownOpts, path = parent.name()): void {
+  for (const command of parent.commands) {
+    const words = `${path} ${command.name()}`;
+    const lines = examples.filter((line) => `${line} `.includes(`${words} `));
+    if (lines.length > 0) command.addHelpText("after", ["\nExamples:", ...lines].join("\n  "));
+    addExamples(command, words);
+  }
+}

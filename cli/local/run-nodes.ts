@@ -1,0 +1,90 @@
+/**
+ * Runs the nodes of a local cluster until the user stops them. It does not restart a node that dies.
+ */
+import type { ClusterFile } from "./cluster-file.js";
+import { isReady, leaderAt, poll } from "./cluster-status.js";
+import { isFree } from "./free-ports.js";
+import { logTail, startNode, type NodeProcess } from "./node-process.js";
+
+interface Run {
+  readonly dir: string;
+  readonly cluster: ClusterFile;
+  readonly flags: readonly string[];
+  readonly stopped: Promise<void>;
+  /** Start only this node. */
+  readonly only?: string | undefined;
+  /** Adds this node to the cluster, after its start. */
+  readonly join?: (() => Promise<void>) | undefined;
+}
+
+const readyMs = 60_000;
+/** An added node first copies all records, which can take long. */
+const joinMs = 24 * 3_600_000;
+const orphanCheckMs = 500;
+
+/** Calls `use` when all nodes serve requests, and stops them when it has ended. */
+export async function runNodes(
+  run: Run,
+  use: (nodes: readonly NodeProcess[], leader: string) => Promise<void>,
+): Promise<void> {
+  const nodes = await start(run);
+  let stopping = false;
+  for (const node of nodes) {
+    void node.ended.then((how) => {
+      if (!stopping) process.stderr.write(`node ${node.id} ended: ${how}; its log: ${node.logFile}\n`);
+    });
+  }
+  try {
+    await run.join?.();
+    const leader = await Promise.race([untilReady(nodes, run.join ? joinMs : readyMs), run.stopped]);
+    if (leader !== undefined) await use(nodes, leader);
+  } finally {
+    stopping = true;
+    await Promise.all(nodes.map((node) => node.stop()));
+  }
+}
+
+/** Resolves on a signal, and `withParent` also at the end of the parent process. */
+export function untilStopped({ withParent }: { readonly withParent: boolean }): Promise<void> {
+  const parent = process.ppid;
+  return new Promise((resolve) => {
+    // A terminal and npm may both send a signal. The second one must not end this process before the nodes have stopped.
+    for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => resolve());
+    if (withParent) setInterval(() => process.ppid !== parent && resolve(), orphanCheckMs).unref();
+  });
+}
+
+async function start({ dir, cluster, flags, only }: Run): Promise<NodeProcess[]> {
+  const members = cluster.members.filter(({ id }) => only === undefined || id === only);
+  if (members.length === 0) {
+    throw new Error(`there is no node ${only}; the nodes are ${cluster.members.map(({ id }) => id).join(", ")}`);
+  }
+  for (const { id, apiPort, peerPort } of members) {
+    for (const port of [apiPort, peerPort]) {
+      if (!(await isFree(port)))
+        throw new Error(`port ${port} of node ${id} is in use: is the cluster running already?`);
+    }
+  }
+  return members.map((member) => startNode(dir, cluster, member, flags));
+}
+
+/**
+ * @returns the leader's ID
+ * @throws Error with the last log lines of a node that does not become ready
+ */
+async function untilReady(nodes: readonly NodeProcess[], withinMs: number): Promise<string> {
+  const deadline = performance.now() + withinMs;
+  const leaders = nodes.map(async (node) => {
+    let end: string | undefined;
+    void node.ended.then((how) => (end = how));
+    const leader = await poll(
+      async () => end ?? ((await isReady(node.api)) ? await leaderAt(node.api) : undefined),
+      deadline - performance.now(),
+    );
+    if (end === undefined && leader !== undefined) return leader;
+    const why = end === undefined ? `is not ready after ${withinMs / 1000} s` : `ended at once (${end})`;
+    throw new Error(`node ${node.id} ${why}; the end of ${node.logFile}:\n${logTail(node)}`);
+  });
+  const [leader = ""] = (await Promise.all(leaders)).slice(-1);
+  return leader;
+}
