@@ -8,7 +8,6 @@ import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
-import { parseTokens } from "../api/access/tokens.js";
 import { urlHost } from "../api/addresses.js";
 import type { NodeConfig } from "../cluster/config.js";
 import { findIdentity } from "../cluster/disk/identity.js";
@@ -16,6 +15,7 @@ import { skewMsMax } from "../cluster/health/cluster-clock.js";
 import { spaceOf } from "../cluster/health/disk-space.js";
 import { parsePeerKeys } from "../cluster/peers/keys.js";
 import { parseConfig } from "../src/config.js";
+import { readTokens } from "../src/tokens.js";
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
@@ -46,7 +46,7 @@ export async function check(out: Output, argv: readonly string[], settings?: str
       if (doubts.length > 0) throw new Warning(doubts.join("; "));
       return `node ${id} of cluster ${node.clusterId}`;
     },
-    ...(tokensFile && { tokens: () => `${parseTokens(readText(tokensFile)).length} in ${tokensFile}` }),
+    ...(tokensFile && { tokens: () => `${readTokens(readText(tokensFile)).length} in ${tokensFile}` }),
     ...(peerKeyFile && { "peer keys": () => `${parsePeerKeys(readText(peerKeyFile)).length} in ${peerKeyFile}` }),
     ...(tls && { certificate: () => checkCertificate({ cert: readText(tls[0]), key: readText(tls[1]) }) }),
     disk: () => checkDisk(node),

@@ -1,11 +1,11 @@
 /**
  * The command `slct`: all commands, their common options, and the end with an exit code.
  */
-import tab from "@bomb.sh/tab/commander";
 import { Command, CommanderError, Option } from "@commander-js/extra-typings";
 import { flagOf, options } from "../src/options.js";
 import { onSignal } from "../src/signals.js";
 import { addCluster } from "./commands/cluster.js";
+import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addNodes, addTokens } from "./commands/nodes.js";
 import { addEvents, addProcesses } from "./commands/processes.js";
@@ -39,7 +39,7 @@ export function buildProgram(): Command {
     .exitOverride();
   for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(program.commandsGroup(title));
   program.helpCommand("help [command]", "show the options of a command, with examples");
-  tab(program as never, { completionCommandName: "completion" });
+  addCompletion(program);
   addExamples(program);
   const flags = [...Object.keys(options), "version"].map((name) => `--${flagOf(name)}`).join(" ");
   return program.addHelpText(
