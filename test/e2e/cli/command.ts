@@ -2,7 +2,8 @@
  * Runs the command `slct` as a shell does: arguments and input go in, output and the exit code come out.
  */
 import { spawn, type ChildProcess } from "node:child_process";
-import { text } from "node:stream/consumers";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export interface Ran {
@@ -13,6 +14,8 @@ export interface Ran {
 
 export interface Started extends PromiseLike<Ran> {
   readonly child: ChildProcess;
+  /** What it has printed so far. */
+  readonly printed: Pick<Ran, "out" | "err">;
 }
 
 export const program = fileURLToPath(new URL("../../../dist/src/main.js", import.meta.url));
@@ -27,8 +30,17 @@ export function slct(
   const env = { PATH: process.env["PATH"], HOME: "/nonexistent", SLCT_ENDPOINTS: endpoints, ...variables };
   const child = spawn(process.execPath, [program, ...args], { env });
   child.stdin.on("error", () => undefined).end(input);
-  const ended = new Promise<number | null>((resolve) => child.on("close", resolve));
-  const ran = Promise.all([ended, text(child.stdout).catch(() => ""), text(child.stderr)]);
-  const done = ran.then(([code, out, err]) => ({ code, out, err }));
-  return { child, then: (...next) => done.then(...next) };
+  const printed = { out: "", err: "" };
+  child.stdout.setEncoding("utf8").on("data", (text: string) => (printed.out += text));
+  child.stderr.setEncoding("utf8").on("data", (text: string) => (printed.err += text));
+  const done = new Promise<Ran>((resolve) => child.on("close", (code) => resolve({ code, ...printed })));
+  return { child, printed, then: (...next) => done.then(...next) };
+}
+
+/** Variables for a shell that has `slct` in its path, and its home in `dir`. */
+export function shellVariables(dir: string): Record<string, string> {
+  const bin = join(dir, "bin");
+  mkdirSync(bin, { recursive: true });
+  writeFileSync(join(bin, "slct"), `#!/bin/sh\nexec "${process.execPath}" "${program}" "$@"\n`, { mode: 0o755 });
+  return { PATH: `${bin}:${process.env["PATH"]}`, HOME: dir };
 }

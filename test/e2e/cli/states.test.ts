@@ -57,7 +57,7 @@ test("a state is stored, shown, changed in an editor, and deleted", async () => 
   expect(shown).toMatch(/^cart-1: waiting for \d+ s, version 1\n/);
   expect(shown).toContain(`${cases}data: {"total":30.0,"\\u001b":1}\n`);
   expect(await outputOf("state", "ls", "--prefix", "cart-", "--status", "waiting")).toMatch(
-    /^ID {6}STATUS {3}FOR {2}WAITS FOR\ncart-1 {2}waiting {2}\d s {2}<-till \| <-at/,
+    /^ID {6}STATUS {3}FOR +WAITS FOR\ncart-1 {2}waiting {2}\d+ s {2}<-till \| <-at/,
   );
 
   const editor = join(dir, "editor");
@@ -78,7 +78,7 @@ test("a state is stored, shown, changed in an editor, and deleted", async () => 
   rmSync(join(kept, ".."), { recursive: true });
 
   const { code, err } = await piped("cart-1\r\ncart-2\ncart-3\n", "state", "rm", "-");
-  expect([code, err]).toEqual([66, "slct: there is no state cart-3\n"]);
+  expect([code, err]).toEqual([66, expect.stringMatching(/^slct: there is no state cart-3\n.*slct state ls/)]);
   expect(await outputOf("state", "ls", "--prefix", "cart-")).toBe("");
 });
 
@@ -99,6 +99,11 @@ test("a channel is made, shown and deleted", async () => {
   expect(await outputOf("chan", "ls", "--prefix", "box")).toMatch(/^CHAN .*\nbox {3}1\/3 /);
   expect(JSON.parse(await outputOf("chan", "get", "box"))).toMatchObject({ Chan: "box", Buffer: 3, Values: 1 });
   expect(await slct("chan", "rm", "box")).toMatchObject({ code: 73, err: "slct: channel box has waiters or values\n" });
+  await slct("recv", "box");
+  const closed = () => outputOf("chan", "ls", "--prefix", "box", "--before", "2099-01-01", "-o", "name");
+  expect(await closed()).toBe("");
+  await slct("close", "box");
+  expect(await piped(await closed(), "chan", "rm", "-")).toEqual({ code: 0, out: "box\n", err: "" });
 });
 
 test("a process is started, watched, and ends", async () => {
@@ -112,6 +117,7 @@ test("a process is started, watched, and ends", async () => {
   expect(await slct("result", "order/2")).toEqual({ code: 1, out: "", err: "slct: too little\n" });
   expect((await slct("result", "order/3", "--wait", "1ms")).code).toBe(75);
   expect((await slct("cancel", "order/3")).code).toBe(0);
+  expect((await slct("result", "order/3")).code).toBe(1);
   expect((await slct("cancel", "order/3")).code).toBe(1);
   expect((await slct("events", "--prefix", "order/1")).out).toMatch(/T.*Z +\d+ +state.created +order\/1\n/);
 });

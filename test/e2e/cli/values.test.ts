@@ -48,10 +48,6 @@ test.each([
     ["send", "jobs", "1", "--wait", "1ms"],
     [75, "slct: nothing happened within 1ms"],
   ],
-  [
-    ["send", "jobs", "1", "--endpoints", "http://127.0.0.1:1"],
-    [69, "slct: http://127.0.0.1:1 cannot be reached"],
-  ],
 ])("%j is refused", async (args, expected) => {
   expect(codeAnd(await slct(...args))).toEqual(expected);
 });

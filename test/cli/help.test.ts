@@ -1,0 +1,18 @@
+import { readFileSync } from "node:fs";
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { expect, test } from "vitest";
+import { buildProgram } from "../../cli/program.js";
+
+const manual = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8");
+
+function commandsOf(parent: CommandUnknownOpts, path: string): [string, CommandUnknownOpts][] {
+  if (parent.commands.length === 0) return [[path, parent]];
+  return parent.commands.flatMap((one) => (one.name() === "complete" ? [] : commandsOf(one, `${path} ${one.name()}`)));
+}
+
+test.each(commandsOf(buildProgram(), "slct"))("%s has an example, and is in the manual", (path, command) => {
+  let help = "";
+  command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+  expect(help.split("\nExample")[1]).toContain(path);
+  expect(manual).toContain(path);
+});

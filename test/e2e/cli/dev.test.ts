@@ -1,0 +1,69 @@
+/**
+ * `slct dev`, and commands whose node goes away and comes back.
+ */
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { freeRun, isFree } from "../../../cli/local/free-ports.js";
+import { runAll } from "../console.js";
+import { waitFor } from "../harness.js";
+import { shellVariables, slct as run, type Started } from "./command.js";
+
+const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
+const port = await freeRun(3);
+const env = { ...shellVariables(dir), SLCT_ENDPOINTS: `127.0.0.1:${port}` };
+afterAll(() => rmSync(dir, { recursive: true }));
+
+function slct(...args: string[]): Started {
+  const started = run(env.SLCT_ENDPOINTS, args);
+  onTestFinished(async () => void (await interrupt(started)));
+  return started;
+}
+
+async function interrupt(started: Started): Promise<number | null> {
+  started.child.kill("SIGINT");
+  return (await started).code;
+}
+
+const prints = ({ printed }: Started, text: string) => waitFor(text, () => (printed.out + printed.err).includes(text));
+
+test("the three lines of `slct dev` work, and nothing stays behind", async () => {
+  const dev = slct("dev", "--nodes", "3", "--port", `${port}`);
+  await prints(dev, "after 10s");
+  const lines = dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [];
+  expect((await runAll(lines, dir, env))[2]).toContain('"Data":{"n":1}');
+  expect((await slct("status", "-o", "name")).out).toBe("n1\nn2\nn3\n");
+  expect((await slct("bench", "--duration", "200ms", "--pairs", "4")).out).toMatch(/^[1-9]\d* values, \d+ a second/);
+  expect((await slct("chan", "ls", "-o", "name")).out).toBe("jobs\n");
+  const second = await slct("dev", "--port", `${port}`);
+  expect([second.code, second.err]).toEqual([64, expect.stringMatching(/in use\n.*slct dev --port/)]);
+
+  const data = /Data: (.*?),/.exec(dev.printed.out)?.[1] ?? "";
+  expect(existsSync(data)).toBe(true);
+  expect(await interrupt(dev)).toBe(0);
+  expect([existsSync(data), await isFree(port)]).toEqual([false, true]);
+});
+
+test("--data keeps the data, and the CI job of the manual and --watch outlive an outage", async () => {
+  const data = join(dir, "我的 data");
+  const dev = slct("dev", "--data", data, "--port", `${port}`, "--log-format", "text");
+  await prints(dev, "slct is running");
+  const page = readFileSync(new URL("../../../docs/cli.md", import.meta.url), "utf8");
+  const script = /```sh\n(chosen=0\n[^]*?)```/.exec(page)?.[1] ?? "";
+  const job = runAll([`(set -e\n${script}); echo $?`], dir, { ...env, BUILD: "7" });
+  await slct("chan", "make", "kept", "1");
+  const watch = slct("chan", "ls", "--watch");
+  await prints(watch, "approve/7");
+  await interrupt(dev);
+  await prints(watch, "cannot be reached");
+  const log = readFileSync(join(data, "n1/node.log"), "utf8");
+  expect(log).toMatch(/^\d{4}-\S+Z INFO {2}serving nodeId=n1 event=serving api=http/m);
+
+  await prints(slct("dev", "--data", data), "slct is running");
+  await slct("send", "kept", "1");
+  await prints(watch, "1/1");
+  await slct("close", "cancel/7");
+  expect((await job)[0]).toMatch(/"Case":1.*\ncancelled\n1\n$/);
+  expect(await interrupt(watch)).toBe(130);
+});
