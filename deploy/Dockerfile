@@ -12,11 +12,11 @@ FROM node:22-slim
 COPY --from=build /build/package /opt/slct
 RUN ln -s /opt/slct/dist/src/main.js /usr/local/bin/slct && install -d -o 10001 -g 10001 -m 700 /var/lib/slct
 USER 10001:10001
-ENV SLCT_DATA_DIR=/var/lib/slct SLCT_HOST=0.0.0.0 SLCT_PORT=8081
+ENV SLCT_DATA_DIR=/var/lib/slct SLCT_HOST=0.0.0.0
 VOLUME /var/lib/slct
 EXPOSE 8081 7001
 # It does not ask /readyz: a node without a leader needs the other nodes, not a restart.
 HEALTHCHECK --interval=10s --start-period=60s \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.SLCT_PORT}/healthz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.SLCT_PORT ?? 8081}/healthz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["slct"]
 CMD ["serve"]

@@ -1,9 +1,6 @@
 # Three nodes on one machine, with the settings of `slct init n1 n2 n3 --out settings`: docs/production.md.
 x-node: &node
   image: slct:0.2.0
-  environment:
-    SLCT_HOST: 0.0.0.0
-    SLCT_PEER_LISTEN: 0.0.0.0:7001
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

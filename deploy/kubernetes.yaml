@@ -56,11 +56,8 @@ spec:
           image: slct:0.2.0
           # Each pod has its own file, because a pod that lost its volume keeps its name but needs a new node ID.
           command: [node, "--env-file=/etc/slct/$(POD).env", /usr/local/bin/slct, serve]
-          # These variables win over the file.
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: SLCT_HOST, value: 0.0.0.0 }
-            - { name: SLCT_PEER_LISTEN, value: "0.0.0.0:7001" }
           ports: [{ name: api, containerPort: 8081 }, { name: peer, containerPort: 7001 }]
           # After a crash the start may have to check all records.
           startupProbe: { httpGet: { path: /healthz, port: api }, periodSeconds: 2, failureThreshold: 900 }

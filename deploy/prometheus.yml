@@ -5,7 +5,7 @@ scrape_configs:
   - job_name: slct
     scrape_interval: 15s
     # The token of `slct token new prometheus --metrics`.
-    authorization: { credentials_file: slct.token }
+    authorization: { credentials_file: prometheus.token }
     static_configs:
       - targets: ["10.0.0.1:8081", "10.0.0.2:8081", "10.0.0.3:8081"]
         labels: { cluster: prod }

@@ -72,7 +72,7 @@ async function promtool(command: string, content: object): Promise<string> {
 testWith(["promtool"], "Prometheus accepts its settings and the rules", async () => {
   const dir = scratch();
   cpSync(deployFile("."), dir, { recursive: true });
-  writeFileSync(join(dir, "slct.token"), "token");
+  writeFileSync(join(dir, "prometheus.token"), "token");
   const { stdout } = await run("promtool", ["check", "config", join(dir, "prometheus.yml")]);
   expect(stdout).toContain(`${rules.length} rules found`);
 });

@@ -7,6 +7,7 @@ import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freeRun } from "../../cli/local/free-ports.js";
 import { builtFile, projectDir } from "../../cli/local/project.js";
+import { waitFor } from "../e2e/harness.js";
 import { run } from "./files.js";
 
 const names = ["slct", "slct-sdk"];
@@ -25,14 +26,14 @@ beforeAll(async () => {
     await inApp(name, "npm", "install", "--prefer-offline", "--ignore-scripts", builtFile(`packages/${file}`));
   };
   await Promise.all(names.map(install));
-});
+}, 180_000);
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 const installed = (name: string) =>
   readdirSync(join(dir, name, "node_modules", name), { recursive: true, encoding: "utf8" });
 
 test("slct has the manual and the production files, and no tests or leftovers of older builds", () => {
-  expect(installed("slct")).toEqual(expect.arrayContaining(["docs/operations.md", "deploy/slct.service"]));
+  expect(installed("slct")).toEqual(expect.arrayContaining(["docs/production.md", "deploy/slct.service"]));
   expect(installed("slct").filter((file) => /(^|\/)(test|sim|chaos)\/|orphan\./.test(file))).toEqual([]);
 });
 
@@ -69,30 +70,35 @@ test("programs compile as ES modules and as CommonJS, with the declarations of b
   expect(await printed).toMatchObject({ stdout: "" });
 });
 
-test("the installed command runs a node, and slct-sdk talks to it", async () => {
+test("slct dev runs from the package, the lines that it prints work, and slct-sdk talks to it", async () => {
   const port = String(await freeRun(1));
-  const flags = [
-    "--id",
-    "n1",
-    "--cluster-id",
-    "packages",
-    "--data-dir",
-    "data",
-    "--port",
-    port,
-    "--callback-slots",
-    "0",
-  ];
-  const node = spawn(join("node_modules", ".bin", "slct"), flags, { cwd: join(dir, "slct"), stdio: "ignore" });
-  const ended = once(node, "exit");
+  const dev = spawn("node_modules/.bin/slct", ["dev", "--port", port], { cwd: join(dir, "slct") });
+  const ended = once(dev, "exit");
+  let printed = "";
+  dev.stdout.on("data", (piece: Buffer) => (printed += piece.toString()));
   try {
+    const lines = await waitFor("the lines to copy", () => printed.match(/(?<=^ +(npx )?)slct .+$/gm) ?? undefined);
+    expect(lines).toHaveLength(3);
+    expect(await inApp("slct", "npx", "--call", lines.join(" && "))).toContain('{"n":1}');
     const program = `
       import { createClient } from "slct-sdk/client";
       const client = createClient("http://127.0.0.1:${port}");
       console.log((await client.putState("a", {})).Status);`;
     expect(await inApp("slct-sdk", process.execPath, "--input-type=module", "--eval", program)).toBe("done");
   } finally {
-    node.kill();
+    dev.kill();
   }
   expect(await ended).toEqual([0, null]);
+});
+
+test("slct/testing runs a process that was defined with slct-sdk", async () => {
+  const program = `
+    import { createTestCluster } from "slct/testing";
+    import { process } from "../slct-sdk/node_modules/slct-sdk/dist/sdk/sdk.js";
+    const double = process("double", { version: 1 }, (p, n) => p.step("double", () => 2 * n));
+    const cluster = createTestCluster();
+    cluster.worker({ processes: [double] });
+    console.log(String(await cluster.complete(cluster.client.result(await cluster.client.start(double, 21)))));
+    await cluster.close();`;
+  expect(await inApp("slct", process.execPath, "--input-type=module", "--eval", program)).toBe("42");
 });

@@ -33,11 +33,10 @@ testWith(["docker-compose"], "Compose accepts its file, and gives each node its 
   copyFileSync(deployFile("compose.yaml"), join(dir, "compose.yaml"));
   for (const id of ids) {
     mkdirSync(join(dir, "settings", id), { recursive: true });
-    writeFileSync(join(dir, "settings", id, "slct.env"), `SLCT_ID=${id}\nSLCT_HOST=${id}\n`);
+    writeFileSync(join(dir, "settings", id, "slct.env"), `SLCT_ID=${id}\n`);
   }
   const { stdout } = await run("docker-compose", ["config"], { cwd: dir });
-  for (const id of ids)
-    expect(parse(stdout)).toMatchObject({ services: { [id]: { environment: { SLCT_ID: id, SLCT_HOST: "0.0.0.0" } } } });
+  for (const id of ids) expect(parse(stdout)).toMatchObject({ services: { [id]: { environment: { SLCT_ID: id } } } });
 });
 
 testWith(["kube-apiserver", "etcd"], "Kubernetes accepts the manifests in a restricted namespace", async () => {
