@@ -20,20 +20,20 @@ import { ref } from "./bodies.js";
 import { Type, type Schema, type Static } from "./schema.js";
 import type { CallbackBody } from "./requests.js";
 
-const text = Type.String();
-const whole = Type.Integer();
-const ms = Type.Integer({ description: "Unix milliseconds." });
-const yes = Type.Boolean();
-const maybe = Type.Optional;
+export const text = Type.String();
+export const whole = Type.Integer();
+export const ms = Type.Integer({ description: "Unix milliseconds." });
+export const yes = Type.Boolean();
+export const maybe = Type.Optional;
 const op = Type.Enum([1, 2, 3, 4]);
-const status = Type.Enum(["waiting", "pending", "running", "done", "failed", "paused"], { type: "string" });
+export const status = Type.Enum(["waiting", "pending", "running", "done", "failed", "paused"], { type: "string" });
 const chan = Type.Unsafe<string | number | null>({ type: ["string", "number", "null"] });
-const cursor = Type.Unsafe<string | null>({
+export const cursor = Type.Unsafe<string | null>({
   type: ["string", "null"],
   description: "Pass it as cursor for the rest; null at the end.",
 });
 const json = (description = "Any JSON, exactly as it was put.") => maybe(Type.Unsafe<Json>({ description }));
-const list = <T extends Schema>(items: T) => Type.Unsafe<readonly Static<T>[]>({ type: "array", items });
+export const list = <T extends Schema>(items: T) => Type.Unsafe<readonly Static<T>[]>({ type: "array", items });
 
 // --------------------------------------------------------------------------------------------------------- states
 

@@ -13,7 +13,7 @@ import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
 import type { Drain } from "./drain.js";
 import type { ApiMetrics } from "./metrics.js";
-import type { Access } from "./access/access.js";
+import type { Access, Caller } from "./access/access.js";
 import type { PageGuard } from "./page-guard.js";
 import { refusalError } from "./problem.js";
 import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
@@ -41,6 +41,8 @@ export interface Api {
 
 export interface Exchange {
   readonly api: Api;
+  /** Absent if the request needs no token. */
+  readonly caller?: Caller | undefined;
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
   /** Parameters of the path, percent-decoded once. */

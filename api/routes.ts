@@ -6,6 +6,7 @@ import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
 import type { Handler } from "./exchange.js";
+import { getToken, inspect } from "./handlers/inspection.js";
 import { lockState, pauseState, pollStates, unlockState } from "./handlers/lease.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "./handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
@@ -58,6 +59,15 @@ export const routes: readonly Route[] = [
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
   { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
+  { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
+  { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },
+  { path: "/channel/:chan/traffic", right: "names", methods: { GET: inspect("traffic") } },
+  { path: "/channel/:chan/waiters", right: "names", methods: { GET: inspect("waiters") } },
+  { path: "/channel/:chan/values", right: "names", methods: { GET: inspect("values") } },
+  { path: "/findings", right: "names", methods: { GET: inspect("findings") } },
+  { path: "/waits", right: "names", methods: { GET: inspect("groups") } },
+  { path: "/timers", right: "names", methods: { GET: inspect("timers") } },
+  { path: "/token", right: "token", methods: { GET: getToken } },
   { path: "/cluster", right: "admin", methods: { GET: getCluster } },
   { path: "/cluster/members", right: "admin", methods: { POST: addMember } },
   { path: "/cluster/members/:node", right: "admin", methods: { PUT: moveMember, DELETE: removeMember } },

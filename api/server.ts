@@ -123,7 +123,7 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
     const { query, ignored } = parseQuery(req.url, parameters);
     warnIgnored(res, ignored);
     const params = req.params as Readonly<Record<string, string>>;
-    const reply = await handler({ api: apiFor(api, caller), req, res, params, query }).finally(() => {
+    const reply = await handler({ api: apiFor(api, caller), caller, req, res, params, query }).finally(() => {
       if (api.drain.begun) res.shouldKeepAlive = false;
     });
     if (caller && reply && isChange && reply.changed !== false) audit(api, caller, req, reply);

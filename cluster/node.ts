@@ -4,6 +4,7 @@
  */
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../src/select/command.js";
+import type * as out from "../src/select/inspect/answers.js";
 import type { Answer, AnswerOf, EventType, Outcome } from "../src/select/outcome.js";
 import type { Raw, Chan, Ref, State, Status } from "../src/select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
@@ -33,6 +34,8 @@ export interface Node {
   /** The state with a page of its journal. */
   journal(id: string, page: JournalRange, freshness: Freshness): Promise<Reading<JournalRecord>>;
   chan(id: string, freshness: Freshness): Promise<Reading<ChanRecord>>;
+  /** Without a record if there is no such state. @throws SlctError as {@link fresh}, `overloaded` */
+  inspect(question: Question, freshness: Freshness): Promise<Reading<Inspection>>;
   /**
    * States in ID order from after `cursor`; stops after `limit` hits or a bounded scan, then `cursor` is set. Local, as
    * all that follow: call {@link fresh} first.
@@ -141,6 +144,29 @@ export interface ChanRecord {
   readonly chan: Chan;
   readonly oldestWaiterMs?: number;
 }
+
+/** One of the reads of docs/api/inspection.md. */
+export interface Question {
+  readonly kind: "why" | "history" | "traffic" | "waiters" | "values" | "findings" | "groups" | "timers";
+  /** The state, the channel, or the prefix of a list. */
+  readonly name: string;
+  readonly cursor?: string;
+  readonly limit: number;
+  /** Shorter waits are no findings. */
+  readonly olderMs: number;
+  /** Prefixes of the names that the answer may show. Absent: all. */
+  readonly visible?: readonly string[];
+}
+
+export type Inspection =
+  | out.WhyOut
+  | out.HistoryOut
+  | out.TrafficOut
+  | out.WaitersOut
+  | out.ValuesOut
+  | out.FindingsOut
+  | out.GroupsOut
+  | out.TimersOut;
 
 /** A record as of `index`. */
 export interface Reading<T> {

@@ -8,9 +8,10 @@ import { SlctError } from "../src/errors.js";
 import type { Command } from "../src/select/command.js";
 import { keys } from "../src/select/keys.js";
 import type { AnswerOf } from "../src/select/outcome.js";
-import type { Ref } from "../src/select/types.js";
+import type { Meta, Ref } from "../src/select/types.js";
+import { versionOf } from "../src/select/version.js";
 import type { MembershipRequest } from "./links.js";
-import type { Committed, Event, Freshness, JournalRange, Node, Until, Waitable } from "./node.js";
+import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
 
@@ -54,14 +55,14 @@ export class RestartingNode implements Node {
   }
 
   async submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    return this.#serving().submit(command);
+    return this.#serving().submit(this.#inVersion(command));
   }
 
   async submitAndWait<C extends Waitable>(
     build: (ref: Ref) => C,
     options: { readonly waitMs: number; readonly signal: AbortSignal },
   ): Promise<Committed<AnswerOf<C>>> {
-    return this.#serving().requests.waits.submit(build, options);
+    return this.#serving().requests.waits.submit((ref) => this.#inVersion(build(ref)), options);
   }
 
   async fresh(freshness: Freshness): Promise<void> {
@@ -82,6 +83,11 @@ export class RestartingNode implements Node {
   async chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
     await this.fresh(freshness);
     return readingOf(this.appliedIndex, readChan(this.#serving().store, id));
+  }
+
+  async inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {
+    await this.fresh(freshness);
+    return this.#serving().requests.inspector.inspect(question, freshness, this.appliedIndex);
   }
 
   async states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {
@@ -157,6 +163,13 @@ export class RestartingNode implements Node {
       // A process that is to end leaves the installation to the next one.
       .then(() => (this.#closing ? undefined : this.#open()))
       .catch(this.#options.onFatal);
+  }
+
+  /** Commands of cluster version 1 do not name the worker. */
+  #inVersion<C extends Command>(command: C): C {
+    if (!("worker" in command) || versionOf(this.#replica?.store.get(keys.meta) as Meta | undefined) > 1)
+      return command;
+    return Object.fromEntries(Object.entries(command).filter(([member]) => member !== "worker")) as C;
   }
 
   #present(): Replica {

@@ -8,7 +8,7 @@ import { HttpRefusal } from "../problem.js";
 import { Budget } from "./budget.js";
 import { GuardedNode } from "./guarded-node.js";
 import type { TokenList } from "./token-list.js";
-import type { Token } from "./tokens.js";
+import type { Rights, Token } from "./tokens.js";
 
 /**
  * What a route needs. `open`: no token. `token`: any. `names`: the names that it uses are checked where it uses them
@@ -19,6 +19,7 @@ export type Right = "open" | "token" | "names" | "metrics" | "admin";
 export interface Caller {
   /** Of the token. */
   readonly name: string;
+  readonly rights: Rights;
   readonly node: Node;
 }
 
@@ -57,7 +58,7 @@ export class Access {
     budget.request();
     if (!rights.admin && (right === "admin" || (right === "metrics" && !rights.metrics)))
       throw new SlctError("forbidden", `The token ${name} has no right ${right}.`);
-    return { name, node: changes ? changing : reading };
+    return { name, rights, node: changes ? changing : reading };
   }
 
   #use(token: Token): Used {

@@ -1,7 +1,7 @@
 /**
  * The node as a token may use it: it checks the names in every command and every read, so that no route can forget to.
  */
-import type { Committed, Freshness, JournalRange, Node, Until, Waitable } from "../../cluster/node.js";
+import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../src/select/command.js";
 import type { AnswerOf } from "../../src/select/outcome.js";
 import type { Ref } from "../../src/select/types.js";
@@ -70,6 +70,12 @@ export class GuardedNode implements Node {
   async chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
     checkRead(this.#token, this.#changes, id);
     return this.#node.chan(id, freshness);
+  }
+
+  async inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {
+    checkRead(this.#token, this.#changes, question.name);
+    const { admin, read, write } = this.#token.rights;
+    return this.#node.inspect(admin ? question : { ...question, visible: [...read, ...write] }, freshness);
   }
 
   async states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {

@@ -5,7 +5,7 @@ import type { Command } from "../../src/select/command.js";
 import { accepted, bodyOf, chunks, etag, json, reachMinIndex, signalOf, targetOf, waitMsOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { listChunks } from "../wire/json-writer.js";
-import { clamp, msOf, ranges, wholeOf } from "../wire/query.js";
+import { clamp, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { handOutChunks } from "../wire/answers.js";
@@ -16,6 +16,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const waitMs = waitMsOf(exchange);
   const max = wholeOf(query, "max", ranges.max);
   const leaseMs = msOf(query, "lease");
+  const worker = workerOf(exchange.req);
   await reachMinIndex(exchange);
   const committed = await api.node.submitAndWait(
     (ref) => ({
@@ -26,6 +27,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
       leaseMs,
       park: waitMs > 0,
       ref,
+      worker,
     }),
     { waitMs, signal: signalOf(exchange) },
   );
@@ -42,7 +44,8 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const body = await bodyOf(exchange, "LockBody");
   const forMs = Math.round(clamp(body.For ?? ranges.lease.default, ranges.lease) * 1000);
   await reachMinIndex(exchange);
-  const committed = await api.node.submit(lockCommand(body, { id, given, forMs }));
+  const command = lockCommand(body, { id, given, forMs });
+  const committed = await api.node.submit({ ...command, worker: workerOf(exchange.req) });
   const { answer } = accepted(committed);
   if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
   const [handOut] = answer.handOuts;

@@ -22,7 +22,7 @@ import { reachMinIndex, signalOf, waitMsOf, targetOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { checkUpgraded } from "../upgraded.js";
 import { listChunks } from "../wire/json-writer.js";
-import { cursorOf, cursorText, filterOf, flagOf, limitOf, msOf, wholeOf } from "../wire/query.js";
+import { cursorOf, cursorText, filterOf, flagOf, limitOf, msOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { namePrefix, pathChan, refuse } from "../wire/values.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
@@ -48,7 +48,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   await reachMinIndex(exchange);
   await giveWay(exchange);
   const committed = query.has("wait")
-    ? await api.node.submitAndWait((ref) => ({ ...command, wait: { ref, leaseMs } }), {
+    ? await api.node.submitAndWait((ref) => ({ ...command, worker: workerOf(exchange.req), wait: { ref, leaseMs } }), {
         waitMs,
         signal: signalOf(exchange),
       })

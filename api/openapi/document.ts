@@ -3,6 +3,7 @@
  */
 import type { ErrorCode } from "../../src/errors.js";
 import { examples } from "./examples.js";
+import { inspectionSchemas } from "./inspection.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
 import { problems } from "../problem.js";
@@ -16,6 +17,10 @@ const tags: Readonly<Record<string, string>> = {
   channel: "Channels",
   select: "Channels",
   events: "Events",
+  findings: "Inspection",
+  waits: "Inspection",
+  timers: "Inspection",
+  token: "Inspection",
   cluster: "Cluster",
   healthz: "Monitoring",
   readyz: "Monitoring",
@@ -45,7 +50,7 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: { ...bodySchemas, ...answerSchemas }, parameters },
+    components: { schemas: { ...bodySchemas, ...answerSchemas, ...inspectionSchemas }, parameters },
   };
 }
 

@@ -68,6 +68,7 @@ export const parameters = {
   from: query("from", index, "Position of the first entry; default 0."),
   force: query("force", { type: "boolean" }, "Delete without holding the lock."),
   delay: query("delay", ranged("number", ranges.delay), "Seconds until it is pending again."),
+  older: query("older", ranged("number", ranges.older), "Seconds. Shorter waits are no findings."),
   consistency: query("consistency", { enum: ["linearizable", "stale"] }, "stale reads what this node has."),
   RequestId: header(
     "Request-Id",
@@ -77,6 +78,7 @@ export const parameters = {
   IfMatch: header("If-Match", text, 'The version that is expected, in quotes: "12".'),
   IfNoneMatch: header("If-None-Match", text, "The version that the client has, in quotes."),
   SlctLock: header("Slct-Lock", text, "The lock, if it is not in the body."),
+  SlctWorker: header("Slct-Worker", text, "The name of the worker in the history of a state; default its address."),
   SlctMinIndex: header("Slct-Min-Index", index, "Wait until this node has applied this index."),
   LastEventId: header("Last-Event-ID", index, "Resumes a stream."),
 } satisfies Record<string, Parameter>;

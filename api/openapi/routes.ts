@@ -4,9 +4,10 @@
 import type { ErrorCode } from "../../src/errors.js";
 import type { BodyName } from "../bodies.js";
 import type { answerSchemas } from "../contract.js";
+import type { inspectionSchemas } from "./inspection.js";
 import type { parameters } from "./parameters.js";
 
-type AnswerName = keyof typeof answerSchemas;
+type AnswerName = keyof typeof answerSchemas | keyof typeof inspectionSchemas;
 
 export interface RouteDoc {
   readonly summary: string;
@@ -33,7 +34,7 @@ const resolved = ["already_resolved", "exists", "closed"] as const;
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "GET /state/poll": {
     summary: "Take pending states without callback, oldest first; waits for one if there is none.",
-    parameters: ["prefix", "wait", "max", "lease", "SlctMinIndex"],
+    parameters: ["prefix", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],
     answers: { 200: "HandOuts" },
   },
   "GET /state/{id}": {
@@ -45,7 +46,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "PUT /state/{id}": {
     summary: "Create a state, or with a lock put back one that was handed out.",
-    parameters: [...stateMutation, "SlctLock", "wait", "lease"],
+    parameters: [...stateMutation, "SlctLock", "SlctWorker", "wait", "lease"],
     body: "PutBody",
     bodyRequired: true,
     answers: { 200: "PutOrHandOut", 201: "PutOrHandOut" },
@@ -54,7 +55,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "PATCH /state/{id}": {
     summary: "Put back only what changes.",
-    parameters: [...stateMutation, "SlctLock", "wait", "lease"],
+    parameters: [...stateMutation, "SlctLock", "SlctWorker", "wait", "lease"],
     body: "PatchBody",
     bodyRequired: true,
     answers: { 200: "PutOrHandOut" },
@@ -77,7 +78,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "POST /state/{id}/lock": {
     summary: "With a lock: extend the lease. Without: take a lease by hand, answered as by poll.",
-    parameters: [...stateMutation, "SlctLock"],
+    parameters: [...stateMutation, "SlctLock", "SlctWorker"],
     body: "LockBody",
     answers: { 200: "LeaseOrHandOut" },
     errors: [...body, ...held],
@@ -176,6 +177,49 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: ["Events", "EventStream"] },
     errors: ["compacted"],
   },
+  "GET /state/{id}/why": {
+    summary: "Tell what a state waits for, and who could serve it.",
+    parameters: ["id", ...read],
+    answers: { 200: "Why" },
+    errors: ["not_found"],
+  },
+  "GET /state/{id}/history": {
+    summary: "The last 100 changes of a state, the newest first.",
+    parameters: ["id", "cursor", "limit", ...read],
+    answers: { 200: "History" },
+    errors: ["not_found"],
+  },
+  "GET /channel/{chan}/traffic": {
+    summary: "Who has used a channel, as far as this node remembers.",
+    parameters: ["chan", ...read],
+    answers: { 200: "Traffic" },
+  },
+  "GET /channel/{chan}/waiters": {
+    summary: "The senders and receivers that wait, in their order.",
+    parameters: ["chan", "cursor", "limit", ...read],
+    answers: { 200: "Waiters" },
+  },
+  "GET /channel/{chan}/values": {
+    summary: "The values in the buffer, the oldest first.",
+    parameters: ["chan", "cursor", "limit", ...read],
+    answers: { 200: "Values" },
+  },
+  "GET /findings": {
+    summary: "Circles, waits without a partner, full buffers and failed states.",
+    parameters: [...page, "older"],
+    answers: { 200: "Findings" },
+  },
+  "GET /waits": {
+    summary: "Waiting cases, in groups of similar names.",
+    parameters: [...page],
+    answers: { 200: "Groups" },
+  },
+  "GET /timers": {
+    summary: "The timers of states, the next first.",
+    parameters: [...page],
+    answers: { 200: "Timers" },
+  },
+  "GET /token": { summary: "The name and the rights of the token of this request.", answers: { 200: "Token" } },
   "GET /cluster": { summary: "Every node of the cluster.", answers: { 200: "Cluster" } },
   "POST /cluster/members": {
     summary: "Let a node join that was started with --join: a learner first, a voter once it has caught up.",

@@ -18,6 +18,7 @@ export interface ParsedQuery {
 }
 
 const none: ParsedQuery = { query: new Map(), ignored: [] };
+const workerLengthMax = 128;
 const requestIdLengthMax = 128;
 
 /**
@@ -73,6 +74,8 @@ export const ranges = {
   lease: { min: 1, max: 3600, default: 30 },
   /** A year. */
   delay: { min: 0, max: 365 * 86_400, default: 0 },
+  /** Shorter waits are no findings. */
+  older: { min: 0, max: 365 * 86_400, default: 60 },
   /** States that one poll takes. */
   max: { min: 1, max: 100, default: 1 },
   /** Items of a page. */
@@ -80,7 +83,7 @@ export const ranges = {
 } as const satisfies Record<string, Range>;
 
 /** A time in seconds, decimals allowed, as milliseconds. */
-export function msOf(query: Query, name: "wait" | "lease" | "delay"): number {
+export function msOf(query: Query, name: "wait" | "lease" | "delay" | "older"): number {
   return Math.round(numberOf(query, name, ranges[name]) * 1000);
 }
 
@@ -156,6 +159,12 @@ export function preconditionsOf(req: IncomingMessage): Preconditions {
     ...(ifMatch !== undefined && ifMatch !== "*" && { ifVersion: versionOf(ifMatch) }),
     ...((ifMatch === "*" || ifNoneMatch === "*") && { ifExists: ifMatch === "*" }),
   };
+}
+
+/** The name of a client that asks for a state: the header `Slct-Worker` in UTF-8, or else its address. */
+export function workerOf(req: IncomingMessage): string {
+  const name = textHeader(req, "slct-worker", workerLengthMax);
+  return name === undefined ? (req.socket.remoteAddress ?? "a client") : Buffer.from(name, "latin1").toString();
 }
 
 /** The header `Slct-Min-Index`; 0 if there is none. */

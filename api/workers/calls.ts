@@ -31,6 +31,7 @@ export type NodeCalls = {
   state: (...args: Parameters<Node["state"]>) => WithIndex<Value<"state">>;
   journal: (...args: Parameters<Node["journal"]>) => WithIndex<Value<"journal">>;
   chan: (...args: Parameters<Node["chan"]>) => WithIndex<Value<"chan">>;
+  inspect: (...args: Parameters<Node["inspect"]>) => WithIndex<Value<"inspect">>;
   states: (...args: Parameters<Node["states"]>) => WithIndex<Value<"states">>;
   chans: (...args: Parameters<Node["chans"]>) => WithIndex<Value<"chans">>;
   watch: (id: string, until: Parameters<Node["watch"]>[1], options: Options<"watch">) => WithIndex<void>;

@@ -4,7 +4,7 @@
  * A worker keeps no data except the highest log index that it has seen. So a client can write through one worker and
  * read its write through another.
  */
-import type { Committed, Freshness, JournalRange, Node, Until, Waitable } from "../../cluster/node.js";
+import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../src/select/command.js";
 import type { AnswerOf, HandOut } from "../../src/select/outcome.js";
 import type { NodeCalls, WithIndex, WorkerCalls } from "./calls.js";
@@ -58,6 +58,10 @@ export class RemoteNode implements Node {
 
   chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
     return this.#ask("chan", [id, freshness]);
+  }
+
+  inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {
+    return this.#ask("inspect", [question, freshness]);
   }
 
   states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {

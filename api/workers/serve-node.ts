@@ -30,6 +30,7 @@ export function serveNode(node: Node): ServedNode {
     state: (_, id, freshness) => told(node.state(id, freshness)),
     journal: (_, id, page, freshness) => told(node.journal(id, page, freshness)),
     chan: (_, id, freshness) => told(node.chan(id, freshness)),
+    inspect: (_, question, freshness) => told(node.inspect(question, freshness)),
     states: (_, query) => told(node.states(query)),
     chans: (_, query) => told(node.chans(query)),
     watch: ({ signal }, id, until, options) => told(node.watch(id, until, { ...options, signal })),

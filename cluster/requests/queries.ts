@@ -12,6 +12,8 @@ import type { Store } from "../storage.js";
 import { Page, scan } from "./scan.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
 
+export { Inspector } from "./inspector.js";
+
 /** What a query needs of the store. */
 export type Readable = Pick<Store, "get" | "range">;
 

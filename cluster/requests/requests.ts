@@ -14,6 +14,7 @@ import type { Forward, Limit } from "../links.js";
 import type { LogStore, Store } from "../storage.js";
 import { Wakings } from "./wakings.js";
 import { Feed, type EventsPart } from "./feed.js";
+import { Inspector } from "./inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
 import { Reads } from "./reads.js";
@@ -60,6 +61,7 @@ export class Requests {
   readonly waits: Waits;
   readonly timers: Timers;
   readonly feed: Feed;
+  readonly inspector: Inspector;
   readonly #wakings: Wakings;
   readonly #options: RequestsOptions;
   #isDrained = false;
@@ -115,6 +117,7 @@ export class Requests {
       observeLateness: (seconds) => metrics.timerLagSeconds.observe(seconds),
       onError: (error) => host.onFatal(error),
     });
+    this.inspector = new Inspector(store, time);
     this.#wakings = new Wakings(time);
     this.feed = new Feed(config.eventsMax, options.events ?? { floor: store.appliedIndex, events: [] }, waitsMax, time);
   }
@@ -164,6 +167,8 @@ export class Requests {
       case "answered":
       case "withdrawn":
         return this.waits.onEffect(effect, index);
+      case "moved":
+        return this.inspector.traffic.add(effect, nowMs);
       case "waking":
         if (effect.over) this.#wakings.onOver(effect.chan);
         return;

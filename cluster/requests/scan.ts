@@ -53,7 +53,7 @@ export async function scan(
   store: Pick<Store, "range">,
   root: string,
   query: { prefix: string; cursor?: string; limit: number },
-  visit: (value: unknown) => { id: string; full: boolean },
+  visit: (value: unknown, key: string) => { id: string; full: boolean },
 ): Promise<string | undefined> {
   let gte = root + query.prefix;
   // A cursor before the prefix must not widen the range.
@@ -64,7 +64,7 @@ export async function scan(
   for (let [scanned, bytes] = [0, 0]; ;) {
     const page = await store.range({ gte, lt, limit });
     for (const [key, value] of page) {
-      const { id, full } = visit(value);
+      const { id, full } = visit(value, key);
       gte = `${key}\0`;
       bytes += bytesOf(value);
       if (full || ++scanned >= scanMax || bytes >= scanBytesMax) return id;

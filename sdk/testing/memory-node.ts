@@ -54,12 +54,14 @@ export class MemoryNode implements Node {
   readonly #plain: Waits;
   readonly #due = new Sorted<string>((a, b) => a < b);
   readonly #store = readable(this.view);
+  readonly #inspector: queries.Inspector;
   #cancelTimer: () => void = () => undefined;
   #index = 0;
   #nowMs = 0;
 
   constructor({ seed = 1, settings, time, pollTime = time }: MemoryNodeOptions) {
     this.#time = time;
+    this.#inspector = new queries.Inspector(this.#store, time);
     this.#feed = new Feed(eventsMax, { floor: 0, events: [] }, waitsMax, pollTime);
     this.#polls = this.#newWaits("polls", pollTime);
     this.#plain = this.#newWaits("plain", time);
@@ -95,6 +97,8 @@ export class MemoryNode implements Node {
   journal: Node["journal"] = (id, page, freshness) =>
     this.#read(freshness, () => queries.readJournal(this.#store, id, page));
   chan: Node["chan"] = (id, freshness) => this.#read(freshness, () => queries.readChan(this.#store, id));
+  inspect: Node["inspect"] = (question, freshness) =>
+    this.fresh(freshness).then(() => this.#inspector.inspect(question, freshness, this.#index));
   states: Node["states"] = (query) => queries.listStates(this.#store, query);
   chans: Node["chans"] = (query) => queries.listChans(this.#store, query);
   watch: Node["watch"] = (id, until, options) =>
@@ -174,6 +178,7 @@ export class MemoryNode implements Node {
     const { outcome, effects } = this.#machine.apply({ index, nowMs, command: structuredClone(command) });
     for (const effect of effects) {
       if (effect.kind === "armed") this.#due.add(effect.key);
+      if (effect.kind === "moved") this.#inspector.traffic.add(effect, nowMs);
       this.#polls.onEffect(effect, index);
       this.#plain.onEffect(effect, index);
       this.#feed.onEffect(effect, index, nowMs);

@@ -6,15 +6,13 @@
  */
 
 import { newState } from "./draft.js";
+import { carrierPrefix } from "./history.js";
 import { parkDemand } from "./park.js";
 import { checkNew } from "./plan.js";
 import { register } from "./select.js";
 import type { CommandOf } from "./command.js";
 import type { Txn } from "./txn.js";
 import { accept, refuse, type Handled } from "./outcome.js";
-
-/** IDs that clients choose contain no control characters. */
-const carrierPrefix = "\u0001";
 
 export function runAnonymous(txn: Txn, { cases, choice, wait }: CommandOf<"select">): Handled {
   const spec = { id: "1", cases, choice };

@@ -34,6 +34,7 @@ export interface ChanDraft {
   readonly sendq: Queue;
   readonly recvq: Queue;
   closed: Chan["closed"];
+  last: Chan["last"];
   owners: readonly Owner[];
   ownedKey: string | undefined;
   changed: boolean;
@@ -44,6 +45,7 @@ export interface ChanTxn extends DraftTxn, TimerTxn {
   /** Opened channels in the order in which they were opened. */
   readonly chans: Map<ChanId, ChanDraft>;
   readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
+  readonly version: number;
   removed: number;
   closed: number;
 }
@@ -67,6 +69,7 @@ function draftOf(txn: ChanTxn, id: ChanId): ChanDraft {
     sendq: openQueue(record?.sendq),
     recvq: openQueue(record?.recvq),
     closed: record?.closed,
+    last: record?.last,
     owners: record?.owners ?? [],
     ownedKey: record?.ownedKey,
     changed: false,
@@ -114,7 +117,7 @@ export function clearChan(txn: ChanTxn, chan: ChanDraft): void {
   if (chan.closed?.atMs !== undefined) txn.closed -= 1;
   const first = chan.first + chan.count;
   const nothing = { explicit: false, buffer: 0, count: 0, closed: undefined, owners: [], ownedKey: undefined };
-  Object.assign(chan, { ...nothing, first, changed: true } satisfies Partial<ChanDraft>);
+  Object.assign(chan, { ...nothing, first, last: undefined, changed: true } satisfies Partial<ChanDraft>);
   txn.effects.push({ kind: "chan", type: "chan.deleted", id: chan.id });
 }
 
@@ -216,25 +219,32 @@ export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefine
   return heads.length === 0 ? undefined : Math.min(...heads);
 }
 
+/** A value in a buffer. Its sender `from`: from cluster version 2 on. */
+export interface Buffered {
+  readonly data?: Raw;
+  readonly from?: string;
+}
+
 /** Adds a value to the buffer. The caller has checked that there is room. */
-export function pushValue(txn: ChanTxn, chan: ChanDraft, data: Raw | undefined): void {
-  txn.put(keys.value(chan.id, chan.first + chan.count), data === undefined ? {} : { data });
+export function pushValue(txn: ChanTxn, chan: ChanDraft, data: Raw | undefined, from: string): void {
+  const value = data === undefined ? {} : { data };
+  txn.put(keys.value(chan.id, chan.first + chan.count), txn.version > 1 ? Object.assign(value, { from }) : value);
   chan.count += 1;
   txn.values.buffered += 1;
   chan.changed = true;
 }
 
 /** Takes the oldest value out of the buffer, which must not be empty. */
-export function shiftValue(txn: ChanTxn, chan: ChanDraft): Raw | undefined {
+export function shiftValue(txn: ChanTxn, chan: ChanDraft): Buffered {
   const key = keys.value(chan.id, chan.first);
-  const value = txn.get<{ readonly data?: Raw }>(key);
+  const value = txn.get<Buffered>(key);
   invariant(value !== undefined, `no value at ${chan.first} of channel ${chan.id}`);
   txn.del(key);
   chan.first += 1;
   chan.count -= 1;
   txn.values.buffered -= 1;
   chan.changed = true;
-  return value.data;
+  return value;
 }
 
 /** Writes a changed channel, or deletes its record if it needs none. */
@@ -247,6 +257,7 @@ export function sealChan(txn: ChanTxn, chan: ChanDraft): void {
 export function chanRecord(chan: ChanDraft): Chan {
   const { id, explicit, buffer, first, count, closed, owners, ownedKey } = chan;
   const record = { id, explicit, buffer, first, count, sendq: sealQueue(chan.sendq), recvq: sealQueue(chan.recvq) };
+  if (chan.last) Object.assign(record, { last: chan.last });
   const end = closed ? { ...record, closed } : record;
   return ownedKey === undefined ? end : { ...end, owners, ownedKey };
 }

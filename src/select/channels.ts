@@ -7,7 +7,7 @@ import { fillBuffer, releaseWaiters } from "./select.js";
 import { arm } from "./timer.js";
 import type { CloseSpec, MakeSpec } from "./command.js";
 import type { Refusal } from "./outcome.js";
-import type { ChanId } from "./types.js";
+import type { ChanId, StateId } from "./types.js";
 import type { Txn } from "./txn.js";
 import { accept, done, refuse, type Handled } from "./outcome.js";
 
@@ -65,10 +65,13 @@ export function applyMake(txn: Txn, { chan: id, buffer, keepWaiters = false }: M
  * Resolves all selects that wait there, if there are many in several entries: no other work waits for long. An unknown
  * name becomes a closed channel, so no close is lost.
  */
-export function applyClose(txn: Txn, { chan: id, value }: CloseSpec): Refusal | undefined {
+export function applyClose(txn: Txn, { chan: id, value }: CloseSpec, by?: StateId): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return refuse("closed", `channel ${id} is closed already`, { Chan: id });
-  chan.closed = { ...(value !== undefined && { value }), ...(txn.version > 1 && { atMs: txn.nowMs }) };
+  chan.closed = {
+    ...(value !== undefined && { value }),
+    ...(txn.version > 1 && { atMs: txn.nowMs, ...(by && { by }) }),
+  };
   if (txn.version > 1) txn.closed += 1;
   chan.explicit = true;
   chan.changed = true;

@@ -63,6 +63,8 @@ interface Mutation {
   readonly requestId?: string;
   /** `If-Match`. */
   readonly ifVersion?: number;
+  /** Who asks, for the history. From cluster version 2 on. */
+  readonly worker?: string;
 }
 
 export interface PutCommand extends Mutation, Extras {
@@ -139,6 +141,8 @@ export type Command =
       readonly max: number;
       readonly leaseMs: number;
       readonly park: boolean;
+      /** Who asks, for the history. From cluster version 2 on. */
+      readonly worker?: string;
       readonly ref: Ref;
     }
   /**

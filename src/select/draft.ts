@@ -149,6 +149,7 @@ function blank(id: StateId, nowMs: number): OpenState {
     failed: undefined,
     life: undefined,
     journal: undefined,
+    history: undefined,
   };
 }
 
@@ -183,5 +184,6 @@ function recordOf(now: OpenState): State {
   if (now.failed) state.failed = true;
   if (now.life !== undefined) state.life = now.life;
   if (now.journal) state.journal = now.journal;
+  if (now.history) state.history = now.history;
   return state;
 }

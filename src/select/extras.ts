@@ -5,6 +5,7 @@
 import { applyClose, applyMake } from "./channels.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
+import { note } from "./history.js";
 import { disownChan, freeChan, ownChan } from "./owner.js";
 import { checkNew } from "./plan.js";
 import { register } from "./select.js";
@@ -25,7 +26,7 @@ export function applyExtras(
   const { make = [], close = [], spawn, strict = false } = extras;
   const { own = [], disown = [] } = txn.version > 1 ? extras : {};
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
-  for (const one of close) txn.parts.push(() => applyClose(txn, one));
+  for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));
   for (const one of spawn ?? []) freeForChild(txn, one);
   for (const one of own) txn.parts.push(() => ownChan(txn, draft, one));
@@ -45,13 +46,15 @@ export interface NewState {
 }
 
 /** The caller has checked that the ID is free, and registers the selects. */
-export function createState(txn: Txn, { id, data, vars, callback, attemptsMax }: NewState): Draft {
+export function createState(txn: Txn, { id, data, vars, callback, attemptsMax }: NewState, parent?: Draft): Draft {
   const draft = newState(txn, id);
   if (txn.version > 1) draft.now.attemptsMax = attemptsMax ?? undefined;
   draft.now.vars = vars;
   draft.now.callback = callback;
   if (data !== undefined) writeData(txn, draft, data);
   touch(draft, "state.created");
+  note(txn, draft, "created", null, parent?.id);
+  if (parent) note(txn, parent, "spawned", null, id);
   return draft;
 }
 
@@ -72,7 +75,7 @@ function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Dra
   txn.parts.push(() => {
     const refusal = checkNew(spec.selects, txn.settings.selectsMax);
     if (refusal) return refusal;
-    if (!stateExists(txn, spec.id)) child.draft = createState(txn, spec);
+    if (!stateExists(txn, spec.id)) child.draft = createState(txn, spec, parent);
     else if (strict) return refuse("exists", `state ${spec.id} exists`, { ID: spec.id });
     return undefined;
   });

@@ -3,6 +3,7 @@
  */
 
 import { openState, touch, type Draft } from "./draft.js";
+import { note } from "./history.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
 import { checkVersion, missing } from "./put.js";
 import { handOutOf } from "./settle.js";
@@ -25,6 +26,7 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
   const refusal = checkVersion(draft.now.version, command.ifVersion) ?? checkLock(txn, draft, command.lock);
   if (refusal) return refusal;
   abandonLease(txn, draft);
+  note(txn, draft, "released");
   draft.now.attempt = Math.max(0, draft.now.attempt - 1);
   setDelay(txn, draft, command.delayMs);
   touch(draft, "state.released");
@@ -34,7 +36,9 @@ export function unlockState(txn: Txn, command: CommandOf<"unlock">): Handled {
 /** Pauses after a receiver has accepted a state and not put it back. */
 const acceptedMs = { first: 1000, max: 300_000 };
 
-export function noteFailure(txn: Txn, { now }: Draft, error: string): void {
+export function noteFailure(txn: Txn, draft: Draft, error: string): void {
+  const { now } = draft;
+  note(txn, draft, "error", error);
   now.lastError = error;
   if (txn.version === 1) return;
   now.lastErrorAtMs = txn.nowMs;
@@ -58,8 +62,8 @@ export function failCallback(txn: Txn, command: CommandOf<"callbackFailed">): Ha
   abandonLease(txn, draft);
   noteFailure(txn, draft, command.error);
   touch(draft, "state.released");
-  if (command.pause) pause(draft, "callback");
-  else if (isGivenUp(txn, draft)) pause(draft, "attempts");
+  if (command.pause) pause(txn, draft, "callback");
+  else if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
   else setDelay(txn, draft, command.delayMs);
   return stateAnswer(draft);
 }
@@ -74,7 +78,7 @@ export function expireLease(txn: Txn, { state, token }: { readonly state: string
   touch(draft, "state.released");
   if (txn.version > 1) noteFailure(txn, draft, "no put-back came before the lease ended");
   if (draft.now.paused) return;
-  if (isGivenUp(txn, draft)) pause(draft, "attempts");
+  if (isGivenUp(txn, draft)) pause(txn, draft, "attempts");
   else if (txn.version > 1 && draft.now.callback) {
     const { first, max } = acceptedMs;
     setDelay(txn, draft, Math.min(max, first * 2 ** Math.min(draft.now.attempt - 1, 30)));
@@ -89,7 +93,7 @@ function takeById(txn: Txn, draft: Draft, command: CommandOf<"lock">): Handled {
   if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked by somebody else");
   if (draft.now.paused && !(command.paused && txn.version > 1))
     return refuse("busy", "the state is paused", { Version: draft.now.version });
-  takeLease(txn, draft, command.forMs);
+  takeLease(txn, draft, command.forMs, txn.worker);
   storeDetails(draft, command);
   return accept(() => ({ kind: "handOuts", handOuts: [handOutOf(txn, draft)] }));
 }

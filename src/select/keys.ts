@@ -19,9 +19,11 @@ export const keys = {
   data: (id: string) => `d\0${id}`,
   /** {@link Raw}: one entry of the journal that a state has in one life (journal.ts). */
   entry: (life: number, position: number) => `j\0${pad(life)}\0${pad(position)}`,
+  /** Text: one page of the history of a state (history.ts). */
+  history: (id: string, page: number) => `h\0${id}\0${page}`,
   /** {@link Chan} */
   chan: (id: string) => `c\0${id}`,
-  /** `{ data?: Raw }`: the value at one position of a buffer. */
+  /** {@link Buffered}: the value at one position of a buffer. */
   value: (chan: string, position: number) => `v\0${chan}\0${pad(position)}`,
   /** {@link Waiter} */
   waiter: (selectSeq: number, caseIndex: number) => `w\0${pad(selectSeq)}\0${caseIndex}`,

@@ -7,6 +7,7 @@
 
 import type { Refusal } from "./outcome.js";
 import { touch, wake, type Draft, type OpenState } from "./draft.js";
+import { note } from "./history.js";
 import { tokenOf } from "./order.js";
 import { arm, disarm, wholeMs } from "./timer.js";
 import type { Txn } from "./txn.js";
@@ -30,14 +31,16 @@ export function checkLock(txn: Txn, { now }: Draft, token: string | undefined): 
 }
 
 /** Hands out the state, with all results that it has. */
-export function takeLease(txn: Txn, draft: Draft, leaseMs: number): void {
+export function takeLease(txn: Txn, draft: Draft, leaseMs: number, worker: string | undefined): void {
   const { now } = draft;
   clearDelay(txn, draft);
   const token = tokenOf({ seed: txn.seed, index: txn.index, seq: txn.nextSeq() });
   const untilMs = wholeMs(txn.nowMs + leaseMs);
   const deadlineKey = arm(txn, untilMs, { kind: "lease", state: draft.id, token });
   const delivered = now.selects.filter((select) => select.result !== undefined).map((select) => select.id);
-  now.lock = { token, untilMs, leaseMs, deadlineKey, delivered };
+  const lock = { token, untilMs, leaseMs, deadlineKey, delivered };
+  now.lock = worker === undefined ? lock : Object.assign(lock, { worker });
+  note(txn, draft, "handed_out", worker ?? (now.callback && "callback"));
   now.expiredLock = undefined;
   now.attempt += 1;
   touch(draft, "state.handed_out");
@@ -87,7 +90,8 @@ export function clearDelay(txn: Txn, { now }: Draft): void {
   now.delayed = undefined;
 }
 
-export function pause(draft: Draft, reason: string): void {
+export function pause(txn: Txn, draft: Draft, reason: string): void {
+  note(txn, draft, "paused", reason);
   draft.now.paused = { reason };
   touch(draft, "state.paused");
 }

@@ -105,6 +105,15 @@ export type Effect =
   | { readonly kind: "answered"; readonly holders: readonly Ref[]; readonly result: Result }
   /** These requests repeated one whose time is up: they answer that nothing came. */
   | { readonly kind: "withdrawn"; readonly holders: readonly Ref[] }
+  /** `state` sent or received a value: for the node's memory of traffic. */
+  | {
+      readonly kind: "moved";
+      readonly chan: ChanId;
+      readonly side: "send" | "recv";
+      readonly state: StateId;
+      readonly other: StateId | undefined;
+      readonly waitedMs: number;
+    }
   /** A new deadline: the leader watches it. */
   | { readonly kind: "armed"; readonly key: string }
   /** A channel that was closed or got a buffer still has to wake some (`over: false`), or has woken the last ones. */

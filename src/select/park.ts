@@ -12,7 +12,8 @@ import type { Demand, Ref } from "./types.js";
 import type { Txn } from "./txn.js";
 
 /** If the same entry came twice, the second demand replaces the first. */
-export function parkDemand(txn: Txn, demand: Demand): void {
+export function parkDemand(txn: Txn, asked: Demand): void {
+  const demand = txn.worker === undefined ? asked : { ...asked, worker: txn.worker };
   for (const ref of demand.holders) withdrawRef(txn, ref);
   txn.put(keys.demand(demand.seq), demand);
   txn.demands.add(demand);

@@ -32,7 +32,7 @@ export function pollStates(txn: Txn, command: PollCommand): Handled {
 /** The poll of a client ends with the first entry that gives it any state. */
 function pollForClient(txn: Txn, command: PollCommand, max: number): Handled {
   const drafts = takeOldest(txn, command, max);
-  for (const draft of drafts) takeLease(txn, draft, command.leaseMs);
+  for (const draft of drafts) takeLease(txn, draft, command.leaseMs, txn.worker);
   if (drafts.length > 0 || !command.park) {
     return accept(() => ({ kind: "handOuts", handOuts: drafts.map((draft) => handOutOf(txn, draft)) }));
   }
@@ -50,7 +50,7 @@ export function claimStates(txn: Txn, { ids, leaseMs }: CommandOf<"claim">): Han
   for (let at = 0, bytes = 0; at < ids.length && bytes < pollBytesMax; at++) {
     const draft = openPending(txn, ids[at] ?? "");
     if (!draft) continue;
-    takeLease(txn, draft, leaseMs);
+    takeLease(txn, draft, leaseMs, txn.worker);
     drafts.push(draft);
     bytes += dataOf(txn, draft.now)?.length ?? 0;
   }

@@ -5,6 +5,7 @@
 import { clearDelay, checkLock, dropLease, lockRefusal, renewLease } from "./lock.js";
 import { writeData } from "./data.js";
 import { openState, touch, type Draft } from "./draft.js";
+import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
 import { applyExtras, createState, type Reports } from "./extras.js";
 import { checkNew, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
@@ -44,6 +45,7 @@ function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   if (mismatch) return mismatch;
   draft.now.callback = command.callback ?? undefined;
   touch(draft, "state.changed");
+  note(txn, draft, "changed");
   return finish(txn, draft, { command, reports: undefined, created: false });
 }
 
@@ -120,6 +122,7 @@ function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {
   now.selects = [...plan.kept];
   withdrawSelects(txn, plan.cancelled);
   touch(draft, hold ? "state.changed" : "state.put_back");
+  note(txn, draft, hold ? "changed" : "put_back");
   if (hold && now.lock) return renewLease(txn, draft);
   dropLease(txn, draft);
   clearDelay(txn, draft);

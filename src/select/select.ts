@@ -9,6 +9,7 @@
 import { invariant } from "../invariant.js";
 import { enqueue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt, type ChanDraft } from "./chan.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
+import { nameOf, noteResult, type Met } from "./history.js";
 import { keys } from "./keys.js";
 import { pick, shuffled } from "./order.js";
 import { arm, disarm, settleCase } from "./timer.js";
@@ -158,21 +159,22 @@ function sendNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): vo
   if (chan.closed) return complete(txn, party, at, { ok: false, error: "closed" });
   const data = one.op === "send" ? one.data : undefined;
   const receiver = partnerOf(txn, chan, one, party);
-  complete(txn, party, at, { ok: true });
-  if (receiver) completeWaiter(txn, receiver, received(data));
-  else pushValue(txn, chan, data);
+  complete(txn, party, at, { ok: true, other: receiver && nameOf(receiver.state) });
+  if (receiver) completeWaiter(txn, receiver, party, data);
+  else pushValue(txn, chan, data, nameOf(party.draft.id));
 }
 
 function receiveNow(txn: Txn, party: Party, at: number, { chan, one }: Meeting): void {
   if (chan.count > 0) {
-    complete(txn, party, at, received(shiftValue(txn, chan)));
+    const { data, from } = shiftValue(txn, chan);
+    complete(txn, party, at, { ok: true, data, other: from });
     refill(txn, chan);
     return;
   }
   const sender = partnerOf(txn, chan, one, party);
   if (sender === undefined) return complete(txn, party, at, drained(chan));
-  complete(txn, party, at, received(dataSent(partyOf(txn, sender), sender)));
-  completeWaiter(txn, sender, { ok: true });
+  complete(txn, party, at, { ok: true, data: dataSent(partyOf(txn, sender), sender), other: nameOf(sender.state) });
+  completeWaiter(txn, sender, party);
 }
 
 /** The buffer has room again: the oldest waiting sender puts its value there and resolves. */
@@ -182,8 +184,8 @@ function refill(txn: Txn, chan: ChanDraft): void {
   const waiter = waiterAt(txn, chan, "send", key);
   const party = partyOf(txn, waiter);
   txn.released += party.select.cases.length;
-  pushValue(txn, chan, dataSent(party, waiter));
-  complete(txn, party, waiter.case, { ok: true });
+  pushValue(txn, chan, dataSent(party, waiter), nameOf(waiter.state));
+  complete(txn, party, waiter.case, { ok: true, sinceMs: waiter.sinceMs });
 }
 
 function dataSent({ select }: Party, waiter: Waiter): Raw | undefined {
@@ -240,15 +242,10 @@ function deadlineKeyOf(select: Select, at: number, dueMs: number): string {
   return keys.deadline(dueMs, select.seq + 1 + at);
 }
 
-type Ending = Pick<Result, "data" | "ok" | "closed" | "error">;
-
-function received(data: Raw | undefined): Ending {
-  return data === undefined ? { ok: true } : { ok: true, data };
-}
+type Ending = Pick<Result, "ok" | "closed" | "error"> & Met & { readonly data?: Raw | undefined };
 
 function drained(chan: ChanDraft): Ending {
-  const value = chan.closed?.value;
-  return value === undefined ? { ok: false, closed: true } : { ok: false, closed: true, data: value };
+  return { ok: false, closed: true, data: chan.closed?.value, other: chan.closed?.by };
 }
 
 function partyOf(txn: Txn, waiter: Waiter): Party {
@@ -258,7 +255,8 @@ function partyOf(txn: Txn, waiter: Waiter): Party {
   return { draft, select, parked: true };
 }
 
-function completeWaiter(txn: Txn, waiter: Waiter, ending: Ending): void {
+function completeWaiter(txn: Txn, waiter: Waiter, partner: Party, data?: Raw): void {
+  const ending = { ok: true, data, other: nameOf(partner.draft.id), sinceMs: waiter.sinceMs };
   complete(txn, partyOf(txn, waiter), waiter.case, ending);
 }
 
@@ -284,6 +282,7 @@ function complete(txn: Txn, { draft, select, parked }: Party, at: number, ending
   if (ending.ok && one.op === "recv") txn.values.received += 1;
   const { id, seq, choice, cases } = select;
   draft.now.selects[draft.now.selects.indexOf(select)] = { id, seq, choice, cases, result };
+  noteResult(txn, draft, result, ending);
   touch(draft, "state.resolved");
   wake(txn, draft);
 }

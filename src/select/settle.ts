@@ -7,6 +7,7 @@
 
 import { dataOf } from "./data.js";
 import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
+import { note } from "./history.js";
 import { keys } from "./keys.js";
 import { takeLease } from "./lock.js";
 import { endDemand, parkDemand, replaceDemand } from "./park.js";
@@ -25,7 +26,7 @@ export function settleWoken(txn: Txn, draft: Draft): void {
 export function grant(txn: Txn, seq: number, draft: Draft): void {
   const parked = txn.demands.get(seq);
   if (!parked) return;
-  takeLease(txn, draft, parked.demand.leaseMs);
+  takeLease(txn, draft, parked.demand.leaseMs, parked.demand.worker);
   const drafts = txn.grants.get(seq);
   if (drafts) drafts.push(draft);
   else txn.grants.set(seq, [draft]);
@@ -55,7 +56,7 @@ function place(txn: Txn, draft: Draft): void {
 export function serveOwnWait(txn: Txn, own: OwnWait): void {
   const { draft, wait } = own;
   if (canHandOut(draft)) {
-    takeLease(txn, draft, wait.leaseMs);
+    takeLease(txn, draft, wait.leaseMs, txn.worker);
     own.handedOut = true;
     return;
   }
@@ -85,6 +86,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.version = (before?.version ?? 0) + 1;
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status)) {
+    if (now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

@@ -4,6 +4,7 @@
 
 import { writeData } from "./data.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
+import { historyKeys, note } from "./history.js";
 import { stateAnswer } from "./holder.js";
 import { removeEntries } from "./journal.js";
 import { checkLock, clearDelay, lockRefusal, pause } from "./lock.js";
@@ -31,7 +32,7 @@ export function pauseState(txn: Txn, command: CommandOf<"pause">): Handled {
   if (!draft) return missing(command);
   const refusal = checkVersion(draft.now.version, command.ifVersion);
   if (refusal) return refusal;
-  if (!draft.now.paused) pause(draft, command.reason);
+  if (!draft.now.paused) pause(txn, draft, command.reason);
   return stateAnswer(draft);
 }
 
@@ -55,6 +56,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
   draft.now.attempt = 0;
   clearDelay(txn, draft);
   touch(draft, "state.resumed");
+  note(txn, draft, "resumed");
   wake(txn, draft);
   return stateAnswer(draft);
 }
@@ -67,6 +69,7 @@ export function removeState(txn: Txn, draft: Draft): void {
   if (now.retainKey !== undefined) disarm(txn, now.retainKey);
   clearDelay(txn, draft);
   writeData(txn, draft, undefined);
+  for (const key of historyKeys(now)) txn.del(key);
   draft.removed = true;
   const { life, journal } = now;
   if (life !== undefined && journal)

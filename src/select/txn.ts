@@ -74,6 +74,8 @@ export class Txn implements DraftTxn, ChanTxn {
   ownWait: OwnWait | undefined;
   /** Where the answer is remembered; undefined without a Request-Id. */
   readonly requestKey: string | undefined;
+  /** The name of the client, if it asks for a state. */
+  readonly worker: string | undefined;
   /** The demand that this entry parked. */
   parkedSeq: number | undefined;
   readonly #view: View;
@@ -97,6 +99,7 @@ export class Txn implements DraftTxn, ChanTxn {
     this.pending = indexes.pending;
     this.demands = indexes.demands;
     this.requestKey = requestKey;
+    this.worker = this.version > 1 && "worker" in entry.command ? entry.command.worker : undefined;
   }
 
   /** The cluster version. */

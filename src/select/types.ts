@@ -92,6 +92,8 @@ export interface Lock {
   readonly delivered: readonly SelectId[];
   /** Details of the last heartbeat. */
   readonly details?: Raw;
+  /** The name of its holder. From cluster version 2 on. */
+  readonly worker?: string;
 }
 
 /** One process of a user. */
@@ -138,6 +140,8 @@ export interface State {
   readonly life?: number;
   /** Its journal (journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
+  /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */
+  readonly history?: { readonly count: number; readonly tail: string };
 }
 
 /** A state to which a channel belongs. */
@@ -174,8 +178,10 @@ export interface Chan {
   readonly count: number;
   readonly sendq: WaitQueue;
   readonly recvq: WaitQueue;
-  /** `atMs`: from cluster version 2 on. */
-  readonly closed?: { readonly value?: Raw; readonly atMs?: number };
+  /** `atMs`, and the state `by` that closed it: from cluster version 2 on. */
+  readonly closed?: { readonly value?: Raw; readonly atMs?: number; readonly by?: StateId };
+  /** Of a channel with a buffer: its last sender and receiver. From cluster version 2 on. */
+  readonly last?: { readonly [Side in "send" | "recv"]?: { readonly state: StateId; readonly atMs: number } };
   /** The channel goes with the last of them. Absent: it stays until it is deleted. From cluster version 2 on. */
   readonly owners?: readonly Owner[];
   /** Key of the armed `owned` deadline: there with `owners`. */
@@ -220,6 +226,8 @@ export interface Demand {
   readonly holders: readonly Ref[];
   /** Where the final answer is remembered (`PUT ?wait` or a plain request with a Request-Id). */
   readonly requestKey?: string;
+  /** Who asks, for the history. From cluster version 2 on. */
+  readonly worker?: string;
 }
 
 /** Settings that must be equal on all nodes, so they come through the log. */

@@ -5,6 +5,8 @@ import type { bodySchemas } from "../../api/bodies.js";
 import type { answerSchemas } from "../../api/contract.js";
 import type * as requests from "../../api/requests.js";
 import type { Schema, Static } from "../../api/schema.js";
+import type { inspectionSchemas } from "../../api/openapi/inspection.js";
+import type * as inspection from "../../src/select/inspect/answers.js";
 
 interface Bodies {
   Case: requests.CaseBody;
@@ -41,6 +43,18 @@ interface Answers {
   Cluster: answers.ClusterOut;
 }
 
+interface Inspections {
+  Why: inspection.WhyOut;
+  History: inspection.HistoryOut;
+  Traffic: inspection.TrafficOut;
+  Waiters: inspection.WaitersOut;
+  Values: inspection.ValuesOut;
+  Findings: inspection.FindingsOut;
+  Groups: inspection.GroupsOut;
+  Timers: inspection.TimersOut;
+  Token: inspection.TokenOut;
+}
+
 type Flat<T> = { readonly [Name in keyof T]: T[Name] };
 type Same<A, B> = (<T>() => T extends Flat<A> ? 1 : 2) extends <T>() => T extends Flat<B> ? 1 : 2 ? true : false;
 /** The names whose type differs from the schema. */
@@ -56,5 +70,6 @@ type Different<Types, Schemas> = {
 
 test("types and schemas agree", () => {
   expectTypeOf<Different<Bodies, typeof bodySchemas>>().toBeNever();
+  expectTypeOf<Different<Inspections, typeof inspectionSchemas>>().toBeNever();
   expectTypeOf<Different<Answers, typeof answerSchemas>>().toBeNever();
 });

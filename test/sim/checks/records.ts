@@ -21,6 +21,7 @@ export class SortedRecords implements View, Records {
   readonly requests = new Map<string, unknown>();
   readonly values = new Map<string, unknown>();
   readonly data = new Map<string, unknown>();
+  readonly history = new Map<string, string>();
   readonly entries = new Map<string, Raw>();
   meta: Meta | undefined;
   /** The members; undefined before the first change. */
@@ -73,6 +74,8 @@ export class SortedRecords implements View, Records {
         return this.values;
       case "d":
         return this.data;
+      case "h":
+        return this.history;
       case "j":
         return this.entries;
       default:

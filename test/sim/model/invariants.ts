@@ -3,6 +3,7 @@
  * not the engine.
  */
 import { dataInStateMax } from "../../../src/select/data.js";
+import { historyKeys } from "../../../src/select/history.js";
 import { dueOf, keys } from "../../../src/select/keys.js";
 import type { PendingRecord } from "../../../src/select/pending.js";
 import { checkJournals } from "./journals.js";
@@ -21,12 +22,13 @@ export interface Records {
   readonly values: ReadonlyMap<string, unknown>;
   readonly data: ReadonlyMap<string, unknown>;
   readonly entries: ReadonlyMap<string, Raw>;
+  readonly history: ReadonlyMap<string, string>;
   readonly meta: Meta | undefined;
 }
 
 export function readRecords(records: Iterable<readonly [string, unknown]>): Records {
   const kinds: Record<string, Map<string, unknown>> = {};
-  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j"]) kinds[kind] = new Map();
+  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h"]) kinds[kind] = new Map();
   let meta: Meta | undefined;
   for (const [key, value] of records) {
     if (key === keys.meta) {
@@ -38,11 +40,9 @@ export function readRecords(records: Iterable<readonly [string, unknown]>): Reco
     kind.set(key, value);
   }
   const of = <T>(kind: string) => kinds[kind] as ReadonlyMap<string, T>;
-  const states = new Map([...of<State>("s").values()].map((state) => [state.id, state]));
-  const chans = new Map([...of<Chan>("c").values()].map((chan) => [chan.id, chan]));
   return {
-    states,
-    chans,
+    states: new Map([...of<State>("s").values()].map((state) => [state.id, state])),
+    chans: new Map([...of<Chan>("c").values()].map((chan) => [chan.id, chan])),
     waiters: of("w"),
     deadlines: of("t"),
     pending: of("p"),
@@ -51,6 +51,7 @@ export function readRecords(records: Iterable<readonly [string, unknown]>): Reco
     values: of("v"),
     data: of("d"),
     entries: of("j"),
+    history: of("h"),
     meta,
   };
 }
@@ -271,6 +272,8 @@ export function checkInvariants(stored: Records): readonly string[] {
   checkCounts(records, report);
   checkWaiters(records, report);
   checkJournals(records, report);
+  const pages = [...records.states.values()].flatMap(historyKeys);
+  if (pages.sort().join() !== [...records.history.keys()].sort().join()) report(`pages of history missing or left`);
   for (const [key, deadline] of records.deadlines) checkDeadline(records, key, deadline, report);
   for (const state of records.states.values()) {
     checkState(records, state, report);

@@ -1,0 +1,39 @@
+/**
+ * The routes that tell why something waits (docs/api/inspection.md), and `/token`.
+ */
+import type { Question } from "../../cluster/node.js";
+import { SlctError } from "../../src/errors.js";
+import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
+import { present } from "../wire/present.js";
+import { cursorOf, cursorText, limitOf, msOf } from "../wire/query.js";
+import { namePrefix } from "../wire/values.js";
+
+export function inspect(kind: Question["kind"]): Handler {
+  return async (exchange) => {
+    const { api, query } = exchange;
+    const name = subjectOf(exchange);
+    const question = { kind, name, cursor: cursorOf(query), limit: limitOf(query), olderMs: msOf(query, "older") };
+    const { index, record } = await api.node.inspect(present(question), freshnessOf(exchange));
+    if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(name)}.`);
+    return json(
+      200,
+      "Cursor" in record ? { ...record, Cursor: cursorText(record.Cursor ?? undefined) } : record,
+      index,
+    );
+  };
+}
+
+function subjectOf(exchange: Exchange): string {
+  const { api, params, query } = exchange;
+  if ("id" in params) return idOf(exchange);
+  if ("chan" in params) return chanOf(exchange);
+  return namePrefix(query.get("prefix") ?? "", "prefix", api.rules.limits.idBytesMax);
+}
+
+/** Tells what the token can do in effect: to write includes to read, and `admin` includes everything. */
+export function getToken({ api, caller }: Exchange): Promise<Reply> {
+  const all = { read: [], write: [""], metrics: true, admin: true };
+  const { read, write, metrics, admin } = caller === undefined || caller.rights.admin ? all : caller.rights;
+  const rights = { Read: [...new Set([...read, ...write])], Write: write, Metrics: metrics, Admin: admin };
+  return Promise.resolve(json(200, { Name: caller?.name ?? null, ...rights }, api.node.appliedIndex));
+}

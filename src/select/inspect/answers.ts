@@ -1,0 +1,184 @@
+/**
+ * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
+ *
+ * This file needs nothing of Node.js, so a browser program can import it. The schemas: api/openapi/inspection.ts.
+ */
+import type { Status } from "../types.js";
+
+/** A state, a plain request, or a state that the token may not read. */
+export interface PartyOut {
+  readonly Kind: "state" | "request" | "hidden";
+  readonly ID?: string;
+  /** Absent if the state is gone. */
+  readonly Status?: Status;
+}
+
+/** A party that could serve a waiting case, and the evidence for it. */
+export interface PartnerOut extends PartyOut {
+  readonly Because: "process" | "holder" | "earlier" | "owner" | "name" | "similar";
+  /** When it last used the channel. */
+  readonly At?: number;
+  readonly Count?: number;
+}
+
+/** A case of a select that has no result. */
+export interface WaitOut {
+  readonly Select: string;
+  readonly Case: number;
+  readonly Op: "recv" | "send" | "time";
+  /** Null: the nil channel. Absent: a time case, or the token may not read the channel. */
+  readonly Chan?: string | null;
+  /** The deadline, or a `NotBefore` that has not come. */
+  readonly At?: number;
+  readonly Since?: number;
+  /** From 1. Absent if the queue is too long to count. */
+  readonly Place?: number;
+  /** The length of the queue. */
+  readonly Of?: number;
+  readonly Buffer?: number;
+  /** The SDK always listens here: for a cancellation, a heartbeat or the next message. */
+  readonly Routine?: boolean;
+  readonly Partners: readonly PartnerOut[];
+}
+
+/** The state `ID` waits at `Chan` for the state `For`. */
+export interface LinkOut {
+  readonly ID: string;
+  readonly Op: "recv" | "send";
+  readonly Chan: string;
+  readonly For: string;
+  readonly Because: PartnerOut["Because"];
+}
+
+export interface FindingOut {
+  readonly Kind: "circle" | "orphan" | "full" | "failed";
+  readonly Since: number;
+  /** IDs of states. Of `full`: the first senders. */
+  readonly Members: readonly string[];
+  readonly Chan?: string;
+  readonly Links?: readonly LinkOut[];
+  /** The first timer that may end a circle. */
+  readonly Until?: number;
+  readonly Error?: string;
+}
+
+export interface WhyOut {
+  readonly ID: string;
+  readonly Status: Status;
+  readonly Since: number;
+  readonly Attempt: number;
+  readonly Worker?: string;
+  readonly LeaseUntil?: number;
+  readonly DelayedUntil?: number;
+  readonly Callback?: string;
+  readonly PausedReason?: string;
+  readonly LastError?: string;
+  readonly Waits: readonly WaitOut[];
+  /** Whom it waits for, whom those wait for, and so on. */
+  readonly Links: readonly LinkOut[];
+  /** It is a member of this circle, or waits for one. */
+  readonly Circle?: FindingOut;
+  /** The node remembers all traffic from this time on. */
+  readonly KnownSince: number;
+  /** False: a limit or the rights of the token ended the search. */
+  readonly Complete: boolean;
+}
+
+export type ChangeKind =
+  | ("created" | "spawned" | "sent" | "received" | "closed" | "time" | "default" | "handed_out")
+  | ("put_back" | "changed" | "released" | "error" | "paused" | "resumed" | "done" | "failed");
+
+export interface ChangeOut {
+  readonly Kind: ChangeKind;
+  readonly At: number;
+  readonly Index: number;
+  readonly Select?: string;
+  readonly Chan?: string;
+  readonly Other?: PartyOut;
+  readonly Worker?: string;
+  readonly Reason?: string;
+}
+
+export interface HistoryOut {
+  readonly ID: string;
+  /** The newest first. */
+  readonly Changes: readonly ChangeOut[];
+  /** With those that are no longer kept. */
+  readonly Total: number;
+  readonly Cursor: string | null;
+}
+
+export interface TrafficOut {
+  readonly Chan: string;
+  readonly Senders: readonly PartnerOut[];
+  readonly Receivers: readonly PartnerOut[];
+  /** The newest first. `WaitedMs`: how long the receiver waited. */
+  readonly HandOvers: readonly {
+    readonly At: number;
+    readonly From?: PartyOut;
+    readonly To: PartyOut;
+    readonly WaitedMs: number;
+  }[];
+  readonly Minutes: readonly { readonly At: number; readonly Sent: number; readonly Received: number }[];
+  readonly KnownSince: number;
+}
+
+export interface WaitersOut {
+  readonly Waiters: readonly { readonly Op: "recv" | "send"; readonly Who: PartyOut; readonly Since: number }[];
+  readonly Cursor: string | null;
+}
+
+export interface ValuesOut {
+  /** `Text`: the beginning of the JSON text, which has `Bytes` in all. */
+  readonly Values: readonly { readonly Text: string; readonly Bytes: number; readonly From?: PartyOut }[];
+  readonly Cursor: string | null;
+}
+
+export interface FindingsOut {
+  readonly Findings: readonly FindingOut[];
+  readonly KnownSince: number;
+  /** As in {@link WhyOut}, for this page. */
+  readonly Complete: boolean;
+  readonly Cursor: string | null;
+}
+
+/** Waiting cases with similar names. */
+export interface GroupOut {
+  readonly States: string;
+  readonly Op: "recv" | "send";
+  readonly Chans: string;
+  readonly Count: number;
+  readonly Oldest: string;
+  readonly Since: number;
+  /** The mean of the waits that have ended at such channels. */
+  readonly UsualMs?: number;
+  readonly Partners: readonly PartnerOut[];
+}
+
+export interface GroupsOut {
+  readonly Groups: readonly GroupOut[];
+  readonly Complete: boolean;
+  readonly Cursor: string | null;
+}
+
+export interface TimerOut {
+  readonly At: number;
+  readonly Kind: "time" | "notBefore" | "lease" | "delay";
+  readonly ID: string;
+  readonly Select?: string;
+}
+
+export interface TimersOut {
+  readonly Timers: readonly TimerOut[];
+  readonly Cursor: string | null;
+}
+
+export interface TokenOut {
+  /** Null: the node needs no tokens. */
+  readonly Name: string | null;
+  /** Prefixes. The empty one stands for all names. */
+  readonly Read: readonly string[];
+  readonly Write: readonly string[];
+  readonly Metrics: boolean;
+  readonly Admin: boolean;
+}

@@ -1,0 +1,94 @@
+/**
+ * What a survey of many records says about each: whether it needs a person, and to which group of waits it belongs.
+ */
+import { isEnded } from "../draft.js";
+import type { Steps } from "../txn.js";
+import type { Chan, State } from "../types.js";
+import type { FindingOut, GroupOut, WaitOut } from "./answers.js";
+import { waitersOf } from "./channel.js";
+import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
+import { usualPartners } from "./partners.js";
+import type { Reader } from "./reader.js";
+import { sinceOf } from "./state.js";
+import { groupOf } from "./traffic.js";
+
+/** Senders that a finding names. */
+const membersMax = 10;
+/** Reasons of a pause that no person asked for: of the engine, and of the SDK (`bugReason`). */
+const gaveUp = /^(attempts$|callback$|its code threw )/;
+
+export interface Survey {
+  readonly prefix: string;
+  readonly nowMs: number;
+  /** Shorter waits are normal. */
+  readonly olderMs: number;
+}
+
+export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
+  const { id, status, paused, lastError = paused?.reason } = state;
+  if (status === "failed" || gaveUp.test(paused?.reason ?? ""))
+    return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...(lastError && { Error: lastError }) };
+  if (status !== "waiting") return undefined;
+  const circle = circleOf(reader, yield* reachOf(reader, state, false), id);
+  if (circle === undefined) return orphanOf(reader, state, survey);
+  // The first member reports the circle.
+  if (circle.Members.some((other) => other < id && other.startsWith(survey.prefix))) return undefined;
+  return circle.Until === undefined || survey.nowMs - circle.Since >= survey.olderMs ? circle : undefined;
+}
+
+/** No case of the state has a partner, and a select without a timer waits much longer than similar ones did. */
+function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): FindingOut | undefined {
+  const waits = reader.waits.get(state) ?? [];
+  if (waits.some((wait) => isHidden(wait) || hasPartner(wait))) return undefined;
+  const timed = new Set(waits.flatMap(({ Select, At }) => (At === undefined ? [] : Select)));
+  for (const { Select, Op, Chan, Since, Routine } of waits) {
+    if (Op === "time" || Chan == null || Since === undefined || Routine || timed.has(Select)) continue;
+    const normalMs = Math.max(olderMs, 2 * (reader.similar(Chan, Op)?.longestMs ?? 0));
+    if (nowMs - Since >= normalMs) return { Kind: "orphan", Since, Members: [state.id], Chan };
+  }
+  return undefined;
+}
+
+/** A sender at a buffer is left to the finding `full`. */
+function hasPartner({ Op, Buffer, Partners }: WaitOut): boolean {
+  if (Op === "send" && Buffer) return true;
+  return Partners.some(
+    ({ Because, Status = "done" }) => Because === "earlier" || (Because !== "similar" && !isEnded(Status)),
+  );
+}
+
+/** A buffer of one without waiters is a lock that is held, or a value that is ready. */
+export function isFull({ buffer, count, closed, sendq }: Chan): boolean {
+  return buffer > 0 && count === buffer && !closed && (buffer > 1 || sendq.count > 0);
+}
+
+export function* findInChan(reader: Reader, { id }: Chan, { nowMs, olderMs }: Survey): Steps<FindingOut | undefined> {
+  const chan = reader.chan(id);
+  if (!chan || !isFull(chan)) return undefined;
+  const { Waiters } = yield* waitersOf(reader, id, { limit: membersMax });
+  const Since = Math.floor(chan.last?.send?.atMs ?? Waiters[0]?.Since ?? reader.traffic.chans.sinceMs);
+  if (nowMs - Since < olderMs) return undefined;
+  return { Kind: "full", Since, Members: Waiters.flatMap(({ Who }) => Who.ID ?? []), Chan: id };
+}
+
+/** Counts the waiting cases of the state in their groups. */
+export function* addToGroups(reader: Reader, state: State, groups: Map<string, GroupOut>): Steps<void> {
+  const States = groupOf(state.id, "state");
+  for (const { Op, Chan, Since, Routine, Partners: own } of yield* waitsOf(reader, state)) {
+    if (Op === "time" || Chan == null || Since === undefined || Routine) continue;
+    const Chans = groupOf(Chan);
+    const key = `${States}\0${Op}\0${Chans}`;
+    const known = groups.get(key);
+    if (known) {
+      groups.set(key, { ...known, Count: known.Count + 1, ...(Since < known.Since && { Since, Oldest: state.id }) });
+      continue;
+    }
+    const { count = 0, waitedMs = 0 } = reader.similar(Chan, Op) ?? {};
+    const usual = usualPartners(reader, { chan: Chan, side: Op });
+    groups.set(key, {
+      ...{ States, Op, Chans, Count: 1, Oldest: state.id, Since, Partners: usual.length > 0 ? usual : own },
+      ...(count > 0 && { UsualMs: Math.round(waitedMs / count) }),
+    });
+    if (reader.endsStep()) yield;
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * What one node remembers about the use of channels: who sent and received, the last hand-overs, counts per minute.
+ *
+ * It is in memory and bounded, because a channel without a buffer must leave no record. The engine never reads it.
+ */
+import type { Effect } from "../outcome.js";
+
+type Moved = Extract<Effect, { kind: "moved" }>;
+
+/** A table keeps the names that were used last: at least so many, at most twice as many. */
+export const namesMax = 1000;
+export const usersMax = 8;
+const handOversMax = 50;
+const minutesMax = 60;
+const minuteMs = 60_000;
+
+/** One side of a channel. */
+export interface Side {
+  /** The latest last. */
+  readonly users: { readonly state: string; readonly atMs: number; readonly count: number }[];
+  count: number;
+  waitedMs: number;
+  longestMs: number;
+}
+
+interface Use {
+  readonly send: Side;
+  readonly recv: Side;
+  readonly handOvers: { readonly moved: Moved; readonly atMs: number }[];
+  readonly minutes: { readonly atMs: number; send: number; recv: number }[];
+  /** No use since then is missing. */
+  readonly sinceMs: number;
+}
+
+/** A star replaces each word with a digit, and the key in the state `order/ann` and in the channel `order/ann/result`. */
+export function groupOf(name: string, of: "state" | "chan" = "chan"): string {
+  const parts = name.split("/");
+  if (parts.length > (of === "state" ? 1 : 2) && !/\d/.test(parts[1] ?? "")) parts[1] = "*";
+  const starred = parts.join("/").replace(/[\da-z]+/gi, (word) => (/\d/.test(word) ? "*" : word));
+  return starred.replace(/\*(?:[-.@]\*)+/g, "*");
+}
+
+/** Two generations: when the young one is full, the old one is dropped. */
+class Table {
+  /** A name that is not here has had no use since then. */
+  sinceMs: number;
+  #young = new Map<string, Use>();
+  #youngSinceMs: number;
+  #old = new Map<string, Use>();
+
+  constructor(sinceMs: number) {
+    this.sinceMs = this.#youngSinceMs = sinceMs;
+  }
+
+  get(name: string): Use | undefined {
+    return this.#young.get(name) ?? this.#old.get(name);
+  }
+
+  open(name: string, nowMs: number): Use {
+    const young = this.#young.get(name);
+    if (young) return young;
+    const { sinceMs } = this;
+    const use = this.#old.get(name) ?? { send: newSide(), recv: newSide(), handOvers: [], minutes: [], sinceMs };
+    if (this.#young.size >= namesMax) {
+      [this.#old, this.#young] = [this.#young, new Map<string, Use>()];
+      [this.sinceMs, this.#youngSinceMs] = [this.#youngSinceMs, nowMs];
+    }
+    this.#young.set(name, use);
+    return use;
+  }
+}
+
+export class Traffic {
+  readonly chans: Table;
+  /** By {@link groupOf}; only the two sides. */
+  readonly groups: Table;
+
+  constructor(sinceMs: number) {
+    this.chans = new Table(sinceMs);
+    this.groups = new Table(sinceMs);
+  }
+
+  add(moved: Moved, atMs: number): void {
+    const { chan, side } = moved;
+    const use = this.chans.open(chan, atMs);
+    count(use[side], moved, atMs);
+    count(this.groups.open(groupOf(chan), atMs)[side], moved, atMs);
+    if (side === "recv") append(use.handOvers, { moved, atMs }, handOversMax);
+    const startMs = atMs - (atMs % minuteMs);
+    let minute = use.minutes.at(-1);
+    if (minute?.atMs !== startMs) append(use.minutes, (minute = { atMs: startMs, send: 0, recv: 0 }), minutesMax);
+    minute[side] += 1;
+  }
+}
+
+function newSide(): Side {
+  return { users: [], count: 0, waitedMs: 0, longestMs: 0 };
+}
+
+function count(side: Side, { state, waitedMs }: Moved, atMs: number): void {
+  const at = side.users.findIndex((user) => user.state === state);
+  const before = at < 0 ? undefined : side.users.splice(at, 1)[0];
+  append(side.users, { state, atMs, count: (before?.count ?? 0) + 1 }, usersMax);
+  side.count += 1;
+  side.waitedMs += waitedMs;
+  side.longestMs = Math.max(side.longestMs, waitedMs);
+}
+
+function append<T>(list: T[], item: T, max: number): void {
+  if (list.push(item) > max) list.shift();
+}
