@@ -8,6 +8,7 @@ import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../a
 import type { StateOut, StatesOut, Status } from "../../api/answers.js";
 import type { Duration } from "./duration.js";
 import { isSlctError } from "./errors.js";
+import { inspectionCalls } from "./inspection.js";
 import { readJournal, type JournalHead, type WholeState } from "./journal.js";
 import { inLegs, legOf, pages, seconds } from "./request.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
@@ -76,10 +77,17 @@ export interface ResumeFilter {
 export type StateCalls = ReturnType<typeof stateWrites> &
   ReturnType<typeof pauses> &
   ReturnType<typeof stateReads> &
-  ReturnType<typeof leases>;
+  ReturnType<typeof leases> &
+  ReturnType<typeof inspectionCalls>;
 
 export function stateCalls(requester: Requester): StateCalls {
-  return { ...stateWrites(requester), ...pauses(requester), ...stateReads(requester), ...leases(requester) };
+  return {
+    ...stateWrites(requester),
+    ...pauses(requester),
+    ...stateReads(requester),
+    ...leases(requester),
+    ...inspectionCalls(requester),
+  };
 }
 
 export function statePath(id: string): string {
