@@ -38,6 +38,8 @@ export function key(text: string): string {
 export function machineOf(text: string, scheme = "http:"): Address {
   const [id, address = "", ...url] = text.split("=");
   const [, host, port = 7001] = /^(.*?)(?::(\d+))?$/.exec(isIPv6(address) ? `[${address}]` : address) ?? [];
+  if (port === "8081" && url.length === 0)
+    throw new UsageError(`${text} names the port of the API, not that for other nodes`, `Write ${id}=${host}`);
   try {
     return member(`${id}=${host}:${port}=${url.join("=") || `${scheme}//${host}:8081`}`);
   } catch {

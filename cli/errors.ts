@@ -92,8 +92,16 @@ export function exitCodeOf(error: unknown): number {
 
 /** What went wrong, and what to type next. */
 export function messageOf(error: unknown): string {
-  const lines = exitCodeOf(error) === exits.config ? textOf(error).split("\n  ") : [textOf(error)];
+  // Settings and logs have several lines. Text of other users must not look like a line of advice.
+  const isRemote = isSlctError(error) || error instanceof Failure;
+  const lines = isRemote ? [textOf(error)] : textOf(error).split(/\n */);
   return "slct: " + [...lines, ...adviceOf(error)].map(visible).join("\n  ") + "\n";
+}
+
+/** `fetch` wraps the error that tells a closed port from a wrong name or certificate. */
+function reasonOf({ cause }: Error): string[] {
+  const reason = cause instanceof Error && cause.cause instanceof Error && cause.cause.message.trim();
+  return reason ? [`The reason: ${reason}`] : [];
 }
 
 function adviceOf(error: unknown): readonly string[] {
@@ -102,7 +110,7 @@ function adviceOf(error: unknown): readonly string[] {
   if (!isSlctError(error)) return [];
   const { code, status } = error;
   if (code === "unreachable" || code === "bad_answer")
-    return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev"];
+    return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev", ...reasonOf(error)];
   if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
   if (status === 403) return ["Make a token with this right: slct token new --help"];
   if (status === 404) return ["See what exists: slct state ls, slct chan ls, or slct status"];

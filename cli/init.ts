@@ -17,7 +17,7 @@ type Variables = Record<string, string | undefined>;
 type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
 
 export function readSettings(file: string): Variables {
-  return parseEnv(`${readText(file)}\n`) as Variables;
+  return parseEnv(`${readText(file)}\n`);
 }
 
 /** @returns what the user has to do next */

@@ -13,6 +13,14 @@ export function readJson(text: string): Json {
   return parse(text, undefined, readNumber) as Json;
 }
 
+/** A value for the code of a process, which has only the numbers of JavaScript. @throws UsageError */
+export function inputOf(text: string): Json {
+  return parse(writeJson(valueOf(text)), undefined, (number) => {
+    if (isSafeNumber(number, { approx: true })) return Number(number);
+    throw new UsageError(`a process cannot read ${number} exactly`, "Put the number in quotes.");
+  }) as Json;
+}
+
 /** One line. Control characters are escaped, because a terminal may obey them. */
 export function writeJson(value: unknown, indent?: number): string {
   const text = stringify(value, undefined, indent) ?? "null";

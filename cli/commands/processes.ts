@@ -2,9 +2,9 @@
  * `slct start`, `result`, `cancel`, `vars` and `events`: processes of the SDK, and what happens.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { EventOut, Json } from "../../sdk/client.js";
+import type { EventOut } from "../../sdk/client.js";
 import { key, time, whole } from "../arguments.js";
-import { valueOf, writeJson } from "../json.js";
+import { inputOf, writeJson } from "../json.js";
 import { each } from "../many.js";
 import { act, show } from "../shell.js";
 
@@ -17,7 +17,7 @@ export function addProcesses(program: Command): void {
     .option("--code-version <version>", "the version of its code", "1")
     .action(
       act(async ({ client, out }, name, input, { id, at, codeVersion: version }) => {
-        const given = input === undefined ? undefined : (JSON.parse(writeJson(valueOf(input))) as Json);
+        const given = input === undefined ? undefined : inputOf(input);
         const started = await client.start({ name, version }, given, { ...(id && { id }), ...(at && { startAt: at }) });
         await out.done(started, started.id);
       }),

@@ -47,6 +47,8 @@ test.each([
   ["chan make jobs many", 64, "whole number"],
   ["events --after x", 64, "whole number"],
   ["member add n2", 64, "not a machine"],
+  ["member add n2=a:8081", 64, "Write n2=a"],
+  ["start order 12345678901234567891", 64, "in quotes"],
   ["member rm n1", 73, "voter"],
   ["lead n9", 66, "n9 is not a member"],
   ["bench --pairs 0", 64, "from 1 to 1000"],
