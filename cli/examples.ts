@@ -20,6 +20,9 @@ slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
 slct start order '{"total":30}' --id 17 && slct result order/17
 slct cancel order/17 --reason 'out of stock'
 slct vars order/17 --watch
+slct why order/17 && slct history order/17
+slct findings --older 3600
+slct timers --prefix order/
 slct events --prefix order/ --follow
 slct wait --timeout 2m && slct status
 slct init 10.0.0.1 10.0.0.2 10.0.0.3 --out prod

@@ -11,6 +11,7 @@ import { addNodes, addTokens } from "./commands/nodes.js";
 import { addEvents, addProcesses } from "./commands/processes.js";
 import { addChannels, addStates } from "./commands/states.js";
 import { addValues } from "./commands/values.js";
+import { addWhy } from "./commands/why.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
 import { addExamples } from "./examples.js";
 import { formats } from "./output.js";
@@ -19,7 +20,7 @@ import { interrupt } from "./shell.js";
 const groups = {
   "Run nodes:": [addNodes, addTokens],
   "Use channels:": [addValues],
-  "Inspect and repair:": [addStates, addChannels, addProcesses, addEvents],
+  "Inspect and repair:": [addWhy, addStates, addChannels, addProcesses, addEvents],
   "Operate a cluster:": [addCluster],
   "Set up your shell:": [addContexts],
 };

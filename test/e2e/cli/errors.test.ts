@@ -71,7 +71,7 @@ test("when every connection breaks, each command gives up and says what to do", 
     ...["ls", "get s", "put s {}", "edit s", "pause s", "resume s", "rm s"].map((rest) => `state ${rest}`),
     ...["ls", "get c", "make c", "rm c"].map((rest) => `chan ${rest}`),
     ...["add n2=a", "move n2=a", "rm n2"].map((rest) => `member ${rest}`),
-    ...["status", "wait --timeout 0s", "lead n2", "backup DIR/none", "bench"],
+    ...["status", "wait --timeout 0s", "lead n2", "backup DIR/none", "bench", "why s"],
   ];
   const checks = lines.map(async (line) => {
     const { code, out, err } = await run(broken, words(line));
