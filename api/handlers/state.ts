@@ -47,8 +47,9 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
   await giveWay(exchange);
+  const worker = workerOf(exchange.req);
   const committed = query.has("wait")
-    ? await api.node.submitAndWait((ref) => ({ ...command, worker: workerOf(exchange.req), wait: { ref, leaseMs } }), {
+    ? await api.node.submitAndWait((ref) => ({ ...command, worker, wait: { ref, leaseMs } }), {
         waitMs,
         signal: signalOf(exchange),
       })

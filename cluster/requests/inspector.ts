@@ -29,9 +29,9 @@ import { scan } from "./scan.js";
 /** Questions that are answered at the same time. */
 const runningMax = 64;
 /** Records that one page examines closely. */
-const examinedMax = 1000;
-/** A stale read gets an earlier answer for so many times the time that it took: 0.2 % of a core for each question. */
-const reuseFactor = 500;
+const examinedMax = 250;
+/** A stale read gets an earlier answer for so many times the time that it took: 0.1 % of a core for each question. */
+const reuseFactor = 1000;
 const reuseMsMax = 60_000;
 const keptMax = 32;
 

@@ -29,7 +29,8 @@ export function note(txn: Txn, { id, now, removed }: Draft, kind: ChangeKind, ..
   if (txn.version === 1 || now.anonymous || removed) return;
   about[0] &&= about[0].slice(0, textMax);
   const count = (now.history?.count ?? 0) + 1;
-  const tail = `${now.history?.tail ?? ""}${JSON.stringify([kind, txn.nowMs, txn.index, ...about])}\n`;
+  const rest = about.length === 0 ? "]" : `,${JSON.stringify(about).slice(1)}`;
+  const tail = `${now.history?.tail ?? ""}["${kind}",${txn.nowMs},${txn.index}${rest}\n`;
   const isFull = count % pageChanges === 0;
   if (isFull) txn.put(keys.history(id, (count / pageChanges - 1) % ringPages), tail);
   now.history = { count, tail: isFull ? "" : tail };

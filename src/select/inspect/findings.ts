@@ -9,7 +9,7 @@ import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
 import type { Reader } from "./reader.js";
-import { sinceOf } from "./state.js";
+import { errorOf, sinceOf } from "./state.js";
 import { groupOf } from "./traffic.js";
 
 /** Senders that a finding names. */
@@ -25,7 +25,8 @@ export interface Survey {
 }
 
 export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
-  const { id, status, paused, lastError = paused?.reason } = state;
+  const { id, status, paused } = state;
+  const lastError = errorOf(reader, state) ?? paused?.reason;
   if (status === "failed" || gaveUp.test(paused?.reason ?? ""))
     return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...(lastError && { Error: lastError }) };
   if (status !== "waiting") return undefined;

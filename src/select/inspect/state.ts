@@ -1,6 +1,7 @@
 /**
  * Answers about one state: why it does not go on, and what has happened to it.
  */
+import { dataOf } from "../data.js";
 import type { Change } from "../history.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
@@ -10,7 +11,8 @@ import { circleOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
 export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
-  const { id, status, lock, delayed, callback, paused, lastError } = state;
+  const { id, status, lock, delayed, callback, paused } = state;
+  const lastError = errorOf(reader, state);
   const Since = sinceOf(reader, state);
   const waits = yield* waitsOf(reader, state);
   const reach = yield* reachOf(reader, state, true);
@@ -36,6 +38,20 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
     KnownSince: Math.floor(reader.traffic.chans.sinceMs),
     Complete: reader.isComplete,
   };
+}
+
+/** Larger data is not searched for an error, and longer messages are cut. */
+const dataBytesMax = 64 * 1024;
+const messageMax = 1024;
+
+/** A process of the SDK that has failed has the error in its data. */
+export function errorOf(reader: Reader, state: State): string | undefined {
+  const data = state.status === "failed" ? dataOf(reader, state) : undefined;
+  reader.spend(data?.length);
+  if (data === undefined || data.length > dataBytesMax) return state.lastError;
+  const ended = JSON.parse(new TextDecoder().decode(data)) as { result?: { error?: { message?: unknown } } } | null;
+  const message = ended?.result?.error?.message;
+  return typeof message === "string" ? message.slice(0, messageMax) : state.lastError;
 }
 
 /** Since when the state has its status. A pending state counts from its oldest result. */

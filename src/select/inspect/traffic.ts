@@ -17,7 +17,7 @@ const minuteMs = 60_000;
 /** One side of a channel. */
 export interface Side {
   /** The latest last. */
-  readonly users: { readonly state: string; readonly atMs: number; readonly count: number }[];
+  users: { readonly state: string; readonly atMs: number; readonly count: number }[];
   count: number;
   waitedMs: number;
   longestMs: number;
@@ -26,19 +26,20 @@ export interface Side {
 interface Use {
   readonly send: Side;
   readonly recv: Side;
-  readonly handOvers: { readonly moved: Moved; readonly atMs: number }[];
-  readonly minutes: { readonly atMs: number; send: number; recv: number }[];
+  handOvers: { readonly moved: Moved; readonly atMs: number }[];
+  minutes: { readonly atMs: number; send: number; recv: number }[];
+  group: string | undefined;
   /** No use since then is missing. */
   readonly sinceMs: number;
 }
 
 /** A star replaces each word with a digit, and the key in the state `order/ann` and in the channel `order/ann/result`. */
 export function groupOf(name: string, of: "state" | "chan" = "chan"): string {
-  const parts = name.split("/");
-  if (parts.length > (of === "state" ? 1 : 2) && !/\d/.test(parts[1] ?? "")) parts[1] = "*";
-  const starred = parts.join("/").replace(/[\da-z]+/gi, (word) => (/\d/.test(word) ? "*" : word));
-  return starred.replace(/\*(?:[-.@]\*)+/g, "*");
+  return name.replace(keyIn[of], "$1*").replace(numbered, "*");
 }
+
+const keyIn = { state: /^([^/]*\/)[^/\d]+(?=\/|$)/, chan: /^([^/]*\/)[^/\d]+(?=\/)/ };
+const numbered = /(?<![a-z])[a-z]*\d[\da-z]*(?:[-.@][a-z]*\d[\da-z]*)*/gi;
 
 /** Two generations: when the young one is full, the old one is dropped. */
 class Table {
@@ -60,7 +61,14 @@ class Table {
     const young = this.#young.get(name);
     if (young) return young;
     const { sinceMs } = this;
-    const use = this.#old.get(name) ?? { send: newSide(), recv: newSide(), handOvers: [], minutes: [], sinceMs };
+    const use = this.#old.get(name) ?? {
+      send: newSide(),
+      recv: newSide(),
+      handOvers: [],
+      minutes: [],
+      group: undefined,
+      sinceMs,
+    };
     if (this.#young.size >= namesMax) {
       [this.#old, this.#young] = [this.#young, new Map<string, Use>()];
       [this.sinceMs, this.#youngSinceMs] = [this.#youngSinceMs, nowMs];
@@ -84,11 +92,12 @@ export class Traffic {
     const { chan, side } = moved;
     const use = this.chans.open(chan, atMs);
     count(use[side], moved, atMs);
-    count(this.groups.open(groupOf(chan), atMs)[side], moved, atMs);
-    if (side === "recv") append(use.handOvers, { moved, atMs }, handOversMax);
+    count(this.groups.open((use.group ??= groupOf(chan)), atMs)[side], moved, atMs);
+    if (side === "recv") use.handOvers = append(use.handOvers, { moved, atMs }, handOversMax);
     const startMs = atMs - (atMs % minuteMs);
     let minute = use.minutes.at(-1);
-    if (minute?.atMs !== startMs) append(use.minutes, (minute = { atMs: startMs, send: 0, recv: 0 }), minutesMax);
+    if (minute?.atMs !== startMs)
+      use.minutes = append(use.minutes, (minute = { atMs: startMs, send: 0, recv: 0 }), minutesMax);
     minute[side] += 1;
   }
 }
@@ -100,12 +109,15 @@ function newSide(): Side {
 function count(side: Side, { state, waitedMs }: Moved, atMs: number): void {
   const at = side.users.findIndex((user) => user.state === state);
   const before = at < 0 ? undefined : side.users.splice(at, 1)[0];
-  append(side.users, { state, atMs, count: (before?.count ?? 0) + 1 }, usersMax);
+  side.users = append(side.users, { state, atMs, count: (before?.count ?? 0) + 1 }, usersMax);
   side.count += 1;
   side.waitedMs += waitedMs;
   side.longestMs = Math.max(side.longestMs, waitedMs);
 }
 
-function append<T>(list: T[], item: T, max: number): void {
+/** Most channels are used once, and `push` would reserve room for 17 items. */
+function append<T>(list: T[], item: T, max: number): T[] {
+  if (list.length === 0) return [item];
   if (list.push(item) > max) list.shift();
+  return list;
 }
