@@ -12,6 +12,7 @@ import { promisify } from "node:util";
 import ts from "typescript";
 import { expect, test } from "vitest";
 import { clusterScript } from "../../cli/local/cluster-child.js";
+import { shellVariables } from "./cli/command.js";
 import { atPort, runAll } from "./console.js";
 import { TestCluster } from "./harness.js";
 
@@ -30,7 +31,8 @@ test.each(["README.md", "docs/api/reference.md", "docs/operations.md"])(
     const cluster = await TestCluster.open(3);
     try {
       const commands = steps.map(({ command }) => withLock(here(command, cluster)));
-      const [, ...outputs] = await runAll([quietCurl, ...commands], dir);
+      const env = { ...process.env, ...shellVariables(dir), SLCT_ENDPOINTS: cluster.member("n1").api };
+      const [, ...outputs] = await runAll([quietCurl, ...commands], dir, env);
       for (const [n, { command, shown }] of steps.entries()) expect(outputs[n], command).toMatch(patternOf(shown));
     } finally {
       await cluster.close();
@@ -82,5 +84,7 @@ function withLock(command: string): string {
 
 /** Replaces the ports and the directory of `npm start`, which the pages use, by those of the test. */
 function here(text: string, { dir, port }: TestCluster): string {
-  return atPort(text, port).replace("npm run -s cluster --", `${process.execPath} ${clusterScript} --data ${dir}`);
+  return atPort(text, port)
+    .replace("npx slct", "slct")
+    .replace("npm run -s cluster --", `${process.execPath} ${clusterScript} --data ${dir}`);
 }
