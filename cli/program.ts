@@ -33,6 +33,7 @@ export function buildProgram(): Command {
     .description("Durable concurrency with one primitive, select. To try it: slct dev")
     .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
     .option("--context <name>", "a cluster of `slct context` (SLCT_CONTEXT)")
+    .option("--namespace <name>", "only states and channels of this application (SLCT_NAMESPACE)")
     .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name() })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))

@@ -46,7 +46,9 @@ export function outputOf(command: CommandUnknownOpts): Output {
 }
 
 function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
-  const place = { ...placeOf(command.optsWithGlobals(), process.env), retry: { timeoutMs: contactMs } };
+  const flags = command.optsWithGlobals();
+  const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
+  const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs } };
   const requester = new Requester(new Transport(place));
   const client = createClient(place);
   let contact: Promise<CallOptions> | undefined;
@@ -58,8 +60,9 @@ function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
     out: outputOf(command),
     signal,
     call: async (method, path, { query, body, waitMs, ...options } = {}) => {
-      const content = { query, waitMs, ...(body !== undefined && { body: writeJson(body) }) };
-      return readJson((await requester.send(method, path, { signal, ...options }, content)).text);
+      const names = requester.transport.namespace;
+      const content = { query, waitMs, ...(body !== undefined && { body: writeJson(names.global(body)) }) };
+      return names.local(readJson((await requester.send(method, path, { signal, ...options }, content)).text));
     },
   };
 }

@@ -9,7 +9,7 @@ import { isSlctError, type SlctError } from "./errors.js";
 import type { Duration } from "./duration.js";
 import { legOf, type ReadOptions, type Requester } from "./request.js";
 import { eitherOf } from "./signals.js";
-import { problemError } from "./transport.js";
+import { problemError } from "./refusal.js";
 import type * as web from "./web.js";
 
 /** Options of one page of events. */
@@ -102,7 +102,7 @@ async function* connection(
     let events: EventOut[] = [];
     for await (const { event, data, id } of parts(response)) {
       if (event === "error") throw endOf(JSON.parse(data ?? "") as ProblemOut);
-      if (data !== undefined) events.push(JSON.parse(data) as EventOut);
+      if (data !== undefined) events.push(transport.namespace.local(JSON.parse(data) as EventOut));
       // Only the last event of a log index has an ID, and so has a heartbeat.
       if (id !== undefined) yield { index: Number(id), events };
       if (id !== undefined) events = [];

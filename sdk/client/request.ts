@@ -75,7 +75,7 @@ export class Requester {
 
   /** As {@link send}, and reads the answer. */
   async call<T>(...request: Parameters<Requester["send"]>): Promise<T> {
-    return JSON.parse((await this.send(...request)).text) as T;
+    return this.transport.namespace.local(JSON.parse((await this.send(...request)).text) as T);
   }
 }
 

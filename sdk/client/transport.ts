@@ -4,10 +4,11 @@
  * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
  * endpoint is tried at once. When all have failed, a pause follows.
  */
-import type { ProblemOut } from "../../api/answers.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { SlctError } from "./errors.js";
 import { Liveness } from "./liveness.js";
+import { Namespace } from "./namespace.js";
+import { refusal } from "./refusal.js";
 import type * as web from "./web.js";
 
 /** The part of the global `fetch` that a client needs. */
@@ -32,6 +33,8 @@ export interface TransportOptions {
   readonly fetch?: Fetch;
   /** Token of the client, if the service has any. Default: the variable `SLCT_TOKEN`. */
   readonly token?: string;
+  /** Keeps the states and channels of this application apart from those of others. Default: none, all names. */
+  readonly namespace?: string | undefined;
   /** Headers of every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly retry?: RetryOptions;
@@ -46,7 +49,7 @@ export interface Call {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   /** The path from the root, percent-encoded. */
   readonly path: string;
-  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
+  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
   readonly headers?: Readonly<Record<string, string | undefined>>;
   /** A text is JSON already. */
   readonly body?: object | string | undefined;
@@ -78,6 +81,7 @@ const retried: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 export class Transport {
   readonly clock: Clock;
+  readonly namespace: Namespace;
   readonly #endpoints: readonly string[];
   readonly #fetch: Fetch;
   readonly #headers: Readonly<Record<string, string>>;
@@ -94,6 +98,7 @@ export class Transport {
     this.#endpoints = (typeof endpoints === "string" ? [endpoints] : endpoints).map(checkedEndpoint);
     if (this.#endpoints.length === 0) throw new SlctError("bad_request", "A client needs an endpoint.");
     this.clock = clock;
+    this.namespace = new Namespace(options.namespace);
     this.#random = random;
     this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
     const { token = variable("SLCT_TOKEN"), headers } = options;
@@ -116,7 +121,7 @@ export class Transport {
   send(call: Call): Promise<Answer> {
     return this.#persist(call, async (response, endpoint) => {
       const text = await response.text();
-      if (!response.ok) throw refusal(endpoint, response, text);
+      if (!response.ok) throw refusal(endpoint, response, text, this.namespace);
       return { status: response.status, headers: response.headers, text };
     });
   }
@@ -124,12 +129,13 @@ export class Transport {
   /** Gives the response itself, to be read as a stream. Reading ends when `call.signal` aborts. */
   open(call: Call): Promise<web.Response> {
     return this.#persist(call, async (response, endpoint) => {
-      if (!response.ok) throw refusal(endpoint, response, await response.text());
+      if (!response.ok) throw refusal(endpoint, response, await response.text(), this.namespace);
       return response;
     });
   }
 
-  async #persist<T>(call: Call, read: Read<T>): Promise<T> {
+  async #persist<T>(local: Call, read: Read<T>): Promise<T> {
+    const call = this.namespace.request(local);
     const { clock } = this;
     const init = this.#init(call);
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
@@ -241,51 +247,9 @@ function noAnswer(endpoint: string, cause: unknown, late: boolean): SlctError {
   return new SlctError("unreachable", `${endpoint} cannot be reached`, { cause });
 }
 
-function refusal(endpoint: string, response: Response, text: string): SlctError {
-  const { status } = response;
-  const after = retryAfterMsOf(response);
-  const retryAfter = after > 0 ? { retryAfterMs: after } : {};
-  const problem = response.headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
-  if (problem === undefined) {
-    const details = { ...retryAfter, text: text.slice(0, 200) };
-    const message = `${endpoint} gave an answer of status ${status} that is not the service's`;
-    return new SlctError("bad_answer", message, { status, details });
-  }
-  return problemError(problem, { status, details: retryAfter });
-}
-
-/** `Retry-After` is a number of seconds or a date. */
-function retryAfterMsOf({ headers }: Response): number {
-  const text = headers.get("retry-after") ?? "";
-  if (/^\d+$/.test(text)) return Number(text) * 1000;
-  // The clocks of both sides may differ, so the date of the answer counts.
-  const sent = Date.parse(headers.get("date") ?? "") || Date.now();
-  return Date.parse(text) - sent || 0;
-}
-
-/** The error of a problem document. Members that RFC 9457 does not define become details. */
-export function problemError(
-  problem: ProblemOut,
-  { status, details }: { readonly status: number; readonly details?: Readonly<Record<string, unknown>> },
-): SlctError {
-  const { code, title, detail } = problem;
-  const members = Object.entries(problem).filter(([member]) => !standardMembers.has(member));
-  return new SlctError(code, detail ?? title, { status, details: { ...Object.fromEntries(members), ...details } });
-}
-
-const standardMembers: ReadonlySet<string> = new Set(["type", "title", "status", "code", "detail", "instance"]);
-
-function parseProblem(text: string): ProblemOut | undefined {
-  try {
-    return JSON.parse(text) as ProblemOut;
-  } catch {
-    return undefined;
-  }
-}
-
 function queryText(query: Call["query"]): string {
   const parts = Object.entries(query ?? {}).flatMap(([name, value]) =>
-    value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
+    [value ?? []].flat().map((one) => `${name}=${encodeURIComponent(one)}`),
   );
   return parts.length === 0 ? "" : `?${parts.join("&")}`;
 }

@@ -1,0 +1,86 @@
+/**
+ * Namespaces. The state `order/17` of the namespace `shop` is `shop:order/17` in the service, and channels are named in
+ * the same way. Requests get the prefix and answers lose it, so no other code of the SDK sees it.
+ */
+import { SlctError } from "./errors.js";
+
+const validName = /^[\w.-]{1,40}$/;
+/** Members with names of states or channels. The service ignores the letter case of members. */
+const names = /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type)$/i;
+/** Members with values of users. */
+const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|callback)$/i;
+/** Lists of selects, whose IDs are not those of states. */
+const selects = /^(selects|add)$/i;
+/** Routes that cover all names unless they get a prefix. */
+const lists = /^\/(state|channel|events|findings|waits|timers)$/;
+
+interface Request {
+  readonly method: string;
+  readonly path: string;
+  readonly query?: object;
+  readonly headers?: Readonly<Record<string, string | undefined>>;
+  readonly body?: object | string | undefined;
+}
+
+export class Namespace {
+  /** Empty without a namespace. */
+  readonly #prefix: string;
+
+  /** @throws SlctError `bad_request` */
+  constructor(name: string | undefined) {
+    const rule = "A namespace has 1 to 40 letters, digits, dots, dashes or underscores";
+    if (name !== undefined && !validName.test(name))
+      throw new SlctError("bad_request", `${rule}: ${JSON.stringify(name)}`);
+    this.#prefix = name === undefined ? "" : `${name}:`;
+  }
+
+  has(globalName: string): boolean {
+    return globalName.startsWith(this.#prefix);
+  }
+
+  /** A body with the names that the service uses. An empty name stays empty, so that the service refuses it. */
+  global<T>(body: T): T {
+    return this.#prefix === "" ? body : (renamed(body, (name) => name && this.#prefix + name) as T);
+  }
+
+  /** An answer with the names that the application uses. */
+  local<T>(answer: T): T {
+    const { length } = this.#prefix;
+    return length === 0 ? answer : (renamed(answer, (name) => (this.has(name) ? name.slice(length) : name)) as T);
+  }
+
+  /** The request as the service gets it. A body that is text must have global names already. */
+  request<T extends Request>(request: T): T {
+    const { method, path, headers, query, body } = request;
+    const prefix = this.#prefix;
+    if (prefix === "" || path.startsWith("/cluster")) return request;
+    const limited = (filter: unknown, member: string) => {
+      const global = this.global({ ...(filter as Record<string, unknown>) });
+      return { ...global, [member]: global[member] || prefix };
+    };
+    // Only a poll has the parameter `max`: any other request there is about a state with the ID `poll`.
+    const isPoll = path === "/state/poll" && query !== undefined && "max" in query;
+    if (isPoll || lists.test(path)) return { ...request, query: limited(query, "prefix") };
+    if (method === "POST" && path === "/state/resume") return { ...request, body: limited(body, "Prefix") };
+    return {
+      ...request,
+      path: path.replace(/^\/(state|channel)\/(?=[^/])/, (route) => route + prefix),
+      body: this.global(body),
+      // At all other routes, a request ID counts for one state or channel only.
+      ...(path === "/select" && { headers: { ...headers, "request-id": prefix + headers?.["request-id"] } }),
+    };
+  }
+}
+
+function renamed(value: unknown, rename: (name: string) => string, member = ""): unknown {
+  if (typeof value === "string") return names.test(member) ? rename(value) : value;
+  if (typeof value !== "object" || value === null || values.test(member)) return value;
+  if (Array.isArray(value)) return value.map((item) => renamed(item, rename, member));
+  const members = Object.entries(value as Record<string, unknown>);
+  // `Chan` of a time case is a time.
+  if (members.some(([key, op]) => (op === 3 || op === "time") && /^op$/i.test(key))) return value;
+  const isKept = (key: string) => selects.test(member) && /^id$/i.test(key);
+  const changed = members.map(([key, one]) => [key, isKept(key) ? one : renamed(one, rename, key)] as const);
+  // Objects of classes, such as dates, keep their class.
+  return changed.every(([, one], at) => one === members[at]?.[1]) ? value : Object.fromEntries(changed);
+}

@@ -1,0 +1,49 @@
+/**
+ * Turns answers with an error status into errors.
+ */
+import type { ProblemOut } from "../../api/answers.js";
+import { SlctError } from "./errors.js";
+import type { Namespace } from "./namespace.js";
+import type * as web from "./web.js";
+
+export function refusal(endpoint: string, response: web.Response, text: string, namespace: Namespace): SlctError {
+  const { status } = response;
+  const after = retryAfterMsOf(response);
+  const retryAfter = after > 0 ? { retryAfterMs: after } : {};
+  const problem = response.headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
+  if (problem === undefined) {
+    const details = { ...retryAfter, text: text.slice(0, 200) };
+    const message = `${endpoint} gave an answer of status ${status} that is not the service's`;
+    return new SlctError("bad_answer", message, { status, details });
+  }
+  return problemError(namespace.local(problem), { status, details: retryAfter });
+}
+
+/** `Retry-After` is a number of seconds or a date. */
+function retryAfterMsOf({ headers }: Response): number {
+  const text = headers.get("retry-after") ?? "";
+  if (/^\d+$/.test(text)) return Number(text) * 1000;
+  // The clocks of both sides may differ, so the date of the answer counts.
+  const sent = Date.parse(headers.get("date") ?? "") || Date.now();
+  return Date.parse(text) - sent || 0;
+}
+
+/** The error of a problem document. Members that RFC 9457 does not define become details. */
+export function problemError(
+  problem: ProblemOut,
+  { status, details }: { readonly status: number; readonly details?: Readonly<Record<string, unknown>> },
+): SlctError {
+  const { code, title, detail } = problem;
+  const members = Object.entries(problem).filter(([member]) => !standardMembers.has(member));
+  return new SlctError(code, detail ?? title, { status, details: { ...Object.fromEntries(members), ...details } });
+}
+
+const standardMembers: ReadonlySet<string> = new Set(["type", "title", "status", "code", "detail", "instance"]);
+
+function parseProblem(text: string): ProblemOut | undefined {
+  try {
+    return JSON.parse(text) as ProblemOut;
+  } catch {
+    return undefined;
+  }
+}
