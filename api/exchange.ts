@@ -57,6 +57,8 @@ export interface Reply {
   readonly headers?: Readonly<Record<string, string>>;
   /** Default `application/json`. */
   readonly type?: string;
+  /** Default `no-store`. */
+  readonly cache?: "no-cache";
   /** False if a request that could change something has changed nothing. */
   readonly changed?: false;
 }
@@ -84,11 +86,10 @@ export function etag(version: number): { ETag: string } {
   return { ETag: `"${version}"` };
 }
 
-const hardening = ["X-Content-Type-Options", "nosniff", "Cache-Control", "no-store"] as const;
-
-export function sendReply(res: ServerResponse, { status, body, headers, type = "application/json" }: Reply): void {
+export function sendReply(res: ServerResponse, reply: Reply): void {
+  const { status, body, headers, type = "application/json", cache = "no-store" } = reply;
   if (res.destroyed) return;
-  const head: (string | number)[] = [...hardening];
+  const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
   // It would have to be the length of the state: RFC 9110, section 8.6.
   if (status !== 304) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
   for (const name in headers) head.push(name, headers[name] ?? "");

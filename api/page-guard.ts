@@ -72,7 +72,12 @@ function strangeName({ headers, socket }: Asked): string | undefined {
   if (name === "" || isIP(name) !== 0 || /^(.+\.)?localhost$/.test(name)) return undefined;
   if (isOldPage(headers)) return name;
   const isPublic = name.includes(".") && !name.endsWith(".internal");
-  return isPublic && isLoopback(socket.remoteAddress) && !forwarding.some((one) => one in headers) ? name : undefined;
+  return isPublic && isFromThisMachine({ headers, socket }) ? name : undefined;
+}
+
+/** Over loopback, and not from a proxy that says so. */
+export function isFromThisMachine({ headers, socket }: Asked): boolean {
+  return isLoopback(socket.remoteAddress) && !forwarding.some((one) => one in headers);
 }
 
 const forwarding = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-real-ip", "via"];

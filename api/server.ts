@@ -14,6 +14,7 @@ import { InvariantError } from "../src/invariant.js";
 import { Access, type Caller, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
+import { consoleFiles } from "./handlers/console.js";
 import { Drain } from "./drain.js";
 import { sendReply, warnIgnored } from "./exchange.js";
 import type { Api, Handler, Reply } from "./exchange.js";
@@ -39,6 +40,8 @@ export interface ApiOptions {
   readonly tokens?: TokenList;
   /** Default: plain HTTP. */
   readonly certificate?: Certificate | undefined;
+  /** The built files of the web console. Default: there is none. */
+  readonly consoleDir?: string;
   readonly http?: Partial<HttpOptions>;
   /** A silent event stream sends a comment this often. Default 15 s. */
   readonly heartbeatMs?: number;
@@ -55,7 +58,8 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const pages = new PageGuard(options.allowHosts ?? [], node);
   const metrics = createApiMetrics(registry);
   const rules = { limits, checkCallback };
-  const access = new Access(node, options.tokens ?? new TokenList());
+  const { tokens = new TokenList(), consoleDir } = options;
+  const access = new Access(node, tokens);
   const api: Api = { node, rules, pages, access, metrics, drain, logger, heartbeatMs, backupIdleMs };
   const app = express();
   app.disable("x-powered-by");
@@ -78,6 +82,10 @@ export function createServer(node: Node, options: ApiOptions): Server {
       if (route.leftToNextRoute?.includes(req.method as Method)) next();
       else void serve(services.get(method) ?? other, req, res);
     });
+  }
+  if (consoleDir !== undefined) {
+    const files = { ...openTo(api), route: "/console", handler: consoleFiles(consoleDir, tokens) };
+    app.get(["/console", "/console/{:file}"], (req, res) => void serve(files, req, res));
   }
   const unknown = { ...openTo(api), route: "unknown" };
   app.use((req: Request, res: Response) => {

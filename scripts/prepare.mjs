@@ -6,3 +6,4 @@ import { execSync } from "node:child_process";
 
 const isGitInstall = import.meta.url.includes("/_cacache/");
 execSync(isGitInstall ? "tsc -b --noCheck" : "tsc -b", { stdio: "inherit" });
+await import("../console/build.mjs");

@@ -10,7 +10,12 @@ import { openCluster, type Wanted } from "./cluster-file.js";
 import { isFree } from "./free-ports.js";
 import { runNodes, untilStopped } from "./run-nodes.js";
 
-export async function dev(flags: readonly string[], { data, ...wanted }: Wanted & { readonly data?: string }) {
+interface DevOptions extends Wanted {
+  readonly data?: string;
+  readonly demo?: true;
+}
+
+export async function dev(flags: readonly string[], { data, demo, ...wanted }: DevOptions) {
   onSignal(() => undefined);
   // npm does not pass on every signal, so the cluster ends with it. Otherwise it may outlive its shell.
   const isBelowNpm = process.env["npm_command"] !== undefined;
@@ -23,16 +28,20 @@ export async function dev(flags: readonly string[], { data, ...wanted }: Wanted 
       // Each line names its node, because the current context may be a production cluster.
       const slct = `${isBelowNpm ? "npx " : ""}slct -e ${apis[0]}`;
       process.stdout.write(`slct is running: ${apis.join("  ")}
+Console: ${apis[0]}/console
 Data: ${data ?? `${dir}, deleted at the end (--data DIR keeps it)`}. Stop: Ctrl-C.
 
-Try it in another terminal:
+`);
+      const ended = Promise.race([stopped, Promise.all(nodes.map((node) => node.ended))]);
+      if (demo) await (await import("./demo.js")).demo(apis, slct, ended);
+      else
+        process.stdout.write(`Try it in another terminal:
 
   ${slct} chan make jobs 10
   ${slct} send jobs '{"n":1}'
   ${slct} select 'recv jobs' 'after 10s'
 `);
-      const ended = await Promise.race([stopped, Promise.all(nodes.map((node) => node.ended))]);
-      if (ended) throw new Error("all nodes have ended");
+      if (await ended) throw new Error("all nodes have ended");
     });
   } finally {
     if (data === undefined) rmSync(dir, { recursive: true, force: true });

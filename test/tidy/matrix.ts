@@ -99,6 +99,12 @@ export const matrix: readonly Row[] = [
     from: /^examples\//,
     may: [/^examples\//, builtin, /^slct\/(client|sdk|schedules|testing)$/, /^(vitest|pino|prom-client)$/],
   },
+  // It runs in a browser, and is bundled with its libraries.
+  {
+    from: /^console\//,
+    may: [/^console\//, /^sdk\/(?!testing)/, duration, /^(preact|uplot|@dagrejs|@fontsource-variable|lossless-json)\b/],
+    mayTypes: [wire, /^src\/select\/inspect\/answers\.ts$/],
+  },
   // The command is a client. What it does to files and processes of this machine, it shares with the node.
   { from: /^cli\//, may: [anything] },
   { from: /^(scripts|test)\//, may: [anything] },

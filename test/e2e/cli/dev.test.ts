@@ -1,7 +1,7 @@
 /**
  * `slct dev`, and commands whose node goes away and comes back.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
@@ -66,4 +66,17 @@ test("--data keeps the data, and the CI job of the manual and --watch outlive an
   await slct("close", "cancel/7");
   expect((await job)[0]).toMatch(/"Case":1.*\ncancelled\n1\n$/);
   expect(await interrupt(watch)).toBe(130);
+});
+
+test("--demo opens the order that is stuck, and its lines finish that order", async () => {
+  const [BROWSER, opened] = [join(dir, "browser"), join(dir, "opened")];
+  writeFileSync(BROWSER, `#!/bin/sh\necho "$1" > ${opened}.new && mv ${opened}.new ${opened}\n`, { mode: 0o755 });
+  const dev = run(env.SLCT_ENDPOINTS, ["dev", "--demo", "--port", `${port}`], undefined, { BROWSER });
+  onTestFinished(async () => void (await interrupt(dev)));
+  await prints(dev, "result order/1042");
+  await waitFor("the browser", () => existsSync(opened));
+  expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console#/process/order%2F1042\n`);
+  await prints(slct("why", "order/1042", "--watch"), "receive from approval-1042");
+  expect((await runAll(dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [], dir, env))[2]).toContain("parcel 1042");
+  expect(await interrupt(dev)).toBe(0);
 });

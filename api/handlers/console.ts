@@ -1,0 +1,46 @@
+/**
+ * `/console`: the files of the web console. They contain no data: the page asks the API, with the token of its user.
+ */
+import { hash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { SlctError } from "../../src/errors.js";
+import type { TokenList } from "../access/token-list.js";
+import type { Handler } from "../exchange.js";
+import { isFromThisMachine } from "../page-guard.js";
+
+const types = new Map([
+  ["html", "text/html; charset=utf-8"],
+  ["js", "text/javascript; charset=utf-8"],
+  ["css", "text/css; charset=utf-8"],
+  ["txt", "text/plain; charset=utf-8"],
+  ["svg", "image/svg+xml"],
+  ["woff2", "font/woff2"],
+]);
+
+const policy = [
+  ...["default-src", "base-uri", "form-action", "frame-ancestors"].map((kind) => `${kind} 'none'`),
+  ...["style-src", "script-src", "font-src", "img-src", "connect-src"].map((kind) => `${kind} 'self'`),
+].join("; ");
+
+/** @param dir has the built files */
+export function consoleFiles(dir: string, tokens: TokenList): Handler {
+  return async ({ req, params }) => {
+    if (!tokens.isGiven && !isFromThisMachine(req)) {
+      const help = "Start the nodes with --tokens-file, or use a tunnel: ssh -L 8081:localhost:8081 HOST";
+      throw new SlctError("forbidden", `Without tokens the console works only on the machine of the node. ${help}`);
+    }
+    const name = params["file"] ?? "index.html";
+    const type = types.get(/^\w[\w.-]{0,99}\.(\w+)$/.exec(name)?.[1] ?? "");
+    const body = type && (await readFile(join(dir, name)).catch(unlessMissing));
+    if (!type || !body) throw new SlctError("not_found", `The console has no file ${JSON.stringify(name)}.`);
+    const ETag = `"${hash("sha256", body, "base64url")}"`;
+    const headers = { ETag, "Content-Security-Policy": policy, "Referrer-Policy": "same-origin" };
+    const isKnown = req.headers["if-none-match"]?.includes(ETag) === true;
+    return { status: isKnown ? 304 : 200, body: isKnown ? "" : body, type, headers, cache: "no-cache" };
+  };
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT") throw error;
+}
