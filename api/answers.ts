@@ -66,6 +66,9 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly Results: readonly ResultOut[];
   readonly Callback?: CallbackBody;
   readonly Vars?: { readonly [key: string]: Json };
+  readonly Labels?: { readonly [name: string]: string };
+  /** Absent: 0. */
+  readonly Priority?: number;
   /** Only if the state has a limit of its own. */
   readonly AttemptsMax?: number;
   /** Entries of its journal, if it has one. */

@@ -79,6 +79,7 @@ const Callback = Type.Object({
 });
 
 const makeOptions = {
+  Owner: maybe(["string"], { description: "The channel belongs to this state, if it exists." }),
   KeepWaiters: maybe(["boolean"], { description: "Also if somebody waits at the channel: they go on waiting." }),
 };
 
@@ -90,6 +91,10 @@ const content = {
   Data: json(),
   Vars: json("A small JSON object."),
   Callback: Type.Optional(Type.Unsafe<CallbackBody | null | undefined>({ anyOf: [{ type: "null" }, ref("Callback")] })),
+  Labels: json("An object of at most 16 strings, by which lists find the state. It stays if it is left out."),
+  Priority: maybe(["integer"], {
+    description: "Higher ones are handed out first; default 0. It stays if it is left out.",
+  }),
   AttemptsMax: maybe(["integer"], {
     minimum: 0,
     maximum: Number.MAX_SAFE_INTEGER,

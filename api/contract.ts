@@ -70,6 +70,8 @@ const stateMembers = {
   Results: list(ref<ResultOut>("Result")),
   Callback: maybe(ref<CallbackBody>("Callback")),
   Vars: maybe(Type.Unsafe<{ readonly [key: string]: Json }>({ type: "object" })),
+  Labels: maybe(Type.Unsafe<{ readonly [name: string]: string }>({ type: "object", additionalProperties: text })),
+  Priority: maybe(whole),
   /** Only if the state has a limit of its own. */
   AttemptsMax: maybe(whole),
   /** Entries of its journal, if it has one. */

@@ -48,6 +48,8 @@ export interface MakeBody {
   readonly Buffer?: number | null | undefined;
   /** Also if somebody waits at the channel: they go on waiting. */
   readonly KeepWaiters?: boolean | null | undefined;
+  /** The channel belongs to this state, if it exists. */
+  readonly Owner?: string | null | undefined;
 }
 
 /** A channel to close, and the value for its receivers. */
@@ -62,6 +64,10 @@ export interface ContentBody {
   /** A small JSON object. */
   readonly Vars?: unknown;
   readonly Callback?: CallbackBody | null | undefined;
+  /** An object of at most 16 strings, by which lists find the state. */
+  readonly Labels?: unknown;
+  /** Higher ones are handed out first. Default 0. */
+  readonly Priority?: number | null | undefined;
   /** Hand-outs without a put-back until the state is paused; 0: it never is. */
   readonly AttemptsMax?: number | null | undefined;
 }

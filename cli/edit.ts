@@ -15,13 +15,13 @@ import { Unfinished, UsageError } from "./errors.js";
 import { valueOf, writeJson } from "./json.js";
 import type { Shell } from "./shell.js";
 
-type Edited = Pick<StateOut, "Data" | "Vars" | "Callback" | "AttemptsMax" | "Selects">;
+type Edited = Pick<StateOut, "Data" | "Vars" | "Callback" | "AttemptsMax" | "Labels" | "Priority" | "Selects">;
 
 export async function editState(shell: Shell, id: string): Promise<void> {
   const state = (await shell.call("GET", statePath(id))) as unknown as StateOut;
-  const { Data, Vars, Callback, AttemptsMax, Selects } = state;
+  const { Data, Vars, Callback, AttemptsMax, Labels, Priority, Selects } = state;
   const file = join(mkdtempSync(join(tmpdir(), "slct-")), "state.json");
-  const before = `${writeJson({ Data, Vars, Callback, AttemptsMax, Selects }, 2)}\n`;
+  const before = `${writeJson({ Data, Vars, Callback, AttemptsMax, Labels, Priority, Selects }, 2)}\n`;
   writeFileSync(file, before);
   try {
     await openEditor(file);
@@ -52,12 +52,14 @@ async function store({ call }: Shell, { ID, Version, Selects }: StateOut, edited
   const Add = without(edited.Selects, Selects);
   const changed = Add.find((select) => Cancel.includes(select.ID));
   if (changed) throw new UsageError(`select ${changed.ID} has changed`, "Give the changed one another ID.");
-  const { Data = null, Vars = null, Callback = null, AttemptsMax = null } = edited;
+  const { Data = null, Vars = null, Callback = null, AttemptsMax = null, Labels = null, Priority = null } = edited;
   const path = statePath(ID);
   const lease = await call("POST", `${path}/lock`, { ifVersion: Version, body: { Paused: true } });
   const { Lock } = lease as { readonly Lock: string };
   try {
-    await call("PATCH", path, { body: { Data, Vars, Callback, AttemptsMax, Cancel, Add, Lock, Hold: true } });
+    await call("PATCH", path, {
+      body: { Data, Vars, Callback, AttemptsMax, Labels, Priority, Cancel, Add, Lock, Hold: true },
+    });
   } finally {
     await call("DELETE", `${path}/lock`, { lock: Lock });
   }

@@ -37,7 +37,7 @@ export function namesIn(command: Command): readonly string[] {
       const { id, make = [], close = [], own = [], disown = [], spawn = [] } = command;
       const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
       const names = [id, ...own, ...disown];
-      for (const { chan } of make) names.push(chan);
+      for (const { chan, owner = chan } of make) names.push(chan, owner);
       for (const { chan } of close) names.push(chan);
       addChans(names, selects);
       for (const one of spawn) {
@@ -49,6 +49,7 @@ export function namesIn(command: Command): readonly string[] {
     case "select":
       return addChans([], [command]);
     case "make":
+      return [command.chan, command.owner ?? command.chan];
     case "close":
     case "drop":
       return [command.chan];

@@ -43,6 +43,8 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
 async function write(exchange: Exchange, command: PutCommand | PatchCommand): Promise<Reply> {
   const { api, query } = exchange;
   if (command.journal) await checkUpgraded(api.node, "A state can have a Journal");
+  if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
+    await checkUpgraded(api.node, "A state can have Labels or a Priority");
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);

@@ -8,6 +8,7 @@ import type { HandOut } from "../../src/select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State } from "../../src/select/types.js";
 import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../answers.js";
 import type { Chunk } from "./json-writer.js";
+import { splitLabel } from "./traits.js";
 
 const opNumbers = { recv: 1, send: 2, time: 3, default: 4 } as const satisfies Record<Case["op"], CaseOut["Op"]>;
 
@@ -49,6 +50,8 @@ function stateHead(state: State, data: Raw | undefined): Chunk[] {
     out.push(`,"Callback":{"Type":1,"URI":${JSON.stringify(uri)}${retry}}`);
   }
   if (state.vars) out.push(`,"Vars":`, state.vars);
+  if (state.labels) out.push(`,"Labels":${JSON.stringify(Object.fromEntries(state.labels.map(splitLabel)))}`);
+  if (state.priority) out.push(`,"Priority":${state.priority}`);
   if (state.attemptsMax !== undefined) out.push(`,"AttemptsMax":${state.attemptsMax}`);
   if (state.journal) out.push(`,"JournalLength":${state.journal.length},"JournalID":${state.journal.id}`);
   out.push(`,"Status":"${state.status}","Version":${state.version}`);

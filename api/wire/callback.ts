@@ -40,12 +40,12 @@ export function parseReturned({ id, lock, callback }: State, body: Buffer, rules
 
 /**
  * Many services answer with an object that has `data` among others, whatever they are asked. Without selects it would end the
- * process. So such an answer must have nothing but fields of a state, without `failed`, which others have too.
+ * process. So such an answer must have nothing but fields of a state, without those that others have too.
  */
 function checkEnd(body: Buffer): void {
   const { anyCase } = fieldsOf("PutBody");
   const names = Object.keys(JSON.parse(new TextDecoder().decode(body)) as object);
-  const other = names.find((name) => !anyCase.has(name.toLowerCase()) || name.toLowerCase() === "failed");
+  const other = names.find((name) => !anyCase.has(name.toLowerCase()) || /^(failed|labels|priority)$/i.test(name));
   if (other === undefined) return;
   refuse(
     `The answer is no state. To end the process, add "Selects": []. Not a field of a state: ${JSON.stringify(other)}.`,

@@ -12,6 +12,7 @@ import type { BodyOf } from "../bodies.js";
 import { isNull, parseCallback, parseContent, parseExtras, parseSelects, parseVars, rawOf } from "./parts.js";
 import { present, type Present } from "./present.js";
 import type { Rules } from "../rules.js";
+import { parseTraits } from "./traits.js";
 import { plainText, refuse } from "./values.js";
 
 const lockLengthMax = 256;
@@ -51,7 +52,7 @@ export function patchCommand(body: PatchBody, { id, given, rules }: Target): Pat
     data: rawOf(body.Data),
     vars: vars && (isNull(vars) ? null : parseVars(vars)),
     callback: body.Callback && parseCallback(body.Callback, rules),
-    attemptsMax: body.AttemptsMax,
+    ...parseTraits(body),
     add: add.length > 0 ? add : undefined,
     ...parseExtras(body, add, rules),
   };

@@ -5,13 +5,14 @@
  * gets no malformed command.
  */
 import { SlctError } from "../../src/errors.js";
-import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec } from "../../src/select/command.js";
+import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../src/select/command.js";
 import type { Callback, Case, CaseSpec, Raw, SelectSpec } from "../../src/select/types.js";
 import { bufferMax } from "../bodies.js";
 import type {
   CallbackBody,
   CaseBody,
   CloseItem,
+  ContentBody,
   ExtrasBody,
   JournalBody,
   MakeBody,
@@ -22,6 +23,7 @@ import type { BodyOf } from "../bodies.js";
 import { present } from "./present.js";
 import type { Rules } from "../rules.js";
 import { afterMs, instantMs, unixSecondsMs } from "./times.js";
+import { parseTraits } from "./traits.js";
 import { bodyChan, isWhole, plainText, refuse, stateId } from "./values.js";
 
 /**
@@ -204,9 +206,10 @@ function parseMake(body: MakeBody, where: string): MakeSpec {
 }
 
 /** What a request says about a channel that it makes. `path` is where it says so. */
-export function parseBuffer({ Buffer, KeepWaiters }: BodyOf<"BufferBody">, path = ""): Omit<MakeSpec, "chan"> {
+export function parseBuffer({ Buffer, KeepWaiters, Owner }: BodyOf<"BufferBody">, path = ""): Omit<MakeSpec, "chan"> {
   const buffer = bufferSize(Buffer, `${path}Buffer`);
-  return KeepWaiters === true ? { buffer, keepWaiters: true } : { buffer };
+  const owner = Owner == null ? undefined : stateId(Owner, Infinity);
+  return present({ buffer, keepWaiters: KeepWaiters === true || undefined, owner });
 }
 
 /** As in Go, a channel has no buffer by default. */
@@ -246,14 +249,14 @@ function parseSpawns(bodies: readonly SpawnBody[], rules: Rules): SpawnSpec[] {
 
 /** Content of a state that is stored as a whole. */
 export function parseContent(
-  body: Pick<SpawnBody, "Data" | "Vars" | "Callback" | "AttemptsMax">,
+  body: ContentBody,
   rules: Rules,
-): Pick<SpawnSpec, "data" | "vars" | "callback" | "attemptsMax"> {
+): Pick<SpawnSpec, "data" | "vars" | "callback" | keyof Traits> {
   const vars = rawOf(body.Vars);
   return present({
     data: rawOf(body.Data),
     vars: vars === undefined || isNull(vars) ? undefined : parseVars(vars),
     callback: body.Callback == null ? undefined : parseCallback(body.Callback, rules),
-    attemptsMax: body.AttemptsMax,
+    ...parseTraits(body),
   });
 }

@@ -2,8 +2,9 @@
  * The pending states with a callback, by receiver, as this node has applied them.
  *
  * The nodes share them by the hash of their IDs, so two nodes seldom want the same state. If they do, the log decides.
- * Receivers take turns: first the hosts, then the URLs of each host. For one URL the oldest state comes first.
+ * Receivers take turns: first the hosts, then the URLs of each host. For one URL the order is that of polls.
  */
+import { Treap } from "../../src/select/pending.js";
 import type { State, StateId } from "../../src/select/types.js";
 import { receiverOf, type Place, type Receiver, type Receivers } from "./receivers.js";
 
@@ -11,10 +12,11 @@ interface Waiting extends Receiver {
   readonly id: StateId;
   /** Its place among the pending states: another one after each hand-out. */
   readonly seq: number;
+  readonly priority: number | undefined;
 }
 
 interface Host {
-  readonly urls: Map<string, Map<StateId, Waiting>>;
+  readonly urls: Map<string, Treap>;
   /** States that do not say why they wait. */
   readonly silent: Set<StateId>;
 }
@@ -51,7 +53,7 @@ export class Backlog {
       this.#dequeue(known);
     }
     if (state?.callback === undefined || seq === undefined) return;
-    const waiting = { id, seq, ...receiverOf(state) };
+    const waiting = { id, seq, priority: state.priority, ...receiverOf(state) };
     this.#states.set(id, waiting);
     this.#enqueue(waiting, lastError === undefined);
   }
@@ -78,7 +80,7 @@ export class Backlog {
     for (const [name, host] of this.#hosts) {
       if (receivers.isFull || places.size >= max) break;
       if (isLater(receivers.blockedMs(name, nowMs)) || !receivers.hostHasRoom(name)) continue;
-      const waiting = nextOf(host, canCall);
+      const waiting = nextOf(host, this.#states, canCall);
       if (waiting === undefined) continue;
       this.#dequeue(waiting);
       places.set(waiting.id, receivers.started(waiting));
@@ -112,9 +114,10 @@ export class Backlog {
     if (this.#callers[hashOf(id) % this.#callers.length] !== this.#self) return;
     let host = this.#hosts.get(name);
     if (host === undefined) this.#hosts.set(name, (host = { urls: new Map(), silent: new Set() }));
-    const queue = host.urls.get(uri);
-    if (queue === undefined) host.urls.set(uri, new Map([[id, waiting]]));
-    else queue.set(id, waiting);
+    const queue = host.urls.get(uri) ?? new Treap();
+    host.urls.set(uri, queue);
+    queue.remove(id);
+    queue.add(id, waiting.seq, waiting.priority);
     if (isSilent) host.silent.add(id);
   }
 
@@ -122,7 +125,7 @@ export class Backlog {
     const host = this.#hosts.get(name);
     const queue = host?.urls.get(uri);
     if (host === undefined || queue === undefined) return;
-    queue.delete(id);
+    queue.remove(id);
     host.silent.delete(id);
     if (queue.size === 0) host.urls.delete(uri);
     if (host.urls.size === 0) this.#hosts.delete(name);
@@ -130,9 +133,13 @@ export class Backlog {
 }
 
 /** The next state of a host. Its URL then goes to the end. */
-function nextOf({ urls }: Host, canCall: (receiver: Receiver) => boolean): Waiting | undefined {
+function nextOf(
+  { urls }: Host,
+  states: ReadonlyMap<StateId, Waiting>,
+  canCall: (receiver: Receiver) => boolean,
+): Waiting | undefined {
   for (const [uri, queue] of urls) {
-    const [first] = queue.values();
+    const first = states.get(queue.next("") ?? "");
     if (first === undefined || !canCall(first)) continue;
     urls.delete(uri);
     urls.set(uri, queue);

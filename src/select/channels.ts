@@ -3,6 +3,8 @@
  */
 
 import { chanRecord, clearChan, isIdle, isKnown, oldestWaiterMs, openChan, queueOf, type ChanDraft } from "./chan.js";
+import { openState } from "./draft.js";
+import { ownChan } from "./owner.js";
 import { fillBuffer, releaseWaiters } from "./select.js";
 import { arm } from "./timer.js";
 import type { CloseSpec, MakeSpec } from "./command.js";
@@ -41,8 +43,15 @@ export function dropChan(txn: Txn, id: ChanId): Handled {
   return done;
 }
 
+export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
+  const owner = txn.version > 1 && make.owner !== undefined ? openState(txn, make.owner) : undefined;
+  // Its first channel gives it a life, which must be written.
+  if (owner && owner.now.life === undefined) owner.quiet = true;
+  return makeBuffer(txn, make) ?? (owner && ownChan(txn, owner, make.chan));
+}
+
 /** To make a channel again with the same buffer changes nothing. */
-export function applyMake(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
+function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return refuse("closed", `channel ${id} is closed`, { Chan: id });
   if (hasWaiters(chan) && !(keepWaiters && txn.version > 1))

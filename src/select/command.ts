@@ -10,6 +10,8 @@ export interface MakeSpec {
   readonly buffer: number;
   /** Those who wait at the channel are no reason to refuse. From cluster version 2 on. */
   readonly keepWaiters?: boolean;
+  /** The channel belongs to this state, if it exists. From cluster version 2 on. */
+  readonly owner?: StateId;
 }
 
 export interface CloseSpec {
@@ -43,12 +45,18 @@ export interface Extras {
   readonly strict?: boolean;
 }
 
-export interface SpawnSpec {
+/** What a state keeps across put-backs. Absent: it stays as it is. `null`: the default. From cluster version 2 on. */
+export interface Traits {
+  readonly attemptsMax?: number | null;
+  readonly labels?: readonly string[] | null;
+  readonly priority?: number | null;
+}
+
+export interface SpawnSpec extends Traits {
   readonly id: StateId;
   readonly data?: Raw;
   readonly vars?: Raw;
   readonly callback?: Callback;
-  readonly attemptsMax?: number | null;
   readonly own?: readonly ChanId[];
   readonly selects: readonly SelectSpec[];
 }
@@ -67,7 +75,7 @@ interface Mutation {
   readonly worker?: string;
 }
 
-export interface PutCommand extends Mutation, Extras {
+export interface PutCommand extends Mutation, Extras, Traits {
   readonly kind: "put";
   readonly id: StateId;
   /** Absent: the PUT creates the state. */
@@ -77,15 +85,13 @@ export interface PutCommand extends Mutation, Extras {
   readonly data?: Raw;
   readonly vars?: Raw;
   readonly callback?: Callback;
-  /** Absent: it stays as it is. `null`: that of the cluster counts again. From cluster version 2 on. */
-  readonly attemptsMax?: number | null;
   readonly selects: readonly SelectSpec[];
   readonly wait?: StateWait;
   /** The node that put back the answer of a callback takes the state again, if it is pending. From cluster version 2 on. */
   readonly again?: { readonly leaseMs: number };
 }
 
-export interface PatchCommand extends Mutation, Extras {
+export interface PatchCommand extends Mutation, Extras, Traits {
   readonly kind: "patch";
   readonly id: StateId;
   readonly lock?: string;
@@ -94,7 +100,6 @@ export interface PatchCommand extends Mutation, Extras {
   readonly data?: Raw | null;
   readonly vars?: Raw | null;
   readonly callback?: Callback | null;
-  readonly attemptsMax?: number | null;
   readonly add?: readonly SelectSpec[];
   readonly wait?: StateWait;
 }

@@ -133,6 +133,8 @@ function blank(id: StateId, nowMs: number): OpenState {
     lock: undefined,
     attempt: 0,
     attemptsMax: undefined,
+    labels: undefined,
+    priority: undefined,
     pendingSeq: undefined,
     paused: undefined,
     delayed: undefined,
@@ -169,6 +171,8 @@ function recordOf(now: OpenState): State {
   if (now.callback) state.callback = now.callback;
   if (now.vars) state.vars = now.vars;
   if (now.attemptsMax !== undefined) state.attemptsMax = now.attemptsMax;
+  if (now.labels) state.labels = now.labels;
+  if (now.priority) state.priority = now.priority;
   if (now.lock) state.lock = now.lock;
   if (now.pendingSeq !== undefined) state.pendingSeq = now.pendingSeq;
   if (now.paused) state.paused = now.paused;

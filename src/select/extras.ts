@@ -9,7 +9,7 @@ import { note } from "./history.js";
 import { disownChan, freeChan, ownChan } from "./owner.js";
 import { checkNew } from "./plan.js";
 import { register } from "./select.js";
-import type { Extras, SpawnSpec } from "./command.js";
+import type { Extras, SpawnSpec, Traits } from "./command.js";
 import type { Callback, Raw, SelectSpec, SpawnReport, StateId } from "./types.js";
 import type { Txn } from "./txn.js";
 import { refuse } from "./outcome.js";
@@ -37,18 +37,18 @@ export function applyExtras(
 }
 
 /** What a request says about a state that it creates. */
-export interface NewState {
+export interface NewState extends Traits {
   readonly id: StateId;
   readonly data?: Raw;
   readonly vars?: Raw;
   readonly callback?: Callback;
-  readonly attemptsMax?: number | null;
 }
 
 /** The caller has checked that the ID is free, and registers the selects. */
-export function createState(txn: Txn, { id, data, vars, callback, attemptsMax }: NewState, parent?: Draft): Draft {
+export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
+  const { id, data, vars, callback } = spec;
   const draft = newState(txn, id);
-  if (txn.version > 1) draft.now.attemptsMax = attemptsMax ?? undefined;
+  writeTraits(txn, draft, spec);
   draft.now.vars = vars;
   draft.now.callback = callback;
   if (data !== undefined) writeData(txn, draft, data);
@@ -56,6 +56,13 @@ export function createState(txn: Txn, { id, data, vars, callback, attemptsMax }:
   note(txn, draft, "created", null, parent?.id);
   if (parent) note(txn, parent, "spawned", null, id);
   return draft;
+}
+
+export function writeTraits(txn: Txn, { now }: Draft, { attemptsMax, labels, priority }: Traits): void {
+  if (txn.version === 1) return;
+  if (attemptsMax !== undefined) now.attemptsMax = attemptsMax ?? undefined;
+  if (labels !== undefined) now.labels = labels ?? undefined;
+  if (priority !== undefined) now.priority = priority ?? undefined;
 }
 
 /** The draft is absent if the state exists already. */

@@ -19,7 +19,7 @@ import { PendingStates, type PendingRecord } from "./pending.js";
 import { claimStates, holdStates, pollStates } from "./poll.js";
 import { patchState, putState } from "./put.js";
 import { recall, remember, requestKeyOf } from "./request.js";
-import { sealGrant, sealState, serveOwnWait, settleState, settleWoken } from "./settle.js";
+import { sealGrant, sealState, serveOwnWait, settleState, byPriority, settleWoken } from "./settle.js";
 import { deleteState, pauseState, resumeState } from "./state.js";
 import { Txn, type Steps } from "./txn.js";
 import { versionOf } from "./version.js";
@@ -63,8 +63,8 @@ export class Machine {
     this.#pending = new PendingStates();
     this.#demands = new Demands();
     for (const [seq, record] of pending) {
-      const { id, taker } = typeof record === "string" ? this.#completed(record) : record;
-      this.#pending.add(taker, id, seq);
+      const { id, taker, priority } = typeof record === "string" ? this.#completed(record) : record;
+      this.#pending.add(taker, id, seq, priority);
     }
     for (const demand of demands) this.#demands.add(demand);
   }
@@ -124,7 +124,7 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     if (refusal) return refusal;
     if (txn.endsStep()) yield;
   }
-  for (const draft of txn.woken) {
+  for (const draft of txn.woken.sort(byPriority)) {
     settleWoken(txn, draft);
     if (txn.endsStep()) yield;
   }

@@ -1,7 +1,8 @@
 /**
- * The pending states in memory: finds the oldest one under any ID prefix in O(log n).
+ * The pending states in memory: finds the next one under any ID prefix in O(log n). That is the oldest of those with
+ * the highest priority.
  *
- * They are in a treap that is sorted by ID; each node knows the oldest state of its subtree. The shape of the treap
+ * They are in a treap that is sorted by ID; each node knows the next state of its subtree. The shape of the treap
  * depends on a local random generator, but its answers do not. It is rebuilt from the `p` records at the start of a
  * node. Source: Seidel and Aragon, "Randomized search trees".
  */
@@ -11,18 +12,19 @@ import type { StateId } from "./types.js";
 interface QueuedState {
   readonly id: StateId;
   readonly seq: number;
+  readonly priority: number;
 }
 
 interface Node {
   readonly own: QueuedState;
-  readonly priority: number;
+  readonly weight: number;
   left: Node | undefined;
   right: Node | undefined;
-  /** The oldest state of this subtree. */
-  oldest: QueuedState;
+  /** The next state of this subtree. */
+  next: QueuedState;
 }
 
-class Treap {
+export class Treap {
   #root: Node | undefined;
   #size = 0;
   #random = 0x9e3779b9;
@@ -31,15 +33,15 @@ class Treap {
     return this.#size;
   }
 
-  add(id: StateId, seq: number): void {
-    const own = { id, seq };
-    const node: Node = { own, priority: this.#draw(), left: undefined, right: undefined, oldest: own };
+  add(id: StateId, seq: number, priority = 0): void {
+    const own = { id, seq, priority };
+    const node: Node = { own, weight: this.#draw(), left: undefined, right: undefined, next: own };
     const [left, right] = split(this.#root, id);
     this.#root = merge(merge(left, node), right);
     this.#size += 1;
   }
 
-  /** The oldest first. */
+  /** In the order of hand-outs. */
   ids(): StateId[] {
     const found: QueuedState[] = [];
     const open = this.#root ? [this.#root] : [];
@@ -48,7 +50,7 @@ class Treap {
       if (node.left) open.push(node.left);
       if (node.right) open.push(node.right);
     }
-    return found.sort((a, b) => a.seq - b.seq).map(({ id }) => id);
+    return found.sort(compare).map(({ id }) => id);
   }
 
   /** @returns whether it was there */
@@ -59,24 +61,24 @@ class Treap {
     return removed.found;
   }
 
-  oldest(prefix: string): StateId | undefined {
+  next(prefix: string): StateId | undefined {
     let node = this.#root;
     while (node && !node.own.id.startsWith(prefix)) node = node.own.id < prefix ? node.right : node.left;
     if (!node) return undefined;
-    if (prefix === "") return node.oldest.id;
+    if (prefix === "") return node.next.id;
     // All IDs with the prefix follow each other, so everything between a hit and this topmost one is a hit, too.
-    let oldest = node.own;
+    let next = node.own;
     for (let one = node.left; one;) {
       const hit = one.own.id.startsWith(prefix);
-      if (hit) oldest = older(older(oldest, one.own), one.right?.oldest);
+      if (hit) next = earlier(earlier(next, one.own), one.right?.next);
       one = hit ? one.left : one.right;
     }
     for (let one = node.right; one;) {
       const hit = one.own.id.startsWith(prefix);
-      if (hit) oldest = older(older(oldest, one.own), one.left?.oldest);
+      if (hit) next = earlier(earlier(next, one.own), one.left?.next);
       one = hit ? one.right : one.left;
     }
-    return oldest.id;
+    return next.id;
   }
 
   /** xorshift32 */
@@ -89,13 +91,17 @@ class Treap {
   }
 }
 
-function older(one: QueuedState, other: QueuedState | undefined): QueuedState {
-  return other !== undefined && other.seq < one.seq ? other : one;
+function compare(a: QueuedState, b: QueuedState): number {
+  return b.priority - a.priority || a.seq - b.seq;
 }
 
-/** Computes `oldest` again after a change of the children. */
+function earlier(one: QueuedState, other: QueuedState | undefined): QueuedState {
+  return other !== undefined && compare(other, one) < 0 ? other : one;
+}
+
+/** Computes `next` again after a change of the children. */
 function renew(node: Node): Node {
-  node.oldest = older(older(node.own, node.left?.oldest), node.right?.oldest);
+  node.next = earlier(earlier(node.own, node.left?.next), node.right?.next);
   return node;
 }
 
@@ -115,7 +121,7 @@ function split(node: Node | undefined, id: StateId): [Node | undefined, Node | u
 /** All IDs of `left` come before those of `right`. */
 function merge(left: Node | undefined, right: Node | undefined): Node | undefined {
   if (!left || !right) return left ?? right;
-  if (left.priority > right.priority) {
+  if (left.weight > right.weight) {
     left.right = merge(left.right, right);
     return renew(left);
   }
@@ -141,6 +147,8 @@ export type Taker = "poll" | "callback";
 export interface PendingRecord {
   readonly id: StateId;
   readonly taker: Taker;
+  /** Absent: 0. */
+  readonly priority?: number;
 }
 
 export class PendingStates {
@@ -151,23 +159,23 @@ export class PendingStates {
     return this.#polled.size + this.#called.size;
   }
 
-  /** States with a callback, the oldest first. */
+  /** States with a callback, in the order of hand-outs. */
   get called(): readonly StateId[] {
     return this.#called.ids();
   }
 
-  add(taker: Taker, id: StateId, seq: number): void {
-    this.#queue(taker).add(id, seq);
+  add(taker: Taker, id: StateId, seq: number, priority = 0): void {
+    this.#queue(taker).add(id, seq, priority);
   }
 
   remove(id: StateId): void {
     if (!this.#polled.remove(id)) this.#called.remove(id);
   }
 
-  /** Removes and returns the oldest state whose ID starts with `prefix`. */
+  /** Removes and returns the next state whose ID starts with `prefix`. */
   take(taker: Taker, prefix: string): StateId | undefined {
     const queue = this.#queue(taker);
-    const id = queue.oldest(prefix);
+    const id = queue.next(prefix);
     if (id !== undefined) queue.remove(id);
     return id;
   }

@@ -7,7 +7,7 @@ import { writeData } from "./data.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
-import { applyExtras, createState, type Reports } from "./extras.js";
+import { applyExtras, createState, writeTraits, type Reports } from "./extras.js";
 import { checkNew, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
 import { withdrawSelects } from "./select.js";
 import { handOutOf } from "./settle.js";
@@ -107,14 +107,14 @@ function checkHolder(txn: Txn, draft: Draft, { kind, lock }: PutBack): Refusal |
   return checkLock(txn, draft, lock);
 }
 
-/** PUT replaces everything but `attemptsMax`. PATCH replaces what it names; `null` removes it. */
+/** PUT replaces everything but the traits. PATCH replaces what it names; `null` removes it. */
 function store(txn: Txn, draft: Draft, command: PutBack): void {
   const { now } = draft;
   const whole = command.kind === "put";
   if (whole || command.data !== undefined) writeData(txn, draft, command.data ?? undefined);
   if (whole || command.vars !== undefined) now.vars = command.vars ?? undefined;
   if (whole || command.callback !== undefined) now.callback = command.callback ?? undefined;
-  if (txn.version > 1 && command.attemptsMax !== undefined) now.attemptsMax = command.attemptsMax ?? undefined;
+  writeTraits(txn, draft, command);
 }
 
 function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {

@@ -17,6 +17,11 @@ import type { Answer, HandOut } from "./outcome.js";
 import type { PendingRecord } from "./pending.js";
 import type { OwnWait, Txn } from "./txn.js";
 
+/** Of the states that one entry wakes, parked demands get those with the highest priority. */
+export function byPriority(a: Draft, b: Draft): number {
+  return (b.now.priority ?? 0) - (a.now.priority ?? 0);
+}
+
 /** The state may have become ready to be handed out. */
 export function settleWoken(txn: Txn, draft: Draft): void {
   if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canHandOut(draft)) place(txn, draft);
@@ -47,9 +52,10 @@ function place(txn: Txn, draft: Draft): void {
   const seq = txn.nextSeq();
   draft.now.pendingSeq = seq;
   const taker = draft.now.callback ? "callback" : "poll";
-  const record: PendingRecord = { id: draft.id, taker };
+  const { priority } = draft.now;
+  const record: PendingRecord = priority ? { id: draft.id, taker, priority } : { id: draft.id, taker };
   txn.create(keys.pending(seq), record);
-  txn.pending.add(taker, draft.id, seq);
+  txn.pending.add(taker, draft.id, seq, priority);
 }
 
 /** If the entry of a `PUT ?wait` makes the state pending, the request gets it before all parked demands. */

@@ -112,6 +112,10 @@ export interface State {
   readonly attempt: number;
   /** Instead of that of the cluster; 0: none. From cluster version 2 on. */
   readonly attemptsMax?: number;
+  /** Each as `name=value`, sorted. From cluster version 2 on. */
+  readonly labels?: readonly string[];
+  /** Higher ones are handed out first. Absent: 0. From cluster version 2 on. */
+  readonly priority?: number;
   /** Place among the pending states: there while the state can be handed out and no parked demand takes it. */
   readonly pendingSeq?: number;
   /** The state is not handed out; its selects stay queued. A client, a callback or too many attempts paused it. */

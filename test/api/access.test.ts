@@ -132,6 +132,7 @@ describe("fields", () => {
   /** By the schema and the member that they are about. */
   const named: Readonly<Record<string, object>> = {
     "Case.Chan": { Selects: selects },
+    "Make.Owner": { Make: [{ Chan: "shop/c", Owner: "other" }] },
     "Make.Chan": { Make: [{ Chan: "other" }] },
     "CloseItem.Chan": { Close: [{ Chan: "other" }] },
     "PutBody.Close": { Close: ["other"] },
@@ -160,8 +161,13 @@ describe("fields", () => {
       Object.entries(properties).flatMap(([member, schema]) => (isText(schema as object) ? [`${body}.${member}`] : [])),
     );
     // The prefix is in the table of routes.
-    const known = [...Object.keys(named), ...texts, "ResumeAllBody.Prefix"].filter((one) => one !== "Spawn.Selects");
+    const known = [...Object.keys(named), ...texts, "BufferBody.Owner", "ResumeAllBody.Prefix"].filter((one) => one !== "Spawn.Selects");
     expect([...found, "Case.Op"].sort()).toEqual(known.sort());
+  });
+
+  test("BufferBody.Owner", async () => {
+    expect(await mayDo("writer", "PUT", "/channel/shop%2Fc", { Owner: "shop/1" })).toBe(true);
+    expect(await mayDo("writer", "PUT", "/channel/shop%2Fc", { Owner: "bank/1" })).toBe(false);
   });
 
   test.each(Object.entries(named))("%s", async (member, body) => {

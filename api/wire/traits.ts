@@ -1,0 +1,49 @@
+/**
+ * What a state keeps across put-backs: labels, priority and the limit of attempts. The engine has a label as the text
+ * `name=value`.
+ */
+import { SlctError } from "../../src/errors.js";
+import type { Traits } from "../../src/select/command.js";
+import type { Raw } from "../../src/select/types.js";
+import type { ContentBody } from "../requests.js";
+import { namePrefix, refuse } from "./values.js";
+
+/** Each label adds rows to the search index of every node. */
+const labelsMax = 16;
+const nameBytesMax = 64;
+const valueBytesMax = 256;
+const decoder = new TextDecoder();
+
+export function parseTraits({ AttemptsMax, Labels, Priority }: ContentBody): {
+  [K in keyof Required<Traits>]: Traits[K];
+} {
+  if (Priority != null && !Number.isSafeInteger(Priority)) refuse("Priority must be a whole number within ±(2^53−1).");
+  const labels = Labels === undefined ? undefined : parseLabels(Labels as Raw);
+  return { attemptsMax: AttemptsMax, labels, priority: Priority };
+}
+
+function parseLabels(raw: Raw): string[] | null {
+  const given: unknown = JSON.parse(decoder.decode(raw));
+  if (typeof given !== "object" || Array.isArray(given)) refuse('Labels must be an object such as {"tenant": "acme"}.');
+  const labels = checkedLabels(Object.entries(given ?? {}));
+  return labels.length === 0 ? null : labels;
+}
+
+/** @throws SlctError `bad_request`, `too_many` */
+export function checkedLabels(pairs: readonly (readonly [name: string, value: unknown])[]): string[] {
+  if (pairs.length > labelsMax) throw new SlctError("too_many", `There are more than ${labelsMax} labels.`);
+  const labels = pairs.map(([name, value]) => {
+    namePrefix(name, "The name of a label", nameBytesMax);
+    if (name === "" || name.includes("=")) refuse('The name of a label must not be empty or contain "=".');
+    const where = `The label ${JSON.stringify(name)}`;
+    if (typeof value !== "string") refuse(`${where} must be a string.`);
+    return `${name}=${namePrefix(value, where, valueBytesMax)}`;
+  });
+  return labels.sort();
+}
+
+export function splitLabel(label: string): [name: string, value: string] {
+  const at = label.indexOf("=");
+  if (at < 0) refuse("Write a label as name=value.");
+  return [label.slice(0, at), label.slice(at + 1)];
+}
