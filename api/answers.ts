@@ -101,8 +101,24 @@ export interface JournalOut {
   readonly Version: number;
 }
 
+/** How many states pass a filter. */
+export interface CountsOut {
+  readonly Counts: { readonly [S in Status]: number };
+  /** False: a limit ended the count, and there may be more. */
+  readonly Complete: boolean;
+  /** The last 60 minutes, the oldest first. Only for all states, a namespace or a type. */
+  readonly Minutes?: readonly MinuteOut[];
+}
+
+/** How many of the existing states were created, and how many ended, in the minute from `At`. */
+export interface MinuteOut {
+  readonly At: number;
+  readonly Started: number;
+  readonly Ended: number;
+}
+
 /** A page of states. With `Cursor` the next page can be asked for; `null`: there is none. */
-export interface StatesOut {
+export interface StatesOut extends Partial<CountsOut> {
   readonly States: readonly StateOut[];
   readonly Cursor: string | null;
 }

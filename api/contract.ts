@@ -106,7 +106,15 @@ const JournalOut = Type.Object({
   JournalID: whole,
   Version: whole,
 });
-const States = Type.Object({ States: list(ref<StateOut>("State")), Cursor: cursor });
+const States = Type.Object({
+  States: list(ref<StateOut>("State")),
+  Cursor: cursor,
+  Counts: maybe(
+    Type.Object({ waiting: whole, pending: whole, running: whole, done: whole, failed: whole, paused: whole }),
+  ),
+  Complete: maybe(yes),
+  Minutes: maybe(list(Type.Object({ At: ms, Started: whole, Ended: whole }))),
+});
 
 const StateAnswer = Type.Object({ ID: text, Status: status, Version: whole });
 

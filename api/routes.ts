@@ -12,7 +12,8 @@ import { addMember, moveMember, removeMember, transferLeadership } from "./handl
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
-import { deleteState, getJournal, getState, listStates, patchState, putState } from "./handlers/state.js";
+import { listStates } from "./handlers/search.js";
+import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
 

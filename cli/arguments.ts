@@ -21,11 +21,13 @@ export function time(text: string): string {
   throw new InvalidArgumentError("Give a number with a unit, such as 10s or 2h.");
 }
 
-/** A date of ISO 8601 or unix ms, as unix ms. */
+/** A date of ISO 8601, unix ms, or a duration before now, as unix ms. */
 export function instant(text: string): number {
   const ms = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number(text);
   if (ms > 0) return ms;
-  throw new InvalidArgumentError("Give a time such as 2027-01-01T00:00Z.");
+  const agoMs = parseDuration(text);
+  if (agoMs !== undefined && agoMs >= 0) return Math.max(0, Math.floor(Date.now() - agoMs));
+  throw new InvalidArgumentError("Give a time such as 2027-01-01T00:00Z, or 1h for an hour ago.");
 }
 
 /** An empty key usually comes from a shell variable that is not set. Unrelated commands would share it. */

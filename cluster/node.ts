@@ -37,16 +37,10 @@ export interface Node {
   /** Without a record if there is no such state. @throws SlctError as {@link fresh}, `overloaded` */
   inspect(question: Question, freshness: Freshness): Promise<Reading<Inspection>>;
   /**
-   * States in ID order from after `cursor`; stops after `limit` hits or a bounded scan, then `cursor` is set. Local, as
+   * States from after `cursor`; stops after `limit` hits or a bounded scan, then `cursor` is set. Local, as
    * all that follow: call {@link fresh} first.
    */
-  states(query: {
-    readonly prefix: string;
-    readonly status?: Status;
-    readonly chan?: string;
-    readonly cursor?: string;
-    readonly limit: number;
-  }): Promise<{ readonly states: readonly StateRecord[]; readonly cursor?: string }>;
+  states(query: StateQuery): Promise<StatePage>;
   chans(query: {
     readonly prefix: string;
     /** Only channels that were closed earlier. */
@@ -128,6 +122,42 @@ export type Waitable = Extract<Command, { kind: "put" | "patch" | "select" | "de
 export interface StateRecord {
   readonly state: State;
   readonly data?: Raw;
+}
+
+export interface StateFilter {
+  readonly prefix: string;
+  readonly status?: Status;
+  /** Each as `name=value`. A state must have all. */
+  readonly labels?: readonly string[];
+  /** `sinceMs <= updatedAtMs < beforeMs` */
+  readonly sinceMs?: number;
+  readonly beforeMs?: number;
+}
+
+export interface StateQuery extends StateFilter {
+  readonly chan?: string;
+  /** By `updatedAtMs`. Absent: by ID. */
+  readonly order?: "oldest" | "newest";
+  readonly cursor?: string;
+  readonly limit: number;
+  /** Leaves out the data of the states. */
+  readonly omitsData?: boolean;
+  /** Also counts the states that pass the filter, whatever their status. */
+  readonly counts?: boolean;
+}
+
+export interface StatePage {
+  readonly states: readonly StateRecord[];
+  readonly cursor?: string;
+  readonly tally?: Tally;
+}
+
+export interface Tally {
+  readonly counts: Readonly<Record<Status, number>>;
+  /** False: a limit ended the count. */
+  readonly isComplete: boolean;
+  /** The last hour, if the filter is one scope (src/select/scope.ts). */
+  readonly minutes?: readonly { readonly atMs: number; readonly started: number; readonly ended: number }[];
 }
 
 export interface JournalRange {

@@ -91,7 +91,7 @@ export class RestartingNode implements Node {
   }
 
   async states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {
-    return listStates(this.#serving().store, query);
+    return listStates(this.#serving().store, query, Date.now());
   }
 
   async chans(query: Parameters<Node["chans"]>[0]): ReturnType<Node["chans"]> {

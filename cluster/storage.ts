@@ -3,6 +3,7 @@
  * log/ and store/ implement it on disk, the simulator in memory.
  */
 import type { LogReader, HardState, Entry, Index, Term } from "../raft/types.js";
+import type { RowReader } from "../src/select/rows.js";
 import type { View } from "../src/select/view.js";
 
 /**
@@ -38,6 +39,8 @@ export interface Store extends View {
     readonly lt: string;
     readonly limit: number;
   }): Promise<[key: string, value: unknown][]>;
+  /** Absent in a store in memory: each search then derives the rows from all states. */
+  readonly search?: Search;
   /** A hash of all records at the current applied index. It is equal on all replicas. */
   stateHash(): Promise<{ readonly index: Index; readonly hash: string }>;
   /** Approximate bytes on disk. */
@@ -45,6 +48,26 @@ export interface Store extends View {
   /** All records at the current applied index. Close the view soon, because it keeps old files on the disk. */
   readView(): Promise<ReadView>;
   close(): Promise<void>;
+}
+
+/** The search index of a store. */
+export interface Search {
+  /** False while it is built from the records. */
+  readonly isReady: boolean;
+  /**
+   * The rows reflect all entries that were applied before the call, and do not change until `use` ends.
+   * @throws SlctError `overloaded`
+   */
+  read<T>(use: (rows: Rows) => Promise<T>): Promise<T>;
+}
+
+export interface Rows extends RowReader {
+  keys(range: {
+    readonly gte: string;
+    readonly lt: string;
+    readonly reverse: boolean;
+    readonly limit: number;
+  }): Promise<string[]>;
 }
 
 /** All records at one applied index. Later changes do not affect it. It ends when the store is closed. */

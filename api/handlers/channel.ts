@@ -7,7 +7,7 @@ import type { Command } from "../../src/select/command.js";
 import type { Chan } from "../../src/select/types.js";
 import { accepted, bodyOf, chanOf, freshen, freshnessOf, json, reachMinIndex } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { beforeOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";
+import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { closeValue, parseBuffer } from "../wire/parts.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
@@ -76,7 +76,7 @@ async function pageOf(exchange: Exchange): Promise<Awaited<ReturnType<Node["chan
   const { api, query } = exchange;
   const prefix = namePrefix(query.get("prefix") ?? "", "prefix", chanBytesMax);
   const limit = limitOf(query);
-  const [cursor, closedBeforeMs] = [cursorOf(query), beforeOf(query)];
+  const [cursor, closedBeforeMs] = [cursorOf(query), instantOf(query, "before")];
   await freshen(exchange);
   const index = api.node.appliedIndex;
   const page = await api.node.chans({

@@ -1,33 +1,19 @@
 /**
- * `/state` and `/state/{id}`: create, put back, patch, read, list and delete states.
+ * `/state/{id}`: create, put back, patch, read and delete states.
  */
 import type { Until } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../src/select/command.js";
 import type { Acceptance, AnswerOf } from "../../src/select/outcome.js";
-import type { State, Status } from "../../src/select/types.js";
+import { statuses, type State } from "../../src/select/types.js";
 import { SlctError } from "../../src/errors.js";
-import {
-  accepted,
-  bodyOf,
-  chunks,
-  etag,
-  freshen,
-  freshnessOf,
-  giveWay,
-  idOf,
-  json,
-  neededBodyOf,
-} from "../exchange.js";
+import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
 import { reachMinIndex, signalOf, waitMsOf, targetOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { checkUpgraded } from "../upgraded.js";
-import { listChunks } from "../wire/json-writer.js";
-import { cursorOf, cursorText, filterOf, flagOf, limitOf, msOf, wholeOf, workerOf } from "../wire/query.js";
+import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
-import { namePrefix, pathChan, refuse } from "../wire/values.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
 
-const statuses = ["waiting", "pending", "running", "done", "failed", "paused"] as const satisfies readonly Status[];
 const untils = [...statuses, "ended"] as const;
 
 export async function putState(exchange: Exchange): Promise<Reply> {
@@ -125,33 +111,6 @@ function wantedOf(exchange: Exchange): Wanted | undefined {
 function noneMatch(header: string | undefined, tag: string): boolean {
   const tags = header?.split(",").map((one) => one.trim().replace(/^W\//, ""));
   return tags?.some((one) => one === tag || one === "*") ?? false;
-}
-
-export async function listStates(exchange: Exchange): Promise<Reply> {
-  const { api, query } = exchange;
-  const status = oneOf(statuses, filterOf(query, "status"), "status");
-  const chan = filterOf(query, "chan");
-  const cursor = cursorOf(query);
-  const prefix = namePrefix(query.get("prefix") ?? "", "prefix", api.rules.limits.idBytesMax);
-  const limit = limitOf(query);
-  if (chan !== undefined) pathChan(chan);
-  await freshen(exchange);
-  const index = api.node.appliedIndex;
-  const page = await api.node.states({
-    prefix,
-    limit,
-    ...(status && { status }),
-    ...(chan !== undefined && { chan }),
-    ...(cursor !== undefined && { cursor }),
-  });
-  const states = await listChunks(page.states, ({ state, data }) => stateChunks(state, data));
-  return chunks(200, [`{"States":`, ...states, `,"Cursor":${JSON.stringify(cursorText(page.cursor))}}`], index);
-}
-
-function oneOf<T extends string>(known: readonly T[], text: string | undefined, name: string): T | undefined {
-  const found = known.find((one) => one === text);
-  if (text !== undefined && found === undefined) refuse(`${name} must be one of ${known.join(", ")}.`);
-  return found;
 }
 
 // --------------------------------------------------------------------------------------------------------- deleting

@@ -33,7 +33,7 @@ const resolved = ["already_resolved", "exists", "closed"] as const;
 /** By method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "GET /state/poll": {
-    summary: "Take pending states without callback, oldest first; waits for one if there is none.",
+    summary: "Take pending states without callback, by priority and then oldest first; waits for one if there is none.",
     parameters: ["prefix", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],
     answers: { 200: "HandOuts" },
   },
@@ -91,8 +91,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, ...held],
   },
   "GET /state": {
-    summary: "List states by prefix, status, or the channel they wait on.",
-    parameters: [...page, "status", "chanFilter"],
+    summary: "List and count states by prefix, type, status, label, time, or the channel they wait on.",
+    parameters: [...page, "type", "status", "label", "since", "changedBefore", "chanFilter", "order", "counts", "data"],
     answers: { 200: "States" },
   },
   "PUT /state/{id}/pause": {

@@ -36,6 +36,7 @@ export function parseQuery(url: string, known: ReadonlySet<string>): ParsedQuery
     const written = decode(equals < 0 ? pair : pair.slice(0, equals));
     const name = known.has(written) ? written : knownName(written, known);
     if (name === undefined) ignored.push(written);
+    else if (name === "label") query.set(name, `${query.get(name) ?? ""}&${equals < 0 ? "" : pair.slice(equals + 1)}`);
     else if (query.has(name)) refuse(`The parameter ${JSON.stringify(name)} is given twice.`);
     else query.set(name, equals < 0 ? "" : decode(pair.slice(equals + 1)));
   }
@@ -104,6 +105,12 @@ export function clamp(value: number, { min, max }: Pick<Range, "min" | "max">): 
   return Math.min(max, Math.max(min, value));
 }
 
+export function oneOf<T extends string>(known: readonly T[], text: string | undefined, name: string): T | undefined {
+  const found = known.find((one) => one === text);
+  if (text !== undefined && found === undefined) refuse(`${name} must be one of ${known.join(", ")}.`);
+  return found;
+}
+
 /** `true` or `false`; false by default. Python writes `True`. */
 export function flagOf(query: Query, name: string): boolean {
   const text = query.get(name) ?? "false";
@@ -119,15 +126,20 @@ export function filterOf(query: Query, name: string): string | undefined {
   return query.get(name) || undefined;
 }
 
+/** `label` is the one parameter that can be repeated. A query has its values still encoded, with `&` between them. */
+export function labelsOf(query: Query): string[] {
+  return (query.get("label") ?? "").split("&").filter(Boolean).map(decode);
+}
+
 /** Items of a page. An empty value is ignored. */
 export function limitOf(query: Query): number {
   return filterOf(query, "limit") === undefined ? ranges.limit.default : wholeOf(query, "limit", ranges.limit);
 }
 
-/** `before`: an instant as in a body. An empty one is ignored. */
-export function beforeOf(query: Query): number | undefined {
-  const text = filterOf(query, "before");
-  return text === undefined ? undefined : instantMs(/^\d+$/.test(text) ? Number(text) : text, "before");
+/** An instant as in a body. An empty one is ignored. */
+export function instantOf(query: Query, name: "before" | "since"): number | undefined {
+  const text = filterOf(query, name);
+  return text === undefined ? undefined : instantMs(/^\d+$/.test(text) ? Number(text) : text, name);
 }
 
 /** The name after which the next page starts. Clients must not interpret it. */

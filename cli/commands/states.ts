@@ -3,6 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { ChannelOut, StateOut } from "../../sdk/client.js";
+import type { CountsOut } from "../../api/answers.js";
 import { channelPath } from "../../sdk/client/channels.js";
 import { readJournal } from "../../sdk/client/journal.js";
 import { statePath } from "../../sdk/client/states.js";
@@ -12,31 +13,13 @@ import { editState } from "../edit.js";
 import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
 import { each, list } from "../many.js";
-import { act, show, type Shell } from "../shell.js";
+import { act, show, type Request, type Shell } from "../shell.js";
 
 const idsHelp = "IDs, or - for those in the input";
 
 export function addStates(program: Command): void {
   const state = program.command("state").description("look at states, and repair them");
-  state
-    .command("ls")
-    .description("list them, in the order of their IDs")
-    .option("--prefix <text>", "only IDs that begin like this")
-    .option("--status <status>", "only waiting, pending, running, done, failed or paused ones")
-    .option("--chan <name>", "only those that wait at this channel")
-    .option("--limit <n>", "at most so many", whole(1))
-    .option("-w, --watch", "show changes")
-    .action(
-      act((shell, { prefix, status, chan, ...options }) => {
-        const columns = {
-          ID: ({ ID }: StateOut) => ID,
-          STATUS: ({ Status }: StateOut) => Status,
-          FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
-          "WAITS FOR": waitText,
-        };
-        return list(shell, options, { path: "/state", query: { prefix, status, chan }, columns, nameOf: columns.ID });
-      }),
-    );
+  addList(state);
   state
     .command("get <id>")
     .description("show one. With -o json all of it, with its journal")
@@ -63,6 +46,46 @@ export function addStates(program: Command): void {
     .description(`let paused ones go on. ${idsHelp}`)
     .action(act((shell, ids) => each(shell, ids, (id) => shell.client.resumeState(id))));
   addRemoval(state, statePath);
+}
+
+function addList(state: Command): void {
+  state
+    .command("ls")
+    .description("list or count them")
+    .option("--prefix <text>", "only IDs that begin like this")
+    .option("--type <name>", "only processes of this name")
+    .option("--status <status>", "only waiting, pending, running, done, failed or paused ones")
+    .option("-l, --label <name=value...>", "only those with all of these labels")
+    .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
+    .option("--before <time>", "only those last changed before then", instant)
+    .option("--chan <name>", "only those that wait at this channel")
+    .option("--order <order>", "id, or by the last change: oldest, newest")
+    .option("--counts", "show how many there are of each status")
+    .option("--limit <n>", "at most so many", whole(1))
+    .option("-w, --watch", "show changes")
+    .action(
+      act((shell, options) => {
+        const { prefix, type, status, label, before, chan, order } = options;
+        const query = { prefix, type, status, label, since: options.since, before, chan, order };
+        if (options.counts) return show(shell, options.watch, () => readCounts(shell, query));
+        const columns = {
+          ID: ({ ID }: StateOut) => ID,
+          STATUS: ({ Status }: StateOut) => Status,
+          FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
+          "WAITS FOR": waitText,
+        };
+        return list(shell, options, { path: "/state", query, columns, nameOf: columns.ID });
+      }),
+    );
+}
+
+async function readCounts({ requester, signal, out }: Shell, filter: Request["query"] = {}): Promise<string> {
+  const query = { ...filter, counts: true, data: false, limit: 1 };
+  const { Counts, Complete, Minutes } = await requester.call<CountsOut>("GET", "/state", { signal }, { query });
+  if (out.format === "json") return `${writeJson({ Counts, Complete, Minutes })}\n`;
+  const rows = Object.entries(Counts).filter(([status]) => status === (filter["status"] ?? status));
+  const COUNT = ([, count]: [string, number]) => `${count}${Complete ? "" : " or more"}`;
+  return out.list(rows, { STATUS: ([status]) => status, COUNT }, COUNT);
 }
 
 export function addChannels(program: Command): void {

@@ -13,7 +13,7 @@ import type {
   TimersOut,
 } from "../../src/select/inspect/answers.js";
 import { trafficOf, valuesOf, waitersOf } from "../../src/select/inspect/channel.js";
-import { addToGroups, findInChan, findInState, isFull } from "../../src/select/inspect/findings.js";
+import { addToGroups, findInChan, findInState } from "../../src/select/inspect/findings.js";
 import { Reader } from "../../src/select/inspect/reader.js";
 import { historyOf, whyOf } from "../../src/select/inspect/state.js";
 import { Traffic } from "../../src/select/inspect/traffic.js";
@@ -23,8 +23,8 @@ import type { Steps } from "../../src/select/txn.js";
 import type { Chan, Meta, State } from "../../src/select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
-import type { Store } from "../storage.js";
 import { scan } from "./scan.js";
+import { search, searchFull, type Readable } from "./search.js";
 
 /** Questions that are answered at the same time. */
 const runningMax = 64;
@@ -35,23 +35,17 @@ const reuseFactor = 1000;
 const reuseMsMax = 60_000;
 const keptMax = 32;
 
-type Records = Pick<Store, "get" | "range">;
-
-interface Examination<T> {
-  readonly root: string;
-  readonly isWanted: (record: T) => boolean;
-  /** Returns how many items the page has now. */
-  readonly examine: (record: T) => Promise<number>;
-}
+/** The lists that can have findings, the most urgent first: states by status, and full channels. */
+const suspects = ["failed", "paused", "full", "waiting"] as const;
 
 export class Inspector {
   readonly traffic: Traffic;
-  readonly #store: Records;
+  readonly #store: Readable;
   readonly #time: Time;
   readonly #kept = new Map<string, { readonly reading: Reading<Inspection>; readonly untilMs: number }>();
   #running = 0;
 
-  constructor(store: Records, time: Time) {
+  constructor(store: Readable, time: Time) {
     this.#store = store;
     this.#time = time;
     this.traffic = new Traffic(time.wallMs());
@@ -98,37 +92,39 @@ export class Inspector {
     }
   }
 
-  /** States, then channels. The cursor is the key of the last record. */
+  /** The cursor is one of {@link suspects} and a position in it. */
   async #findings(reader: Reader, question: Question): Promise<FindingsOut> {
     const nowMs = Math.max(this.#time.wallMs(), reader.get<Meta>(keys.meta)?.nowMs ?? 0);
     const survey = { prefix: question.name, olderMs: question.olderMs, nowMs };
     const Findings: FindingOut[] = [];
-    const add = async (steps: Steps<FindingOut | undefined>) => {
-      const finding = await this.#run(steps);
-      return finding ? Findings.push(finding) : Findings.length;
+    const examine = async (one: State | Chan) => {
+      const finding = await this.#run(
+        "status" in one ? findInState(reader, one, survey) : findInChan(reader, one, survey),
+      );
+      return (finding ? Findings.push(finding) : Findings.length) >= question.limit;
     };
+    const [from, cursor] = question.cursor?.split("\0") ?? [];
+    const first = suspects.findIndex((list) => list === from);
     let Cursor: string | null = null;
-    if (!question.cursor?.startsWith(keys.chan("")))
-      Cursor = await this.#page<State>(reader, question, {
-        root: keys.state(""),
-        isWanted: ({ status, anonymous }) => !anonymous && status !== "done",
-        examine: (state) => add(findInState(reader, state, survey)),
-      });
-    Cursor ??= await this.#page<Chan>(reader, question, {
-      root: keys.chan(""),
-      isWanted: isFull,
-      examine: (chan) => add(findInChan(reader, chan, survey)),
-    });
+    for (const list of suspects.slice(Math.max(0, first))) {
+      const range = { prefix: question.name, limit: examinedMax, ...(list === from && cursor && { cursor }) };
+      const order = list === "waiting" ? "oldest" : "newest";
+      const last = await this.#page(reader, examine, (visit) =>
+        list === "full"
+          ? searchFull(this.#store, range, visit)
+          : search(this.#store, { ...range, status: list, order }, visit),
+      );
+      Cursor = last && `${list}\0${last}`;
+      if (Cursor) break;
+    }
     return { Findings, KnownSince: Math.floor(this.traffic.chans.sinceMs), Complete: reader.isComplete, Cursor };
   }
 
-  async #groups(reader: Reader, question: Question): Promise<GroupsOut> {
+  async #groups(reader: Reader, { name, cursor, limit }: Question): Promise<GroupsOut> {
     const groups = new Map<string, GroupOut>();
-    const Cursor = await this.#page<State>(reader, question, {
-      root: keys.state(""),
-      isWanted: ({ status, anonymous }) => !anonymous && status === "waiting",
-      examine: (state) => this.#run(addToGroups(reader, state, groups)).then(() => groups.size),
-    });
+    const examine = (state: State) => this.#run(addToGroups(reader, state, groups)).then(() => groups.size >= limit);
+    const query = { prefix: name, status: "waiting", limit: examinedMax, ...(cursor && { cursor }) } as const;
+    const Cursor = await this.#page(reader, examine, (visit) => search(this.#store, query, visit));
     return { Groups: [...groups.values()].sort((a, b) => b.Count - a.Count), Complete: reader.isComplete, Cursor };
   }
 
@@ -145,23 +141,22 @@ export class Inspector {
     return { Timers, Cursor: last ?? null };
   }
 
-  /** @returns the key of the last record, or null at the end */
-  async #page<T extends State | Chan>(
+  /**
+   * @param examine returns whether the page is full
+   * @returns the position of the last record, or null at the end
+   */
+  async #page<T>(
     reader: Reader,
-    { name: prefix, cursor, limit }: Question,
-    { root, isWanted, examine }: Examination<T>,
+    examine: (record: T) => Promise<boolean>,
+    find: (visit: (record: T, position: string) => boolean) => Promise<string | undefined>,
   ): Promise<string | null> {
-    const records: T[] = [];
-    const range = { prefix, limit, ...(cursor?.startsWith(root) && { cursor: cursor.slice(root.length) }) };
-    const last = await scan(this.#store, root, range, (value) => {
-      if (isWanted(value as T)) records.push(value as T);
-      return { id: (value as T).id, full: records.length >= examinedMax };
-    });
-    for (const record of records) {
-      if ((await examine(record)) >= limit || reader.endsPage()) return root + record.id;
+    const records = new Map<string, T>();
+    const last = await find((record, position) => records.set(position, record).size >= examinedMax);
+    for (const [position, record] of records) {
+      if ((await examine(record)) || reader.endsPage()) return position;
       if (reader.endsStep()) await this.#giveWay();
     }
-    return last === undefined ? null : root + last;
+    return last ?? null;
   }
 
   async #run<T>(steps: Steps<T>): Promise<T> {

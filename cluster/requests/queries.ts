@@ -5,17 +5,16 @@ import { chanSeen, waitersIn } from "../../src/select/chan.js";
 import { dataOf } from "../../src/select/data.js";
 import { isEnded } from "../../src/select/draft.js";
 import { entriesOf } from "../../src/select/journal.js";
-import { keys, compareKeys } from "../../src/select/keys.js";
-import type { Chan, State, Status } from "../../src/select/types.js";
+import { keys } from "../../src/select/keys.js";
+import type { Chan, State } from "../../src/select/types.js";
 import type { StateRecord, ChanRecord, JournalRange, JournalRecord, Reading, Until } from "../node.js";
-import type { Store } from "../storage.js";
+import type { StatePage, StateQuery } from "../node.js";
 import { Page, scan } from "./scan.js";
+import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
 
 export { Inspector } from "./inspector.js";
-
-/** What a query needs of the store. */
-export type Readable = Pick<Store, "get" | "range">;
+export type { Readable };
 
 export function readState(store: Readable, id: string): StateRecord | undefined {
   const state = store.get(keys.state(id)) as State | undefined;
@@ -45,50 +44,48 @@ export function isReached({ status, after }: Until, state: State | undefined): b
   return isWanted && (after === undefined || state.version > after);
 }
 
-interface StateQuery {
-  readonly prefix: string;
-  readonly status?: Status;
-  readonly chan?: string;
-  readonly cursor?: string;
-  readonly limit: number;
+/** @param nowMs the end of the hour whose minutes are counted */
+export async function listStates(store: Readable, query: StateQuery, nowMs = 0): Promise<StatePage> {
+  const page = new Page<StateRecord>(query.limit);
+  const cursor = await visitStates(store, query, (state) => {
+    page.add(query.omitsData ? { state } : withData(store, state));
+    return page.isFull;
+  });
+  const tally = query.counts && (await countStates(store, query, nowMs));
+  return { states: page.records, ...(cursor !== undefined && { cursor }), ...(tally && { tally }) };
 }
 
-interface StatePage {
-  readonly states: readonly StateRecord[];
-  readonly cursor?: string;
-}
-
-export async function listStates(store: Readable, query: StateQuery): Promise<StatePage> {
-  const { prefix, status, chan, limit } = query;
-  const matches = (state: State) =>
-    state.anonymous === undefined && state.id.startsWith(prefix) && (status === undefined || state.status === status);
+/**
+ * Takes the states from the queues of the channel, the search index, or the records, until `visit` returns true.
+ * @returns a cursor if it stopped before the end
+ */
+async function visitStates(
+  store: Readable,
+  query: StateQuery,
+  visit: (state: State) => boolean,
+): Promise<string | undefined> {
+  const { status, labels, order, chan, limit, cursor } = query;
+  const passes = (state: State) => state.anonymous === undefined && matches(query, state);
   const waiting = chan === undefined ? undefined : statesOn(store, chan, limit);
-  if (waiting !== undefined) return pageOf(store, waiting.filter(matches), query);
-  const isWanted = (state: State) => matches(state) && (chan === undefined || waitsOn(store, chan, state));
-  const page = new Page<StateRecord>(limit);
-  const cursor = await scan(store, keys.state(""), query, (value) => {
+  if (waiting !== undefined) {
+    const left = waiting
+      .map((state) => ({ state, position: positionOf(query, state) }))
+      .filter(
+        ({ state, position }) =>
+          passes(state) && (cursor === undefined || comparePositions(query, position, cursor) > 0),
+      )
+      .sort((a, b) => comparePositions(query, a.position, b.position));
+    const last = left.find(({ state }) => visit(state));
+    return last === left.at(-1) ? undefined : last?.position;
+  }
+  const isWanted = (state: State) => passes(state) && (chan === undefined || waitsOn(store, chan, state));
+  if (order || ((status ?? labels) && store.search?.isReady))
+    return search(store, query, (state) => isWanted(state) && visit(state));
+  return scan(store, keys.state(""), query, (value) => {
     const { id } = value as State;
     const state = isWanted(value as State) ? (store.get(keys.state(id)) as State | undefined) : undefined;
-    if (state !== undefined && isWanted(state)) page.add(withData(store, state));
-    return { id, full: page.isFull };
+    return { id, full: state !== undefined && isWanted(state) && visit(state) };
   });
-  const states = page.records;
-  return cursor === undefined ? { states } : { states, cursor };
-}
-
-/** Those of `found` that follow the cursor, in the order of IDs. */
-function pageOf(store: Readable, found: readonly State[], { cursor, limit }: StateQuery): StatePage {
-  const left = found
-    .filter(({ id }) => cursor === undefined || compareKeys(id, cursor) > 0)
-    .sort((a, b) => compareKeys(a.id, b.id));
-  const page = new Page<StateRecord>(limit);
-  for (const state of left) {
-    if (page.isFull) break;
-    page.add(withData(store, state));
-  }
-  const states = page.records;
-  const last = states.at(-1);
-  return last === undefined || states.length === left.length ? { states } : { states, cursor: last.state.id };
 }
 
 /** That a state owns a name is not enough. */

@@ -6,8 +6,8 @@ import type { Store } from "../storage.js";
 
 const mebibyte = 1024 * 1024;
 /** Records that one request may look at, however few of them match, and their bytes. */
-const scanMax = 10_000;
-const scanBytesMax = 64 * mebibyte;
+export const scanMax = 10_000;
+export const scanBytesMax = 64 * mebibyte;
 /** Records that are read at once: at first, later, and about how many bytes of them. */
 const firstMax = 10;
 const readMax = 1000;
@@ -76,7 +76,7 @@ export async function scan(
 }
 
 /** The least string behind all that start with `prefix`, in the order of code points. */
-function successor(prefix: string): string {
+export function successor(prefix: string): string {
   const points = [...prefix];
   while (points.at(-1) === lastPoint) points.pop();
   const last = points.pop()?.codePointAt(0) ?? 0;

@@ -14,7 +14,7 @@ import { cloneLevel } from "./level-clone.js";
 import { Manifest } from "./level-manifest.js";
 import { openLevel, type Batch, type Db, type DbIterator, type KeyRange } from "./level.js";
 import type { Stored } from "./overlay.js";
-import { pageBytes, type Picked } from "./range.js";
+import { pageBytes, pickPage, type Page, type Picked } from "./range.js";
 import { ReadWriteLock } from "./read-write-lock.js";
 import { appliedKey, checkRecord, decodeApplied, decodePointer, decodeRecord, StateHash } from "./record.js";
 import type { AppliedMark, StoredPair } from "./record.js";
@@ -114,8 +114,21 @@ export class LevelRecords {
     return decodePointer(held) ?? { sum, place: undefined };
   }
 
-  /** The values of a page. The caller pins the value files. */
-  async decode(picked: readonly Picked[]): Promise<[key: string, value: unknown][]> {
+  /** @param changes those in memory. It is called in the step that opens the iterator, so both show the same index */
+  async page({ limit, ...range }: KeyRange & { limit: number }, changes: () => Page): Promise<[string, unknown][]> {
+    let unpin = (): void => undefined;
+    try {
+      const picked = await this.iterate(range, (iterator) => {
+        unpin = this.values.pin();
+        return pickPage(iterator, changes(), limit);
+      });
+      return await this.#decode(picked);
+    } finally {
+      unpin();
+    }
+  }
+
+  async #decode(picked: readonly Picked[]): Promise<[key: string, value: unknown][]> {
     const held = picked.flatMap(([key, one]): StoredPair[] => ("held" in one ? [[key, one.held]] : []));
     const decoded: unknown[] = [];
     for await (const page of this.resolve(held)) for (const [, stored] of page) decoded.push(decodeRecord(stored));

@@ -12,16 +12,18 @@
 import { invariant } from "../../src/invariant.js";
 import type { Changes } from "../../src/select/view.js";
 import type { Index, Term } from "../../raft/types.js";
-import { lockDirectory, type DirectoryLock } from "../disk/lock.js";
+import type { DirectoryLock } from "../disk/lock.js";
 import { storageErrorOf } from "../disk/storage-error.js";
 import { flushOverlay } from "./flush.js";
 import { FullCheck } from "./full-check.js";
 import { fileBytes } from "./level.js";
-import { LevelRecords, type FileSizes } from "./level-records.js";
+import type { FileSizes, LevelRecords } from "./level-records.js";
 import { cleanSlot, Overlay, storedOf } from "./overlay.js";
-import { mergePages, pickPage } from "./range.js";
+import { mergePages } from "./range.js";
 import type { AppliedMark } from "./record.js";
-import { beginRun, endRun, markChecked, markSuspect } from "./run-mark.js";
+import { endRun, markChecked, markSuspect } from "./run-mark.js";
+import { SearchIndex } from "./search-index.js";
+import { openFiles, type StoreFiles } from "./store-files.js";
 import { LevelView } from "./view.js";
 import { Collector } from "./value-collector.js";
 import type { ReadView, Store } from "../storage.js";
@@ -40,6 +42,7 @@ const flushEntriesMax = 50_000;
 const backgroundShare = 0.25;
 
 export class LevelStore implements Store {
+  readonly search: SearchIndex;
   readonly #records: LevelRecords;
   readonly #collector: Collector;
   readonly #check: FullCheck;
@@ -73,21 +76,13 @@ export class LevelStore implements Store {
    * @throws StorageError when the directory is in use or damaged
    */
   static async open(options: LevelStoreOptions): Promise<LevelStore> {
-    const { dir } = options;
-    const lock = await lockDirectory(dir);
-    try {
-      const endedEarly = await beginRun(dir);
-      const { records, applied } = await LevelRecords.open(dir, options);
-      const store = new LevelStore(options, records, lock, applied);
-      if (endedEarly || !applied.closed) store.verify({ share: backgroundShare }).catch(() => undefined);
-      return store;
-    } catch (error) {
-      await lock.release();
-      throw error;
-    }
+    const files = await openFiles(options.dir, options);
+    const store = new LevelStore(options, files);
+    if (files.isSuspect) store.verify({ share: backgroundShare }).catch(() => undefined);
+    return store;
   }
 
-  private constructor(options: LevelStoreOptions, records: LevelRecords, lock: DirectoryLock, flushed: AppliedMark) {
+  private constructor(options: LevelStoreOptions, { records, index, lock, flushed }: StoreFiles) {
     this.#records = records;
     this.#collector = new Collector(records);
     this.#check = new FullCheck(records);
@@ -97,6 +92,7 @@ export class LevelStore implements Store {
     this.#flushed = flushed;
     this.#appliedIndex = flushed.index;
     this.#appliedTerm = flushed.term;
+    this.search = new SearchIndex(index, { store: this, records, fail: (error) => this.#fail(error) });
   }
 
   get appliedIndex(): Index {
@@ -124,15 +120,18 @@ export class LevelStore implements Store {
 
   put(key: string, value: unknown, isNew = false): void {
     invariant(value !== undefined, "a record is put, not deleted");
+    this.search.note(key, value);
     this.#changing().set(key, value, isNew);
   }
 
   del(key: string): void {
+    this.search.note(key, undefined);
     this.#changing().set(key, undefined, false);
   }
 
   take(changes: Changes): void {
     const overlay = this.#changing();
+    for (const [key, value] of changes.writes) this.search.note(key, value);
     overlay.take(changes);
     void overlay.settle();
   }
@@ -160,22 +159,12 @@ export class LevelStore implements Store {
 
   async range({ gte, lt, limit }: Parameters<Store["range"]>[0]): Promise<[string, unknown][]> {
     if (this.#failure !== undefined) throw this.#failure;
-    let unpin = (): void => undefined;
-    try {
-      const picked = await this.#records.iterate({ gte, lt }, (iterator) => {
-        // The iterator was opened in this same step, so it and both overlays show the same applied index.
-        unpin = this.#records.values.pin();
-        const newer = this.#active.page(gte, lt, limit);
-        // Each newer change may delete or replace one of the older ones, so more of these are needed.
-        const dirty = mergePages(newer, this.#frozen?.page(gte, lt, limit + newer.length) ?? []);
-        return pickPage(iterator, dirty, limit);
-      });
-      return await this.#records.decode(picked);
-    } catch (error) {
-      throw this.#fail(error);
-    } finally {
-      unpin();
-    }
+    const changes = () => {
+      const newer = this.#active.page(gte, lt, limit);
+      // Each newer change may delete or replace one of the older ones, so more of these are needed.
+      return mergePages(newer, this.#frozen?.page(gte, lt, limit + newer.length) ?? []);
+    };
+    return this.#records.page({ gte, lt, limit }, changes).catch((error: unknown) => Promise.reject(this.#fail(error)));
   }
 
   async stateHash(): Promise<{ readonly index: Index; readonly hash: string }> {
@@ -224,6 +213,7 @@ export class LevelStore implements Store {
       }
     } finally {
       this.#failure ??= new Error("the store is closed");
+      await this.search.close();
       await this.#records.close();
       await this.#lock.release();
     }
@@ -274,6 +264,7 @@ export class LevelStore implements Store {
     const parts = { records: this.#records, collector: this.#collector, check: this.#check };
     const isUrgent = () => overlay.bytes + this.#active.bytes > this.#overlayBytesMax / 2 || this.#stop.signal.aborted;
     try {
+      await this.search.catchUp();
       this.#flushed = await this.#check.flushing(() => flushOverlay(parts, overlay, mark, isUrgent));
     } catch (error) {
       throw this.#fail(error);

@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { compareKeys } from "../../src/select/keys.js";
 import type { DbIterator } from "./level.js";
 
-type Page = readonly (readonly [key: string, value: unknown])[];
+export type Page = readonly (readonly [key: string, value: unknown])[];
 
 /** An iterator returns a page of at most `pageMax` records, and ends it when it has `pageBytes`. */
 export const pageMax = 1000;

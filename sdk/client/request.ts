@@ -1,6 +1,7 @@
 /**
  * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
  */
+import { parseDuration } from "../../src/duration.js";
 import { durationMs, limitMs, type Duration } from "./duration.js";
 import type { SlctError } from "./errors.js";
 import type { Answer, Call, Transport } from "./transport.js";
@@ -71,6 +72,13 @@ export class Requester {
         "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       },
     });
+  }
+
+  /** A point in time as the API takes it. A duration counts back from now. */
+  instant(time: Date | number | string | undefined): number | string | undefined {
+    if (typeof time !== "string") return time?.valueOf();
+    const agoMs = parseDuration(time);
+    return agoMs === undefined ? time : Math.max(0, Math.floor(this.transport.clock.now() - agoMs));
   }
 
   /** As {@link send}, and reads the answer. */

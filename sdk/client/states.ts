@@ -5,7 +5,7 @@
  */
 import type { CallbackBody, PatchBody, PutBody } from "../../api/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../api/answers.js";
-import type { StateOut, StatesOut, Status } from "../../api/answers.js";
+import type { CountsOut, StateOut, StatesOut, Status } from "../../api/answers.js";
 import type { Duration } from "./duration.js";
 import { isSlctError } from "./errors.js";
 import { inspectionCalls } from "./inspection.js";
@@ -50,9 +50,26 @@ export interface PollOptions extends CallOptions {
   readonly lease?: Duration;
 }
 
-/** Options of a list of states, which is in the order of their IDs. */
-export interface ListStatesOptions extends ReadOptions {
+/** Which states to list or count. */
+export interface StateFilter {
   readonly prefix?: string;
+  /** The name of a process: the part of an ID before its first `/`. */
+  readonly type?: string;
+  /** A state must have all of them. */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** Limits for the last change of a state: a date, unix ms, or a time ago such as `"1h"`. */
+  readonly since?: Date | number | string;
+  readonly before?: Date | number | string;
+}
+
+/** Options of a list of states. */
+export interface ListStatesOptions extends StateFilter, ReadOptions {
+  /** By ID, or by the last change. Default `id`; with `since` or `before`, `oldest`. */
+  readonly order?: "id" | "oldest" | "newest";
+  /** The answer also has the numbers of `countStates`. */
+  readonly counts?: boolean;
+  /** False: without the `Data` of the states. */
+  readonly data?: boolean;
   readonly status?: Status;
   /** Only states that wait on this channel. */
   readonly chan?: string;
@@ -163,8 +180,11 @@ function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }
 
 function stateReads(requester: Requester) {
   async function listStates(options: ListStatesOptions = {}): Promise<StatesOut> {
-    const { prefix, status, chan, cursor, limit } = options;
-    return requester.call("GET", "/state", options, { query: { prefix, status, chan, cursor, limit } });
+    const { prefix, type, status, chan, order, counts, data, cursor, limit } = options;
+    const label = Object.entries(options.labels ?? {}).map(([name, value]) => `${name}=${value}`);
+    const [since, before] = [options.since, options.before].map((time) => requester.instant(time));
+    const query = { prefix, type, status, label, since, before, chan, order, counts, data, cursor, limit };
+    return requester.call("GET", "/state", options, { query });
   }
 
   const getJournal = (state: JournalHead, options: CallOptions = {}) => readJournal(requester, state, options);
@@ -206,6 +226,17 @@ function stateReads(requester: Requester) {
     /** Lists one page of states. `Cursor` in the answer leads to the next. */
     listStates,
 
+    /** Counts states by status. */
+    async countStates(options: StateFilter & ReadOptions = {}): Promise<CountsOut> {
+      const { Counts, Complete, Minutes } = (await listStates({
+        ...options,
+        counts: true,
+        data: false,
+        limit: 1,
+      })) as CountsOut;
+      return { Counts, Complete, ...(Minutes && { Minutes }) };
+    },
+
     /** Lists all states, page by page. */
     async *states(options: ListStatesOptions = {}): AsyncGenerator<StateOut> {
       for await (const { States } of pages(listStates, options)) yield* States;
@@ -215,7 +246,7 @@ function stateReads(requester: Requester) {
 
 function leases(requester: Requester) {
   return {
-    /** Takes pending states without a callback, the oldest first, and locks them. Empty when `wait` is over. */
+    /** Takes pending states without a callback, by priority and age, and locks them. Empty when `wait` is over. */
     async poll(options: PollOptions = {}): Promise<readonly StateOut[]> {
       const query = { prefix: options.prefix, max: options.max, lease: seconds(options.lease) };
       const states = await inLegs(requester, options.wait ?? 0, async ({ waitMs }) => {

@@ -99,7 +99,7 @@ export class MemoryNode implements Node {
   chan: Node["chan"] = (id, freshness) => this.#read(freshness, () => queries.readChan(this.#store, id));
   inspect: Node["inspect"] = (question, freshness) =>
     this.fresh(freshness).then(() => this.#inspector.inspect(question, freshness, this.#index));
-  states: Node["states"] = (query) => queries.listStates(this.#store, query);
+  states: Node["states"] = (query) => queries.listStates(this.#store, query, this.#time.wallMs());
   chans: Node["chans"] = (query) => queries.listChans(this.#store, query);
   watch: Node["watch"] = (id, until, options) =>
     this.#feed.watch(

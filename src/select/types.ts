@@ -69,7 +69,8 @@ export interface Select {
 }
 
 /** `failed`: from cluster version 2 on. */
-export type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
+export const statuses = ["waiting", "pending", "running", "done", "failed", "paused"] as const;
+export type Status = (typeof statuses)[number];
 
 export interface Callback {
   readonly type: 1;

@@ -133,7 +133,7 @@ describe.each(fronts)("%s", (_, front) => {
       found.push(...page.Findings.map(({ Kind, Members }) => `${Kind} ${Members.join()}`));
       cursor = page.Cursor;
     }
-    expect(found).toEqual(["orphan alone", "failed broken", "full up-2"]);
+    expect(found).toEqual(["failed broken", "full up-2", "orphan alone"]);
     expect(await findings()).toMatchObject([{ Kind: "failed" }]);
   });
 

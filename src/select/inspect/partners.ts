@@ -7,6 +7,7 @@
 import { dataOf } from "../data.js";
 import { entriesOf } from "../journal.js";
 import { keys } from "../keys.js";
+import { namespaceOf } from "../scope.js";
 import type { State, Waiter } from "../types.js";
 import type { PartnerOut } from "./answers.js";
 import type { Reader } from "./reader.js";
@@ -103,7 +104,7 @@ function mentions(reader: Reader, id: string, chan: string): boolean {
   const results = state.selects.flatMap(({ result }) => result?.data ?? []);
   return [dataOf(reader, state), ...results, ...entriesOf(reader, state, { from, max: entriesMax })].some((raw) => {
     reader.spend(raw?.length);
-    return decoder.decode(raw).includes(JSON.stringify(chan));
+    return decoder.decode(raw).includes(JSON.stringify(chan.slice(namespaceOf(chan).length)));
   });
 }
 
@@ -115,9 +116,12 @@ function byOwner(reader: Reader, { id }: State, { chan }: Place): PartnerOut[] {
 
 /** `ledger/booked`, `from-ledger` and `ledger-to-audit` name the state `ledger`. The longest ID counts. */
 function byName(reader: Reader, { id }: State, { chan }: Place): PartnerOut[] {
-  const cuts = [...chan.matchAll(/[/:._> -]/g)].slice(0, cutsMax).map(({ index }) => index);
+  const space = chan.startsWith(namespaceOf(id)) ? namespaceOf(id) : "";
+  const cuts = [...chan.slice(space.length).matchAll(/[/:._> -]/g)]
+    .slice(0, cutsMax)
+    .map(({ index }) => space.length + index);
   const heads = [chan, ...cuts.toReversed().map((at) => chan.slice(0, at))];
-  const tails = cuts.map((at) => chan.slice(at + 1));
+  const tails = cuts.map((at) => space + chan.slice(at + 1));
   const named = [heads, tails].flatMap((names) => names.find((name) => name === id || reader.state(name)) ?? []);
   const others = [...new Set(named)].filter((name) => name !== id);
   return existing(reader, others, "name");

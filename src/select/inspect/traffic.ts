@@ -4,6 +4,7 @@
  * It is in memory and bounded, because a channel without a buffer must leave no record. The engine never reads it.
  */
 import type { Effect } from "../outcome.js";
+import { namespaceOf } from "../scope.js";
 
 type Moved = Extract<Effect, { kind: "moved" }>;
 
@@ -35,7 +36,8 @@ interface Use {
 
 /** A star replaces each word with a digit, and the key in the state `order/ann` and in the channel `order/ann/result`. */
 export function groupOf(name: string, of: "state" | "chan" = "chan"): string {
-  return name.replace(keyIn[of], "$1*").replace(numbered, "*");
+  const space = namespaceOf(name);
+  return space + name.slice(space.length).replace(keyIn[of], "$1*").replace(numbered, "*");
 }
 
 const keyIn = { state: /^([^/]*\/)[^/\d]+(?=\/|$)/, chan: /^([^/]*\/)[^/\d]+(?=\/)/ };

@@ -1,0 +1,64 @@
+/**
+ * `GET /state`: lists and counts states.
+ */
+import type { StateQuery, Tally } from "../../cluster/node.js";
+import { statuses } from "../../src/select/types.js";
+import type { CountsOut } from "../answers.js";
+import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
+import { stateChunks } from "../wire/answers.js";
+import { listChunks } from "../wire/json-writer.js";
+import { present } from "../wire/present.js";
+import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../wire/query.js";
+import { checkedLabels, splitLabel } from "../wire/traits.js";
+import { namePrefix, pathChan, refuse } from "../wire/values.js";
+
+const orders = ["id", "oldest", "newest"] as const;
+
+export async function listStates(exchange: Exchange): Promise<Reply> {
+  const { node } = exchange.api;
+  const query = queryOf(exchange);
+  await freshen(exchange);
+  const index = node.appliedIndex;
+  const { states, cursor, tally } = await node.states(query);
+  const list = await listChunks(states, ({ state, data }) => stateChunks(state, data));
+  const rest = JSON.stringify({ Cursor: cursorText(cursor), ...(tally && countsOut(tally)) });
+  return chunks(200, [`{"States":`, ...list, `,${rest.slice(1)}`], index);
+}
+
+function queryOf(exchange: Exchange): StateQuery {
+  const { query } = exchange;
+  const [sinceMs, beforeMs] = [instantOf(query, "since"), instantOf(query, "before")];
+  const order =
+    oneOf(orders, filterOf(query, "order"), "order") ?? ((sinceMs ?? beforeMs) === undefined ? "id" : "oldest");
+  const labels = checkedLabels(labelsOf(query).map(splitLabel));
+  const chan = filterOf(query, "chan");
+  const counts = flagOf(query, "counts");
+  if (counts && chan) refuse("counts cannot be combined with chan. GET /channel/{chan} tells how many wait there.");
+  return present({
+    prefix: prefixOf(exchange),
+    status: oneOf(statuses, filterOf(query, "status"), "status"),
+    labels: labels.length > 0 ? labels : undefined,
+    sinceMs,
+    beforeMs,
+    chan: chan && pathChan(chan),
+    order: order === "id" ? undefined : order,
+    cursor: cursorOf(query),
+    limit: limitOf(query),
+    counts,
+    omitsData: query.has("data") && !flagOf(query, "data"),
+  });
+}
+
+/** A type is a prefix too. With both, the longer one counts. */
+function prefixOf({ api, query }: Exchange): string {
+  const read = (name: string) => namePrefix(query.get(name) ?? "", name, api.rules.limits.idBytesMax);
+  const [prefix, type] = [read("prefix"), read("type")];
+  if (type.includes("/")) refuse('type is the part of an ID before its first "/".');
+  if (type === "" || prefix.startsWith(`${type}/`)) return prefix;
+  return type.startsWith(prefix) ? `${type}/` : refuse("No ID can have both this type and this prefix.");
+}
+
+function countsOut({ counts, isComplete, minutes }: Tally): CountsOut {
+  const Minutes = minutes?.map(({ atMs, started, ended }) => ({ At: atMs, Started: started, Ended: ended }));
+  return { Counts: counts, Complete: isComplete, ...(Minutes && { Minutes }) };
+}

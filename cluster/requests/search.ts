@@ -1,0 +1,188 @@
+/**
+ * Finds and counts states with the rows of the search index (src/select/rows.ts). A search reads the lists of its
+ * rarest label in its narrowest scope, one for each status, and checks the rest of the filter state by state.
+ */
+import { isFull } from "../../src/select/inspect/findings.js";
+import { compareKeys, keys, pad } from "../../src/select/keys.js";
+import { anyLabel, minuteMs, readCount, readSummary, rowKeys, timePosition } from "../../src/select/rows.js";
+import { writeChanges, type Summary } from "../../src/select/rows.js";
+import { scopesOf } from "../../src/select/scope.js";
+import { statuses, type Chan, type State, type Status } from "../../src/select/types.js";
+import type { StateFilter, StateQuery, Tally } from "../node.js";
+import type { Rows, Store } from "../storage.js";
+import { bytesOf, scan, scanBytesMax, scanMax, successor } from "./scan.js";
+
+/** What a query needs of the store. */
+export type Readable = Pick<Store, "get" | "range" | "search">;
+
+/** Rows that are read at once from one list. */
+const readMax = 500;
+/** Rows that a count visits if the index has no number for its filter. */
+const countedMax = 100_000;
+const minutesMax = 60;
+const timeLength = pad(0).length;
+
+interface Hit {
+  readonly id: string;
+  readonly status: Status;
+  readonly position: string;
+}
+
+export function matches(
+  { prefix, status, labels = [], sinceMs = 0, beforeMs = Infinity }: StateFilter,
+  state: Summary,
+): boolean {
+  if (!state.id.startsWith(prefix) || (status !== undefined && state.status !== status)) return false;
+  return (
+    state.updatedAtMs >= sinceMs && state.updatedAtMs < beforeMs && labels.every((one) => state.labels?.includes(one))
+  );
+}
+
+/** The place of a state in a list. A cursor is the last place of its page. */
+export function positionOf({ order }: StateQuery, state: Summary): string {
+  return order === undefined ? state.id : timePosition(state);
+}
+
+export function comparePositions({ order }: StateQuery, a: string, b: string): number {
+  return order === "newest" ? compareKeys(b, a) : compareKeys(a, b);
+}
+
+/**
+ * Visits the states that pass the filter, until `visit` returns true or a limit is reached.
+ * @returns a cursor if it stopped before the end
+ */
+export function search(
+  store: Readable,
+  query: StateQuery,
+  visit: (state: State, position: string) => boolean,
+): Promise<string | undefined> {
+  return withRows(store, async (rows) => {
+    let [scanned, bytes] = [0, 0];
+    for await (const hits of hitsOf(rows, query))
+      for (const hit of hits) {
+        // The record can be newer than the row.
+        const state = passes(rows, query, hit) ? (store.get(keys.state(hit.id)) as State | undefined) : undefined;
+        const isLast = state !== undefined && matches(query, state) && visit(state, hit.position);
+        bytes += bytesOf(state);
+        if (isLast || ++scanned >= scanMax || bytes >= scanBytesMax) return hit.position;
+      }
+    return undefined;
+  });
+}
+
+/** As {@link search}, for the channels with a full buffer, in the order of their names. */
+export function searchFull(
+  store: Readable,
+  query: Pick<StateQuery, "prefix" | "cursor" | "limit">,
+  visit: (chan: Chan, position: string) => boolean,
+): Promise<string | undefined> {
+  const isLast = (chan: Chan | undefined) => chan !== undefined && isFull(chan) && visit(chan, chan.id);
+  if (!store.search)
+    return scan(store, keys.chan(""), query, (value) => ({ id: (value as Chan).id, full: isLast(value as Chan) }));
+  return store.search.read(async (rows) => {
+    const found = await rows.keys({ ...rangeOf(rowKeys.full, query, query.cursor), limit: query.limit });
+    const ids = found.map((key) => key.slice(rowKeys.full.length));
+    return ids.find((id) => isLast(store.get(keys.chan(id)) as Chan | undefined)) ?? ids[query.limit - 1];
+  });
+}
+
+export function countStates(store: Readable, filter: StateFilter, nowMs: number): Promise<Tally> {
+  const { prefix, labels = [], sinceMs = 0, beforeMs = Number.MAX_SAFE_INTEGER } = filter;
+  const isTimed = (filter.sinceMs ?? filter.beforeMs) !== undefined;
+  const counts = { waiting: 0, pending: 0, running: 0, done: 0, failed: 0, paused: 0 };
+  return withRows(store, async (rows) => {
+    if (!isTimed && labels.length <= 1 && scopesOf(prefix).includes(prefix)) {
+      for (const status of statuses)
+        counts[status] = readCount(rows, rowKeys.count(labels[0] ?? anyLabel, prefix, status));
+      return { counts, isComplete: true, ...(labels.length === 0 && { minutes: minutesOf(rows, prefix, nowMs) }) };
+    }
+    let left = countedMax;
+    // Failed and paused states first: their numbers matter most if the limit ends the count.
+    for (const status of statuses.toReversed()) {
+      const query: StateQuery = {
+        prefix,
+        labels,
+        status,
+        limit: readMax,
+        ...(isTimed && { order: "oldest", sinceMs, beforeMs }),
+      };
+      for await (const hits of hitsOf(rows, query)) {
+        if (left <= 0) return { counts, isComplete: false };
+        left -= hits.length;
+        counts[status] += hits.filter((hit) => passes(rows, query, hit)).length;
+      }
+    }
+    return { counts, isComplete: true };
+  });
+}
+
+function minutesOf(rows: Rows, scope: string, nowMs: number): NonNullable<Tally["minutes"]> {
+  return Array.from({ length: minutesMax }, (_, at) => {
+    const atMs = (Math.floor(nowMs / minuteMs) - minutesMax + 1 + at) * minuteMs;
+    const count = (what: "started" | "ended") => readCount(rows, rowKeys.minute(scope, what, atMs));
+    return { atMs, started: count("started"), ended: count("ended") };
+  });
+}
+
+/** A list has one label, and its scope can be wider than the prefix. */
+function passes(rows: Rows, query: StateQuery, { id, status }: Hit): boolean {
+  if (!id.startsWith(query.prefix)) return false;
+  if ((query.labels?.length ?? 0) <= 1) return true;
+  const summary = readSummary(rows, status, id);
+  return summary !== undefined && matches(query, summary);
+}
+
+/** Merges the lists of all statuses that the query asks for. */
+async function* hitsOf(rows: Rows, query: StateQuery): AsyncGenerator<readonly Hit[]> {
+  const { prefix, order, labels = [] } = query;
+  const scope = scopesOf(prefix).at(-1) ?? "";
+  const lists = (query.status ? [query.status] : statuses).flatMap((status) => {
+    const sizeOf = (label: string) => readCount(rows, rowKeys.count(label, scope, status));
+    const [label = anyLabel] = labels.toSorted((a, b) => sizeOf(a) - sizeOf(b));
+    const root = order ? rowKeys.byTime(label, scope, status) : rowKeys.byId(label, status);
+    return sizeOf(label) === 0 ? [] : { status, root };
+  });
+  let { cursor } = query;
+  for (let limit = Math.min(query.limit, readMax); ; limit = Math.min(4 * limit, readMax)) {
+    const found: Hit[] = [];
+    for (const { status, root } of lists)
+      for (const key of await rows.keys({ ...rangeOf(root, query, cursor), limit })) {
+        const position = key.slice(root.length);
+        found.push({ status, position, id: order ? position.slice(timeLength) : position });
+      }
+    const hits = found.sort((a, b) => comparePositions(query, a.position, b.position)).slice(0, limit);
+    if (hits.length > 0) yield hits;
+    if (hits.length < limit) return;
+    cursor = hits.at(-1)?.position;
+  }
+}
+
+/** A cursor can only narrow the range. */
+function rangeOf(root: string, query: StateQuery, cursor: string | undefined) {
+  const { prefix, order, sinceMs = 0, beforeMs = Number.MAX_SAFE_INTEGER } = query;
+  const reverse = order === "newest";
+  let [gte, lt] = order ? [root + pad(sinceMs), root + pad(beforeMs)] : [root + prefix, successor(root + prefix)];
+  if (cursor !== undefined && reverse && compareKeys(root + cursor, lt) < 0) lt = root + cursor;
+  if (cursor !== undefined && !reverse && compareKeys(root + cursor, gte) >= 0) gte = `${root}${cursor}\0`;
+  return { gte, lt, reverse };
+}
+
+async function withRows<T>(store: Readable, use: (rows: Rows) => Promise<T>): Promise<T> {
+  if (store.search) return store.search.read(use);
+  const root = keys.state("");
+  const records = (await store.range({ gte: root, lt: successor(root), limit: Infinity })) as [string, State][];
+  const rows = new Map<string, string | undefined>();
+  writeChanges(
+    rows,
+    records.flatMap(([, after]) => (after.anonymous ? [] : { before: undefined, after })),
+  );
+  return use({
+    get: (key) => rows.get(key),
+    keys: ({ gte, lt, reverse, limit }) => {
+      const found = [...rows.keys()]
+        .filter((key) => compareKeys(key, gte) >= 0 && compareKeys(key, lt) < 0)
+        .sort(compareKeys);
+      return Promise.resolve((reverse ? found.reverse() : found).slice(0, limit));
+    },
+  });
+}

@@ -1,0 +1,241 @@
+/**
+ * The search index on disk: a LevelDB of its own, with the rows of src/select/rows.ts. It belongs to this node alone,
+ * and is built again from the records if it is missing, damaged or behind.
+ *
+ * It catches up with the changed states before each flush of the store and before each search. So after a crash it can
+ * be ahead of the records but not behind them, and the replay of the log changes the same states again.
+ */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { SlctError } from "../../src/errors.js";
+import { carrierPrefix } from "../../src/select/history.js";
+import { isFull } from "../../src/select/inspect/findings.js";
+import { keys } from "../../src/select/keys.js";
+import {
+  readSummary,
+  rowKeys,
+  summaryOf,
+  writeChanges,
+  type StateChange,
+  type Summary,
+} from "../../src/select/rows.js";
+import { statuses, type Chan, type State } from "../../src/select/types.js";
+import { StorageError } from "../disk/storage-error.js";
+import type { Rows, Search, Store } from "../storage.js";
+import { checkLevelFiles } from "./level-check.js";
+import type { LevelRecords } from "./level-records.js";
+import { openLevel, type Db } from "./level.js";
+import { ReadWriteLock } from "./read-write-lock.js";
+
+const folder = "search";
+const format = 1;
+const markKey = "\0mark";
+const writeBufferBytes = 16 * 1024 * 1024;
+/** With so many changed states the index catches up by itself, so that a search never has many more to write. */
+const changedMax = 10_000;
+/** States in one batch, which is composed without a pause. */
+const batchMax = 500;
+/** A search waits so long for an index that is being built. */
+const buildWaitMsMax = 3000;
+/** Searches that run or wait. */
+const searchesMax = 1024;
+const chanRoot = keys.chan("");
+const stateRoot = keys.state("");
+const carrierRoot = keys.state(carrierPrefix);
+const empty = Buffer.alloc(0);
+
+/** Part of every batch. */
+interface Mark {
+  readonly format: number;
+  /** The rows have all changes up to the log index `low`, and none after `high`. */
+  low: number;
+  high: number;
+  /** The key of the last record that the build has read; null when it is complete. */
+  builtTo: string | null;
+}
+
+export interface IndexFiles {
+  readonly db: Db;
+  readonly mark: Mark;
+}
+
+interface Source {
+  readonly store: Pick<Store, "get" | "appliedIndex">;
+  readonly records: LevelRecords;
+  /** Stops the store, and returns the error to throw. */
+  readonly fail: (error: unknown) => Error;
+}
+
+/** @param flushedIndex that of the records in `storeDir` */
+export async function openIndex(storeDir: string, flushedIndex: number): Promise<IndexFiles> {
+  const dir = join(storeDir, folder);
+  let db: Db | undefined;
+  try {
+    await checkLevelFiles(dir);
+    db = await openLevel(dir, writeBufferBytes);
+    const mark = JSON.parse(String(db.getSync(markKey))) as Mark;
+    if (mark.format === format && mark.low >= flushedIndex) return { db, mark: { ...mark, low: flushedIndex } };
+  } catch {
+    // It is missing or damaged. An error of the disk comes again below.
+  }
+  await db?.close();
+  await rm(dir, { recursive: true, force: true });
+  const mark = { format, low: flushedIndex, high: flushedIndex, builtTo: flushedIndex === 0 ? null : chanRoot };
+  return { db: await openLevel(dir, writeBufferBytes), mark };
+}
+
+export class SearchIndex implements Search {
+  readonly #db: Db;
+  readonly #mark: Mark;
+  readonly #source: Source;
+  /** No iterator of LevelDB may be open during a write (level-records.ts). */
+  readonly #lock = new ReadWriteLock();
+  readonly #built: Promise<void>;
+  readonly #rows: Rows = {
+    get: (key) => this.#db.getSync(key)?.toString(),
+    keys: (range) => this.#db.keys(range).all(),
+  };
+  /** By the key of the state. */
+  readonly #changed = new Map<string, StateChange>();
+  /** Channels that have become full, or are no longer full, by their key. */
+  readonly #filled = new Map<string, boolean>();
+  /** The rows have each changed state as its `before` says, so nobody needs to look it up. */
+  #isInStep: boolean;
+  #searches = 0;
+  #isClosed = false;
+
+  constructor({ db, mark }: IndexFiles, source: Source) {
+    this.#db = db;
+    this.#mark = mark;
+    this.#source = source;
+    this.#isInStep = this.isReady && mark.low >= mark.high;
+    this.#built = this.#build().catch(() => undefined);
+  }
+
+  get isReady(): boolean {
+    return this.#mark.builtTo === null;
+  }
+
+  /** Call it before a record changes. @param value undefined: it is deleted */
+  note(key: string, value: unknown): void {
+    if (key.startsWith(chanRoot) && isFullChan(value) !== isFullChan(this.#source.store.get(key)))
+      this.#filled.set(key, isFullChan(value));
+    if (!isState(key)) return;
+    const after = stateIn(value);
+    const known = this.#changed.get(key);
+    if (known) known.after = after;
+    else if (this.#changed.set(key, { before: this.#current(key), after }).size === changedMax)
+      queueMicrotask(() => void this.catchUp().catch(() => undefined));
+  }
+
+  /** Writes the changes of all entries that are applied. Durable when it resolves. */
+  catchUp(): Promise<void> {
+    return this.#locked("exclusive", () => this.#writeChanged());
+  }
+
+  async read<T>(use: (rows: Rows) => Promise<T>): Promise<T> {
+    if (this.#searches >= searchesMax) throw new SlctError("overloaded", `${searchesMax} searches run already`);
+    this.#searches += 1;
+    try {
+      if (!this.isReady) await Promise.race([this.#built, pause(buildWaitMsMax, undefined, { ref: false })]);
+      if (!this.isReady) throw new SlctError("overloaded", "this node is building its search index");
+      if (this.#changed.size + this.#filled.size > 0) await this.catchUp();
+      return await this.#locked("shared", () => use(this.#rows));
+    } finally {
+      this.#searches -= 1;
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#lock.exclusive(() => this.#db.close());
+  }
+
+  async #writeChanged(): Promise<void> {
+    const mark = this.#mark;
+    const index = this.#source.store.appliedIndex;
+    if (this.#changed.size === 0 && mark.low === index) return;
+    const [changed, filled] = [[...this.#changed], [...this.#filled]];
+    this.#changed.clear();
+    this.#filled.clear();
+    mark.high = Math.max(mark.high, index);
+    while (filled.length > 0) await this.#write([], filled.splice(0, batchMax));
+    do {
+      const part = changed.splice(0, batchMax);
+      if (changed.length === 0) mark.low = index;
+      await this.#write(part.map(([key, change]) => (this.#isInStep ? change : this.#changeTo(key, change.after))));
+    } while (changed.length > 0);
+    this.#isInStep = this.isReady && mark.low >= mark.high;
+  }
+
+  /** Adds the channels and then the states that are on disk. All others have been noted. */
+  async #build(): Promise<void> {
+    const mark = this.#mark;
+    const { records, store } = this.#source;
+    while (mark.builtTo !== null) {
+      const isAtChans = mark.builtTo.startsWith(chanRoot);
+      const range = { gt: mark.builtTo, lt: isAtChans ? "c\u0001" : "s\u0001" };
+      await this.#locked("exclusive", async () => {
+        const found = (await records.iterate(range, (iterator) => iterator.nextv(batchMax))).map(([key]) => key);
+        const changes = found.filter(isState).map((key) => this.#changeTo(key, this.#current(key)));
+        const filled = found
+          .filter((key) => isAtChans && isFullChan(store.get(key)))
+          .map((key) => [key, true] as const);
+        mark.builtTo = found.at(-1) ?? (isAtChans ? stateRoot : null);
+        mark.high = Math.max(mark.high, store.appliedIndex);
+        await this.#write(changes, filled);
+      });
+    }
+  }
+
+  #current(key: string): Summary | undefined {
+    const state = stateIn(this.#source.store.get(key));
+    return state && summaryOf(state);
+  }
+
+  #changeTo(key: string, after: Summary | undefined): StateChange {
+    let before: Summary | undefined;
+    for (const status of statuses) before ??= readSummary(this.#rows, status, key.slice(stateRoot.length));
+    return { before, after };
+  }
+
+  #write(changes: readonly StateChange[], filled: Iterable<readonly [key: string, full: boolean]> = []): Promise<void> {
+    const batch = this.#db.batch();
+    const set = (key: string, value: string | undefined) =>
+      value === undefined ? batch.del(key) : batch.put(key, value === "" ? empty : Buffer.from(value));
+    writeChanges({ ...this.#rows, set }, changes);
+    for (const [key, full] of filled) set(rowKeys.full + key.slice(chanRoot.length), full ? "" : undefined);
+    return set(markKey, JSON.stringify(this.#mark)).write({ sync: true });
+  }
+
+  /** A failure stops the node. Damaged files are removed, so that the next start builds the index again. */
+  #locked<T>(mode: "shared" | "exclusive", use: () => Promise<T>): Promise<T> {
+    return this.#lock[mode](async () => {
+      if (this.#isClosed) throw new SlctError("no_leader", "the node stops");
+      try {
+        return await use();
+      } catch (error) {
+        if (mode === "shared" && !(error instanceof StorageError)) throw error;
+        this.#isClosed = true;
+        if (error instanceof StorageError && error.kind === "corrupt")
+          await rm(join(this.#source.records.dir, folder), { recursive: true, force: true }).catch(() => undefined);
+        throw this.#source.fail(error);
+      }
+    });
+  }
+}
+
+function isState(key: string): boolean {
+  return key.startsWith(stateRoot) && !key.startsWith(carrierRoot);
+}
+
+/** The store takes any value under any key. */
+function stateIn(value: unknown): State | undefined {
+  const state = value as State | null | undefined;
+  return state?.updatedAtMs === undefined ? undefined : state;
+}
+
+function isFullChan(value: unknown): boolean {
+  return value != null && isFull(value as Chan);
+}

@@ -1,0 +1,99 @@
+/**
+ * The rows of the search index, which follow from the records alone. The engine neither reads nor writes
+ * them (docs/decisions/034-search-index.md).
+ */
+import { isEnded } from "./draft.js";
+import { pad } from "./keys.js";
+import { scopesOf } from "./scope.js";
+import type { State, Status } from "./types.js";
+
+export const minuteMs = 60_000;
+/** In place of a label: all states. */
+export const anyLabel = "";
+
+export const rowKeys = {
+  /** The ID follows. Under {@link anyLabel} the row has the rest of the summary. */
+  byId: (label: string, status: Status) => `i\0${label}\0${status}\0`,
+  /** {@link timePosition} follows. */
+  byTime: (label: string, scope: string, status: Status) => `t\0${label}\0${scope}\0${status}\0`,
+  /** The name of a channel with a full buffer follows. */
+  full: "f\0",
+  count: (label: string, scope: string, status: Status) => `c\0${label}\0${scope}\0${status}`,
+  minute: (scope: string, what: "started" | "ended", ms: number) =>
+    `m\0${scope}\0${what}\0${Math.floor(ms / minuteMs)}`,
+} as const;
+
+/** What the index knows about a state. */
+export type Summary = Pick<State, "id" | "status" | "createdAtMs" | "updatedAtMs" | "labels">;
+
+export interface RowReader {
+  get(key: string): string | undefined;
+}
+
+export interface RowWriter extends RowReader {
+  /** Undefined deletes the row. */
+  set(key: string, value: string | undefined): void;
+}
+
+/** Undefined: the state does not exist. */
+export interface StateChange {
+  readonly before: Summary | undefined;
+  after: Summary | undefined;
+}
+
+const noLabels: readonly string[] = [];
+
+/** A copy that does not keep the rest of the record in memory. */
+export function summaryOf({ id, status, createdAtMs, updatedAtMs, labels = noLabels }: Summary): Summary {
+  return { id, status, createdAtMs, updatedAtMs, labels };
+}
+
+export function readSummary(rows: RowReader, status: Status, id: string): Summary | undefined {
+  const row = rows.get(rowKeys.byId(anyLabel, status) + id);
+  if (row === undefined) return undefined;
+  const [created, updated, ...labels] = row.split("\0");
+  return { id, status, createdAtMs: Number(created), updatedAtMs: Number(updated), labels };
+}
+
+export function readCount(rows: RowReader, key: string): number {
+  return Number(rows.get(key) ?? 0);
+}
+
+export function timePosition({ id, updatedAtMs }: Summary): string {
+  return pad(Math.floor(updatedAtMs)) + id;
+}
+
+/** Reads and writes each count once, so `rows` need not show what it has been given. */
+export function writeChanges(rows: RowWriter, changes: Iterable<StateChange>): void {
+  const sums = new Map<string, { by: number }>();
+  for (const { before, after } of changes) {
+    if (before) writeState(rows, sums, before, -1);
+    if (after) writeState(rows, sums, after, 1);
+  }
+  for (const [key, { by }] of sums) {
+    if (by === 0) continue;
+    const count = readCount(rows, key) + by;
+    rows.set(key, count === 0 ? undefined : String(count));
+  }
+}
+
+function writeState(rows: RowWriter, sums: Map<string, { by: number }>, state: Summary, by: 1 | -1): void {
+  const { id, status, createdAtMs, updatedAtMs, labels = noLabels } = state;
+  const count = (key: string) => {
+    const sum = sums.get(key);
+    if (sum) sum.by += by;
+    else sums.set(key, { by });
+  };
+  const position = timePosition(state);
+  const empty = by > 0 ? "" : undefined;
+  rows.set(rowKeys.byId(anyLabel, status) + id, by > 0 ? [createdAtMs, updatedAtMs, ...labels].join("\0") : undefined);
+  for (const label of labels) rows.set(rowKeys.byId(label, status) + id, empty);
+  for (const scope of scopesOf(id)) {
+    count(rowKeys.minute(scope, "started", createdAtMs));
+    if (isEnded(status)) count(rowKeys.minute(scope, "ended", updatedAtMs));
+    for (const label of [anyLabel, ...labels]) {
+      rows.set(rowKeys.byTime(label, scope, status) + position, empty);
+      count(rowKeys.count(label, scope, status));
+    }
+  }
+}
