@@ -6,7 +6,7 @@ const patience = { testTimeout: 60_000, hookTimeout: 60_000 };
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
-  alias: [{ find: /^slct\/(client|sdk|schedules|testing)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` }],
+  alias: [{ find: /^slct\/(client|sdk|otel|schedules|testing)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` }],
 };
 
 export default defineConfig({

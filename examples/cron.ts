@@ -17,6 +17,9 @@ export async function* demo(client: Client): AsyncGenerator<string> {
   await plans.set("nightly", report, "the board", { cron: "0 2 * * *", timeZone: "Europe/Berlin" });
   await plans.set("often", report, "the impatient", { every: "1s" });
   for (let n = 1; n <= 3; n++) yield `${n}: ${(await client.recv<string>("reports", { wait: "10s" })).value as string}`;
+  await plans.pause("often");
+  await plans.set("often", report, "the impatient", { every: "1h" });
+  await plans.resume("often");
   for await (const { name, process, next } of plans.list()) yield `${name}: ${process}${next ? ", planned" : ""}`;
   for (const name of ["nightly", "often"]) await plans.remove(name);
 }

@@ -1,5 +1,6 @@
 /**
- * Mutex, semaphore and rate limiter for all processes on all machines. Each is a channel with a buffer.
+ * Mutex, semaphore and rate limiter for all processes on all machines. Each is a channel with a buffer. To limit whole
+ * processes or activities, use the options in queues.ts instead.
  *
  * A process that sends a value into the buffer holds one place of the lock, and gives it back by a receive. Waiting
  * processes get places in the order in which they came. After a crash the process continues on another worker and still

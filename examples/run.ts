@@ -6,11 +6,12 @@
  */
 import { existsSync } from "node:fs";
 import { createClient, type Client } from "slct/client";
-import { worker, type Implementation, type ProcessDefinition } from "slct/sdk";
+import { worker, type Implementation, type Interceptor, type ProcessDefinition } from "slct/sdk";
 
 export interface Example {
   readonly processes: readonly ProcessDefinition<never, unknown>[];
   readonly activities?: readonly Implementation[];
+  readonly interceptors?: readonly Interceptor[];
   readonly demo: (client: Client, endpoints: readonly string[]) => AsyncIterable<string>;
 }
 
@@ -18,9 +19,9 @@ const local = [8081, 8082, 8083].map((port) => `http://127.0.0.1:${port}`);
 
 async function run(name: string, given: readonly string[]): Promise<void> {
   const endpoints = given.length > 0 ? given : local;
-  const { processes, activities = [], demo } = (await import(`./${name}.js`)) as Example;
-  const running = worker({ processes, activities, endpoints });
-  for await (const line of demo(createClient({ endpoints }), endpoints)) console.log(line);
+  const { processes, activities = [], interceptors = [], demo } = (await import(`./${name}.js`)) as Example;
+  const running = worker({ processes, activities, interceptors, endpoints });
+  for await (const line of demo(createClient({ endpoints, interceptors }), endpoints)) console.log(line);
   await running.stop();
 }
 

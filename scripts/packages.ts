@@ -14,7 +14,7 @@ interface Manifest extends Readonly<Record<string, unknown>> {
 
 /** Of each build, `dist` and `commonjs`. `api` has the types of what travels over HTTP. */
 const parts =
-  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk)\..*)?|src(\/(duration|errors)\..*)?|api(\/(answers|requests)\..*)?)?$/;
+  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel)\..*)?|src(\/(duration|errors)\..*)?|api(\/(answers|requests)\..*)?)?$/;
 
 const readme = `# slct-sdk
 
@@ -64,9 +64,9 @@ function removeOrphans(build: string): void {
   }
 }
 
-function manifest({ version, license, type, engines, exports, typesVersions }: Manifest): object {
-  const { "./client": client, "./sdk": sdk } = exports;
-  const { client: clientTypes, sdk: sdkTypes } = typesVersions["*"];
+function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
+  const { "./client": client, "./sdk": sdk, "./otel": otel } = exports;
+  const { client: clientTypes, sdk: sdkTypes, otel: otelTypes } = typesVersions["*"];
   return {
     name: "slct-sdk",
     version,
@@ -74,7 +74,9 @@ function manifest({ version, license, type, engines, exports, typesVersions }: M
     license,
     type,
     engines,
-    exports: { "./client": client, "./sdk": sdk },
-    typesVersions: { "*": { client: clientTypes, sdk: sdkTypes } },
+    exports: { "./client": client, "./sdk": sdk, "./otel": otel },
+    typesVersions: { "*": { client: clientTypes, sdk: sdkTypes, otel: otelTypes } },
+    peerDependencies: rest["peerDependencies"],
+    peerDependenciesMeta: rest["peerDependenciesMeta"],
   };
 }

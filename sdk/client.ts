@@ -5,9 +5,10 @@ import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { codecList, type Codec, type Codecs } from "./client/codec.js";
 import { collectCalls, type CollectCalls } from "./client/collect.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
+import type { ClientInterceptor } from "./client/intercept.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
-import { Requester } from "./client/request.js";
+import { randomHex, Requester } from "./client/request.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
 
@@ -47,8 +48,13 @@ export type {
   ResumeFilter,
   StateOptions,
 } from "./client/states.js";
-export type { Completion, JournalEntry, ProcessRef } from "./client/process-data.js";
-export type { CancelOptions, ResultOptions, Started, StartOptions } from "./client/processes.js";
+export type { Completion, JournalEntry, LoopFrame, ProcessHeaders, ProcessRef } from "./client/process-data.js";
+export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
+export type { TellOptions, Topic } from "./client/inboxes.js";
+export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
+export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
+export type { RunOptions } from "./client/start.js";
+export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
 export type { Fetch, RetryOptions, TransportOptions } from "./client/transport.js";
 export type {
@@ -99,6 +105,8 @@ export interface ClientOptions extends TransportOptions {
    * it, so it must not be guessable. Default: `crypto.getRandomValues`.
    */
   readonly newSeed?: () => string;
+  /** Hooks around `start`, `tell`, `cancel` and `retry`. */
+  readonly interceptors?: readonly ClientInterceptor[];
 }
 
 /**
@@ -108,6 +116,7 @@ export interface ClientOptions extends TransportOptions {
 export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, CollectCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
+  readonly namespace: string | undefined;
 }
 
 /**
@@ -121,15 +130,17 @@ export function createClient(options: ClientOptions | string): Client {
   const given = typeof options === "string" ? { endpoints: options } : options;
   const transport = new Transport(given);
   const requester = new Requester(transport);
+  const { newSeed = () => randomHex(16), interceptors = [] } = given;
   const calls = { ...stateCalls(requester), ...channelCalls(requester) };
   return {
     get index() {
       return transport.index;
     },
+    namespace: given.namespace,
     ...calls,
     ...collectCalls(calls),
     ...eventCalls(requester),
     ...operationCalls(requester),
-    ...processCalls(calls, transport.clock, codecList(given.codec), given.newSeed),
+    ...processCalls({ calls, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),
   };
 }

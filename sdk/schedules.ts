@@ -6,11 +6,14 @@
  */
 import { Cron } from "croner";
 import { otherwise, type Client, type Duration, type Json } from "./client.js";
-import { durationMs } from "./client/duration.js";
-import { isSlctError, Failure } from "./client/errors.js";
+import { durationMs, isLimit } from "./client/duration.js";
+import { Failure, unless } from "./client/errors.js";
 import { toJson } from "./client/json.js";
+import { processId } from "./client/names.js";
 import type { ProcessRef } from "./client/process-data.js";
 import { process } from "./process/definition.js";
+import { unlessClosed } from "./process/effects.js";
+import type { OwnContext } from "./process/host.js";
 import { object, type ObjectContext, type ObjectDefinition } from "./process/object.js";
 
 /** When a schedule starts its process, and what happens if that is not possible. */
@@ -37,6 +40,7 @@ export interface Timetable {
 export interface ScheduleView extends Timetable {
   readonly name: string;
   readonly process: string;
+  readonly paused?: true;
   /** Undefined while it is paused. */
   readonly next?: string;
   /** ID of the last run that it has started. */
@@ -57,7 +61,7 @@ export interface Schedules {
 }
 
 /** The process to start, as JSON. */
-type Target = Pick<ProcessRef<Json, unknown>, "name" | "version" | "task" | "within">;
+type Target = Pick<ProcessRef<Json, unknown>, "name" | "version" | "task" | "within" | "timeout" | "priority">;
 
 interface Plan {
   readonly process: Target;
@@ -115,7 +119,7 @@ const schedule: ObjectDefinition<Handlers> = object<State, Handlers>(
         delete o.vars["paused"];
         if (o.state.next === undefined) aim(o, o.now());
       },
-      trigger: async (o) => (await begin(o, o.now())) ?? null,
+      trigger: async (o) => (await begin(o, runKey(o.key, o.now(), o.uuid()))) ?? null,
       remove: (o) => {
         forget(o);
         o.state = {};
@@ -126,7 +130,7 @@ const schedule: ObjectDefinition<Handlers> = object<State, Handlers>(
         // A time of an earlier plan may be on its way when that changes.
         if (plan === undefined || next?.at !== at) return;
         const isMissed = o.now() - at > graceMs;
-        if (!isMissed || plan.times.missed !== "none") await begin(o, at);
+        if (!isMissed || plan.times.missed !== "none") await begin(o, runKey(o.key, at));
         aim(o, plan.times.missed === "all" ? at : o.now());
       },
     },
@@ -156,6 +160,8 @@ function aim(o: Schedule, from: number): void {
   forget(o);
   const at = timeAfter(planOf(o).times, from);
   if (at === undefined) return;
+  // Otherwise all runs would be one endless trace.
+  programOf(o).setHeaders();
   const { id } = o.spawn(schedule.of(o.key).due, at, { startAt: at });
   o.state = { ...o.state, next: { message: id, at } };
   o.vars["next"] = new Date(at).toISOString();
@@ -168,17 +174,21 @@ function forget(o: Schedule): void {
   delete o.vars["next"];
 }
 
+/** @param trigger tells a triggered run from others of the same moment */
+function runKey(name: string, at: number, trigger?: string): string {
+  return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
+}
+
 /** Starts a run, unless the rule for overlaps forbids it. */
-async function begin(o: Schedule, at: number): Promise<string | undefined> {
+async function begin(o: Schedule, id: string): Promise<string | undefined> {
   const { process: run, input, times } = planOf(o);
   const { overlap = "skip" } = times;
   const { last, before } = o.state;
-  const id = `${o.key}-${new Date(at).toISOString()}`;
   const isBusy = overlap !== "allow" && last !== undefined && (await runs(o, last));
   if (isBusy && overlap === "skip") return undefined;
   // One run waits already.
   if (isBusy && overlap === "queue" && before !== undefined && (await runs(o, before))) return undefined;
-  if (isBusy && overlap === "cancel") unlessOver(() => o.cancel(last, "its next run begins"));
+  if (isBusy && overlap === "cancel") unlessClosed(() => o.cancel(last, "its next run begins"));
   const child = isBusy ? o.spawn(queued, { before: last, run, input, id }, { id }) : o.spawn(run, input, { id });
   o.state = { ...o.state, last: child.id, before: isBusy ? last : undefined };
   o.vars["last"] = child.id;
@@ -186,15 +196,22 @@ async function begin(o: Schedule, at: number): Promise<string | undefined> {
 }
 
 async function runs(o: Schedule, id: string): Promise<boolean> {
-  return (await o.select({ over: o.result(id), runs: otherwise() }, { choice: "order" })).tag === "runs";
+  if ((await o.select({ over: o.result(id), runs: otherwise() })).tag === "over") return false;
+  // A run that was deleted never has a result.
+  return o.step("look", () => programOf(o).hasState?.(id) ?? true).catch(() => true);
 }
 
-function unlessOver(cancel: () => void): void {
-  try {
-    cancel();
-  } catch (error) {
-    if (!isSlctError(error, "closed")) throw error;
-  }
+function programOf(o: Schedule) {
+  return (o as Schedule & OwnContext).program;
+}
+
+/** @throws TypeError */
+function checkRules({ overlap = "skip", missed = "one", ...rest }: Timetable): void {
+  const other = Object.keys(rest).find((name) => !["cron", "timeZone", "every"].includes(name));
+  if (other !== undefined)
+    throw new TypeError(`A schedule has cron, timeZone, every, overlap and missed, not ${other}.`);
+  if (!["skip", "queue", "cancel", "allow"].includes(overlap)) throw new TypeError(`overlap cannot be ${overlap}.`);
+  if (!["one", "all", "none"].includes(missed)) throw new TypeError(`missed cannot be ${missed}.`);
 }
 
 /** The first time after `from`, unix ms; undefined if there is none. @throws Error if the timetable is wrong */
@@ -221,9 +238,11 @@ export function schedules(client: Client): Schedules {
   return {
     async set(name, target, input, times) {
       if (timeAfter(times, Date.now()) === undefined) throw new TypeError(`${times.cron} is never due again.`);
-      const { wrap, task, within, version } = target;
+      const { wrap, task, within, version, timeout, priority } = target;
+      checkRules(times);
+      for (const one of [target, queued]) processId(one.name, runKey(name, 0, crypto.randomUUID()));
       if ((target as { readonly to?: unknown }).to) throw new TypeError("A schedule starts processes, not messages.");
-      const run = { name: target.name, version, ...(task && { task }), ...(within !== undefined && { within }) };
+      const run = { name: target.name, version, task, within, priority, ...(isLimit(timeout) && { timeout }) };
       const given = toJson(wrap === undefined ? input : wrap(input), "the input of a schedule");
       await tell(schedule.of(name).set, { process: run, input: given, times });
     },
@@ -234,29 +253,13 @@ export function schedules(client: Client): Schedules {
       await tell(schedule.of(name).remove);
       const { Vars, Version } = await client.getState(idOf(name), { journal: false });
       // Somebody may have made it again meanwhile.
-      if (Vars?.["process"] === undefined) await client.deleteState(idOf(name), { force: true, ifVersion: Version });
+      if (Vars?.["process"] === undefined)
+        await client.deleteState(idOf(name), { force: true, ifVersion: Version }).catch(unless("version_mismatch"));
     },
     async *list() {
       for await (const { ID, Vars = {} } of client.states({ prefix: idOf("") })) {
-        const {
-          process: name,
-          times,
-          next,
-          last,
-        } = Vars as unknown as {
-          process?: string;
-          times: Timetable;
-          next?: string;
-          last?: string;
-        };
-        if (name === undefined) continue;
-        yield {
-          name: ID.slice(idOf("").length),
-          process: name,
-          ...times,
-          ...(next && { next }),
-          ...(last && { last }),
-        };
+        const { times, ...shown } = Vars as unknown as Omit<ScheduleView, "name"> & { times?: Timetable };
+        if (times !== undefined) yield { name: ID.slice(idOf("").length), ...times, ...shown };
       }
     },
   };

@@ -26,6 +26,7 @@ export type {
   Awaitable,
   Awaiting,
   Child,
+  Incoming,
   LoopContext,
   LoopDone,
   ProcessContext,
@@ -41,6 +42,8 @@ export type {
   StepOptions,
   Timer,
 } from "./process/context.js";
+export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
+export type { Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";
 export { act, end, goto, machine, wait } from "./process/machine.js";
 export type {

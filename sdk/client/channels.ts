@@ -7,7 +7,7 @@ import type { Selected } from "./cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "./channel.js";
 import type { Duration } from "./duration.js";
 import { toJson } from "./json.js";
-import { isSlctError, SlctError } from "./errors.js";
+import { isSlctError, SlctError, unless } from "./errors.js";
 import { inLegs, pages } from "./request.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 
@@ -49,12 +49,7 @@ function plainCalls(requester: Requester) {
   ): Promise<ResultOut> {
     const result = await inLegs(requester, options.wait ?? 0, async ({ waitMs, elapsedMs }) => {
       const { path, body } = request(elapsedMs);
-      try {
-        return await requester.call<ResultOut>("POST", path, options, { body, waitMs });
-      } catch (error) {
-        if (isSlctError(error, "not_ready")) return undefined;
-        throw error;
-      }
+      return requester.call<ResultOut>("POST", path, options, { body, waitMs }).catch(unless("not_ready"));
     });
     if (result === undefined) throw notReady(cases, options.wait);
     return result;
@@ -116,11 +111,16 @@ function channelRecords(requester: Requester) {
 
   return {
     /**
-     * Makes a channel with a buffer for `buffer` values. Does nothing if it exists with that buffer.
+     * Makes a channel with a buffer for `buffer` values. Does nothing if it exists with that buffer. It is deleted
+     * with the state `owner`.
      * @throws SlctError `exists` if it has another buffer; `closed`
      */
-    async makeChannel(chan: AnyChannel, buffer: number, options: MutationOptions = {}): Promise<ChannelOut> {
-      const body = { Buffer: buffer, KeepWaiters: true };
+    async makeChannel(
+      chan: AnyChannel,
+      buffer: number,
+      options: MutationOptions & { readonly owner?: string } = {},
+    ): Promise<ChannelOut> {
+      const body = { Buffer: buffer, KeepWaiters: true, Owner: options.owner };
       try {
         return await requester.call<ChannelOut>("PUT", channelPath(chan), options, { body });
       } catch (error) {

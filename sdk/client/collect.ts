@@ -5,7 +5,7 @@
  * deletes them some time after it. Those of processes that ended in cluster version 1 stay until they are collected.
  */
 import type { ChannelCalls } from "./channels.js";
-import { isSlctError } from "./errors.js";
+import { unless } from "./errors.js";
 import { ownerOf, prefixOf } from "./names.js";
 import type { StateCalls } from "./states.js";
 import type * as web from "./web.js";
@@ -42,20 +42,10 @@ export function collectCalls(calls: StateCalls & ChannelCalls) {
         if (id === undefined || Senders + Receivers + Values > 0) continue;
         // Channels are listed in the order of their names, so those of one process mostly follow each other.
         if (id !== owner) [owner, isGone] = [id, !(await calls.hasState(id, options))];
-        if (isGone && (await remove(Chan))) deleted += 1;
+        // Somebody may have begun to wait at the channel, or have deleted it.
+        if (isGone) await calls.deleteChannel(Chan, options).then(() => (deleted += 1), unless("busy", "not_found"));
       }
       return deleted;
-
-      /** Returns false if somebody has begun to wait at the channel, or has deleted it. */
-      async function remove(chan: string): Promise<boolean> {
-        try {
-          await calls.deleteChannel(chan, options);
-          return true;
-        } catch (error) {
-          if (isSlctError(error, "busy", "not_found")) return false;
-          throw error;
-        }
-      }
     },
   };
 }

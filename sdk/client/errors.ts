@@ -23,6 +23,8 @@ export type SlctErrorCode =
   | "not_durable"
   /** The code of a process threw an error that is no {@link Failure}. */
   | "bug"
+  /** The process has ended, so it takes no message and its variables stay as they are. */
+  | "ended"
   /** The worker does not have this process, or not this version of it. */
   | "unknown_process";
 
@@ -52,6 +54,13 @@ joinCopies(SlctError, "SlctError");
 /** Whether `error` is a {@link SlctError}, and has one of `codes` if any are given. */
 export function isSlctError(error: unknown, ...codes: readonly SlctErrorCode[]): error is SlctError {
   return error instanceof SlctError && (codes.length === 0 || codes.includes(error.code));
+}
+
+/** For `catch`: gives undefined for errors with these codes, and throws the others. */
+export function unless(...codes: readonly SlctErrorCode[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!isSlctError(error, ...codes)) throw error;
+  };
 }
 
 /** Errors of the code of a process. It gives them again at every retry. */

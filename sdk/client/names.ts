@@ -5,7 +5,8 @@
  * is cancelled by closing `order/17/cancel`. A program in any language can use these names through the API.
  */
 import { SlctError } from "./errors.js";
-import { longFingerprint } from "./fingerprint.js";
+import { fingerprint, longFingerprint } from "./fingerprint.js";
+import type { RunningData } from "./process-data.js";
 
 /** Leaves room for the names of the process' channels, which have at most 256 bytes. */
 const idBytesMax = 180;
@@ -36,9 +37,27 @@ export function resultChannel(id: string): string {
   return `${id}/result`;
 }
 
-/** The channel on which an object receives its messages. */
-export function inboxChannel(id: string): string {
-  return `${id}/in`;
+/** An inbox of a process. An object receives its messages in the one without a name. */
+export function inboxChannel(id: string, name?: string): string {
+  return name === undefined ? `${id}/in` : `${id}/~in/${partOf(name)}`;
+}
+
+/** The channel that is closed with the values of a stream from `offset` on. */
+export function streamChannel(id: string, name: string, offset: number): string {
+  return `${id}/~out/${partOf(name)}/${offset}`;
+}
+
+/** A closed channel that shows a limit that this run of the process still exists. */
+export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "seed" | "retried">): string {
+  return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
+}
+
+const partBytesMax = 48;
+
+/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
+export function partOf(text: string): string {
+  const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
+  return isPlain ? text : longFingerprint(text);
 }
 
 /** The channel for heartbeats of an activity that is completed from outside by its token. */
@@ -47,7 +66,7 @@ export function heartbeatChannel(token: string): string {
 }
 
 /** All channel names that a process uses, with its ID in front. */
-const own = /^(.+)\/(?:result|cancel|in|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+const own = /^(.+)\/(?:result|cancel|in|~(?:in|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the process that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {

@@ -8,14 +8,23 @@ import type { WrittenError } from "./errors.js";
 import type { Stored } from "./json.js";
 
 /**
- * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `keyed`: an entry of
- * the journal is `keyed`. SDKs of release 0.1.0 know only the first, and leave such a process to others.
+ * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
+ * of the journal is `keyed`, or the process has a time limit or was retried. SDKs of release 0.1.0 know only the first, and
+ * leave such a process to others.
  */
-export const layouts = { whole: 1, apart: 2, keyed: 3 } as const;
+export const layouts = { whole: 1, apart: 2, extended: 3 } as const;
 
 /** IDs of the two selects that every process begins with: one starts it, the other cancels it. */
 export const startSelect = "start";
 export const cancelSelect = "cancel";
+/** With this select, a process that waits for a limit tells its priority. */
+export const prioritySelect = "priority";
+
+/** Entries of the journal: the process has failed, and it begins to undo. */
+export const marks = { failed: "failed", undo: "undo" } as const;
+
+/** Text that travels with a process to all that it starts, such as a tenant or a trace. */
+export type ProcessHeaders = Record<string, string>;
 
 /**
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
@@ -43,7 +52,14 @@ export type JournalEntry =
    * of a cancellation.
    */
   | ({ readonly op: string; readonly is: string; readonly lost?: string; readonly told?: true } & Stored)
-  | { readonly op: string; readonly is: string; readonly error: WrittenError; readonly told?: true }
+  | {
+      readonly op: string;
+      readonly is: string;
+      readonly error: WrittenError;
+      readonly told?: true;
+      /** The iteration in which a loop failed, for a retry. */
+      readonly last?: { readonly frame: LoopFrame; readonly journal: readonly JournalEntry[] };
+    }
   /** The code made or closed a channel, or started a process. `did` is an error if the service refused it. */
   | {
       readonly op: string;
@@ -53,8 +69,11 @@ export type JournalEntry =
       readonly given?: string;
       /** The process is a message whose ID has the key of the object and the handler. SDKs before 0.2 left them out. */
       readonly keyed?: true;
+      /** The process was started after so many retries of this one. That is part of its ID. */
+      readonly round?: number;
     };
 
+/** Where a loop is. */
 export interface LoopFrame {
   /** Number of the iteration, from 0. */
   readonly n: number;
@@ -108,6 +127,18 @@ export interface RunningData {
   readonly ended?: readonly JournalEntry[];
   /** Values that came for the code of an earlier version, and that the new code has not asked for yet. */
   readonly received?: readonly ResultOut[];
+  readonly headers?: ProcessHeaders;
+  /** The time limit of the run. It is the second case of the select for the cancellation. */
+  readonly timeoutMs?: number;
+  /** How many values each stream has. */
+  readonly streams?: { readonly [name: string]: number };
+  /** The number of retries, the last one that asked for new idempotency keys, and the time of the last one. */
+  readonly retried?: { readonly round: number; readonly keys: number; readonly at: number };
+  /**
+   * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
+   * says of called processes that had failed whether they go on.
+   */
+  readonly gaps?: { readonly at: number; readonly children: { readonly [id: string]: boolean } };
 }
 
 /** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
@@ -122,6 +153,10 @@ export interface DoneData {
   readonly version: string;
   readonly request?: string;
   readonly result: Completion;
+  /** It ended with an error, and nobody had cancelled it. */
+  readonly failed?: true;
+  /** What a retry needs. `undone`: functions of `p.defer` have done something. */
+  readonly run?: StoredData & { readonly undone?: true };
 }
 
 /** `Data` of a process that has not ended. */
@@ -143,6 +178,9 @@ export interface ProcessRef<Input, Output> {
   readonly task?: true;
   /** How long a call waits for the result. Then the process is cancelled. */
   readonly within?: Duration;
+  /** Defaults for the options of its start. */
+  readonly timeout?: Duration;
+  readonly priority?: number;
   /** Never set. It carries the types. */
   readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
 }

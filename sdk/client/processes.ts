@@ -2,28 +2,32 @@
  * Calls about processes: start, await, cancel, and settle their promises.
  */
 import type { Json, StateOut } from "../../api/answers.js";
-import { instant } from "./cases.js";
-import { decode, type Codecs } from "./codec.js";
+import type { Access } from "./access.js";
+import { decode } from "./codec.js";
 import { limitMs, type Duration } from "./duration.js";
-import { isSlctError, readError, SlctError, writeError } from "./errors.js";
+import { isSlctError, readError, SlctError, unless, writeError } from "./errors.js";
 import { fingerprint } from "./fingerprint.js";
+import { hasEnded, inboxCalls } from "./inboxes.js";
+import { intercept } from "./intercept.js";
 import { restore, store } from "./json.js";
 import { cancelChannel, heartbeatChannel, processId } from "./names.js";
 import { bugReason, isProcessData } from "./process-data.js";
 import type { Completion, ProcessRef } from "./process-data.js";
-import { randomHex, type MutationOptions, type ReadOptions } from "./request.js";
-import { newData, newStates, type MessageRef } from "./start.js";
+import type { MutationOptions, ReadOptions } from "./request.js";
+import { forget, retryCalls } from "./retries.js";
+import { streamCalls } from "./streams.js";
+import { newData, newSpawn, newStates, type MessageRef, type RunOptions } from "./start.js";
 import type { StateCalls } from "./states.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
 import type * as web from "./web.js";
 
 /** Options of the start of a process. */
-export interface StartOptions {
+export interface StartOptions extends RunOptions {
   /** The process' key. A second start with the same key has no effect. Default: a random key. */
   readonly id?: string;
-  /** When the process starts: unix ms, a date, or RFC 3339. Default: now. */
-  readonly startAt?: number | string | Date;
+  /** `restart`: if the process with this key has ended, it is deleted, and a new one starts. */
+  readonly ifEnded?: "restart";
   /** The URL that the service calls to run the process. Default: a worker polls for it. */
   readonly callback?: string;
   /**
@@ -50,6 +54,12 @@ export interface ResultOptions extends ReadOptions {
   readonly wait?: Duration;
 }
 
+/** Options of `client.vars`. `wait` is the time for `until`. */
+export interface VarsOptions<Vars> extends ResultOptions {
+  /** Waits until this gives a true value for the variables. */
+  readonly until?: (vars: Vars) => unknown;
+}
+
 /** Options of a cancellation. */
 export interface CancelOptions {
   /** Also cancels a process that will be started with this ID later, if there is none now. */
@@ -63,18 +73,16 @@ const heartbeatWait = "10s";
 const firstLookMs = 1000;
 const lookMaxMs = 32_000;
 
-export type ProcessCalls = ReturnType<typeof starts> & ReturnType<typeof runs> & ReturnType<typeof promises>;
+export type ProcessCalls = ReturnType<typeof processCalls>;
 
-export function processCalls(
-  calls: StateCalls & ChannelCalls,
-  clock: Clock,
-  codecs: Codecs,
-  newSeed = () => randomHex(16),
-): ProcessCalls {
-  return { ...starts(calls, codecs, newSeed), ...runs(calls, codecs, clock), ...promises(calls) };
+export function processCalls(access: Access) {
+  const own = { ...starts(access), ...runs(access), ...promises(access.calls) };
+  return { ...own, ...retryCalls(access), ...inboxCalls(access), ...streamCalls(access) };
 }
 
-function starts(states: StateCalls, codecs: Codecs, newSeed: () => string) {
+function starts(access: Access) {
+  const { calls: states, codecs, newSeed, interceptors } = access;
+
   /** Processes that were started without a request, or ran on older workers, have none. */
   async function checkRequest(id: string, request: string): Promise<void> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
@@ -97,30 +105,37 @@ function starts(states: StateCalls, codecs: Codecs, newSeed: () => string) {
     input?: Input,
     options: StartOptions = {},
   ): Promise<Started<Output>> {
-    const { id: key = crypto.randomUUID(), startAt, callback, signal } = options;
+    const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
     const data = {
       ...newData(process, newSeed(), restore(store(input, "the input of a process"))),
       ...(request !== undefined && { request }),
     };
-    const spawn = { id, data, to: process.to, ...(startAt !== undefined && { startAt: instant(startAt) }) };
+    const headers = { ...options.headers };
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
-    const [state, ...others] = await newStates(spawn, codecs, called);
-    try {
-      await states.putState(id, { ...state, Spawn: others }, signal === undefined ? {} : { signal });
-      return { id, created: true };
-    } catch (error) {
-      if (!isSlctError(error, "lock_error") || error.details["reason"] !== "exists") throw error;
-      if (request !== undefined) await checkRequest(id, request);
-      return { id, created: false };
-    }
+    const limits = signal === undefined ? {} : { signal };
+    const create = async (mayRestart: boolean): Promise<Started<Output>> => {
+      const [state, ...others] = await newStates(newSpawn(process, id, data, { ...options, headers }), codecs, called);
+      try {
+        await states.putState(id, { ...state, Spawn: others }, limits);
+        return { id, created: true };
+      } catch (error) {
+        if (!isSlctError(error, "lock_error") || error.details["reason"] !== "exists") throw error;
+        if (mayRestart && (await forget(access, id, limits))) return create(false);
+        if (request !== undefined) await checkRequest(id, request);
+        return { id, created: false };
+      }
+    };
+    return intercept(interceptors, "client", { kind: "start", id, input, headers }, () =>
+      create(ifEnded === "restart"),
+    );
   }
 
   return { start };
 }
 
-function runs(calls: StateCalls & ChannelCalls, codecs: Codecs, clock: Clock) {
+function runs({ calls, codecs, clock, interceptors }: Access) {
   return {
     /**
      * Waits for a process to end and gives its result.
@@ -145,20 +160,29 @@ function runs(calls: StateCalls & ChannelCalls, codecs: Codecs, clock: Clock) {
     async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
       const { ahead = false, ...others } = options;
       const chan = cancelChannel(id);
-      try {
+      return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
         // A process waits for its cancellation until it ends.
-        if (!ahead && (await calls.getChannel(chan, others)).Receivers === 0) return false;
-        await calls.closeChannel(chan, reason, others);
-        return true;
-      } catch (error) {
-        if (isSlctError(error, "closed", "not_found")) return false;
-        throw error;
-      }
+        if (!ahead && !(await calls.getChannel(chan, others).catch(unless("not_found")))?.Receivers) return false;
+        return (await calls.closeChannel(chan, reason, others).catch(unless("closed"))) !== undefined;
+      });
     },
 
-    /** Reads the variables that a process shows in `p.vars`. */
-    async vars<Vars = { readonly [name: string]: Json }>(id: string, options: ReadOptions = {}): Promise<Vars> {
-      return ((await calls.getState(id, { ...options, journal: false })).Vars ?? {}) as Vars;
+    /**
+     * Reads the variables that a process shows in `p.vars`.
+     * @throws SlctError `not_ready` if they do not meet `until` within `wait`; `ended` if the process ends before they do
+     */
+    async vars<Vars = { readonly [name: string]: Json }>(id: string, given: VarsOptions<Vars> = {}): Promise<Vars> {
+      const { until, wait = Infinity, ...options } = given;
+      const end = clock.now() + limitMs(wait);
+      for (let next = {}; ;) {
+        const state = await calls.getState(id, { ...options, ...next, journal: false });
+        const vars = (state.Vars ?? {}) as Vars;
+        if (until === undefined || until(vars)) return vars;
+        if (state.Status === "done" || state.Status === "failed") throw hasEnded(id);
+        const leftMs = end - clock.now();
+        if (leftMs <= 0) throw notReady(state);
+        next = { after: state.Version, wait: leftMs };
+      }
     },
   };
 }
@@ -181,13 +205,8 @@ function promises(channels: ChannelCalls) {
       details: Json = null,
       options: { readonly wait?: Duration; readonly signal?: web.AbortSignal } = {},
     ): Promise<boolean> {
-      try {
-        await channels.send(heartbeatChannel(token), details, { wait: heartbeatWait, ...options });
-        return true;
-      } catch (error) {
-        if (isSlctError(error, "not_ready")) return false;
-        throw error;
-      }
+      const sent = channels.send(heartbeatChannel(token), details, { wait: heartbeatWait, ...options });
+      return (await sent.then(() => true, unless("not_ready"))) ?? false;
     },
 
     /**

@@ -2,13 +2,31 @@
  * New processes, as clients and other processes start them.
  */
 import type { Json } from "../../api/answers.js";
-import type { CallbackBody, SelectBody, SpawnBody } from "../../api/requests.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "../../api/requests.js";
+import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
+import { durationMs, isLimit, type Duration } from "./duration.js";
+import { SlctError } from "./errors.js";
 import { cancelChannel, ownChannels } from "./names.js";
-import { cancelSelect, layouts, startSelect, type ProcessRef, type RunningData } from "./process-data.js";
+import { cancelSelect, layouts, startSelect } from "./process-data.js";
+import type { ProcessHeaders, ProcessRef, RunningData } from "./process-data.js";
+
+/** Options of `client.start`, `p.spawn` and `p.call`. */
+export interface RunOptions {
+  /** When the process starts: unix ms, a date, or RFC 3339. Default: now. */
+  readonly startAt?: number | string | Date;
+  /** Time from the start to the end, with all waits. Then the process is interrupted with the Failure `timeout`. */
+  readonly timeout?: Duration;
+  /** To find it with `listStates`: at most 16. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** A whole number. Higher ones go first, at workers and at limits. Default 0. */
+  readonly priority?: number | undefined;
+  /** They travel to the steps of the process and to all that it starts. At most 8,192 characters. */
+  readonly headers?: Readonly<ProcessHeaders>;
+}
 
 /** A process to start. */
-export interface Spawn {
+export interface Spawn extends Pick<RunOptions, "labels" | "priority"> {
   readonly id: string;
   readonly data: RunningData;
   readonly startAt?: number | string;
@@ -36,17 +54,52 @@ export function newData(ref: MessageRef, seed: string, given: Json | undefined):
   return { ...head, ...stored, ...(!isChecked && { raw: true }), turn: 0, journal: [] };
 }
 
+/** A new process with the options of its start. @throws RangeError for what is no time */
+export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
+  const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
+  const limit = isLimit(timeout) && { slct: layouts.extended, timeoutMs: durationMs(timeout) };
+  const time = startAt !== undefined && { startAt: instant(startAt) };
+  return { id, data: { ...data, ...limit, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
+}
+
+const headersLengthMax = 8192;
+
+/** @throws SlctError `too_large` */
+export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?: ProcessHeaders } {
+  if (Object.keys(headers).length === 0) return {};
+  if (JSON.stringify(headers).length <= headersLengthMax) return { headers: { ...headers } };
+  throw new SlctError("too_large", `headers have at most ${headersLengthMax} characters`);
+}
+
+export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: 4 }] };
+
+/** The select that interrupts a process: by its cancellation, or at the end of its time. */
+export function interruption({ id, data: { timeoutMs }, startAt }: Spawn): SelectBody {
+  const Cases: CaseBody[] = [{ Op: 1, Chan: cancelChannel(id) }];
+  if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
+  const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
+  return { ID: cancelSelect, Cases: [...Cases, { Op: 3, ...end }] };
+}
+
+function msOf(time: number | string): number {
+  if (typeof time === "number") return time;
+  // The service also takes the name of a zone in brackets, and an offset without minutes.
+  return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
+}
+
 /** The state of a new process, and that of the object to which it is sent. */
 export async function newStates(spawn: Spawn, codecs: Codecs, Callback?: CallbackBody | null): Promise<SpawnBody[]> {
-  const { id, startAt, to } = spawn;
-  const start: SelectBody = { ID: startSelect, Cases: [startAt === undefined ? { Op: 4 } : { Op: 3, At: startAt }] };
+  const { id, startAt, to, labels, priority } = spawn;
+  const start: SelectBody = startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: 3, At: startAt }] };
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
   const { data, select } = sent ?? { ...spawn, select: start };
   const state = {
     ID: id,
     Data: await encode(codecs, data),
-    Selects: [select, { ID: cancelSelect, Cases: [{ Op: 1, Chan: cancelChannel(id) }] as const }],
+    Selects: [select, interruption(spawn)],
     Own: ownChannels(id),
+    ...(labels && { Labels: labels }),
+    ...(priority && { Priority: priority }),
     ...(Callback && { Callback }),
   };
   return [state, ...(sent ? await newStates(sent.object, codecs, Callback) : [])];

@@ -8,6 +8,7 @@ import { process, type ProcessDefinition } from "../process/definition.js";
 import type { SentCommand } from "./flow-process.js";
 import type { Command } from "./commands.js";
 import { readSteps } from "./step.js";
+import type { OwnContext } from "../process/host.js";
 
 export interface CommandInput {
   /** ID of the execution. */
@@ -22,6 +23,7 @@ export const commandProcess: ProcessDefinition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {
+    (p as OwnContext).program.keepsRun = false;
     const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
     const promise = p.promise<null>();
     const over = p.result(flow);

@@ -15,12 +15,14 @@ import { inboxChannel, processId } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
 import type { LoopContext, Settled } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
+import { unlessClosed } from "../process/effects.js";
+import type { OwnContext } from "../process/host.js";
 import { applyCommand, type Command } from "./commands.js";
 import { levelsOf } from "./graph.js";
 import type { Answer, MessageData } from "./message.js";
 import { beginSteps, beginUndo, checkOutput, endRun, endStep, endUndo } from "./run.js";
 import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
-import { ignoringClosed, readAnswers, stepRef } from "./step-process.js";
+import { readAnswers, stepRef } from "./step-process.js";
 import type { FlowStep } from "./step.js";
 
 export interface FlowInput {
@@ -49,6 +51,7 @@ export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
   flowRef.name,
   { version: 2, migrate },
   async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
+    (p as OwnContext).program.keepsRun = false;
     const first: FlowRun = {
       request,
       status: "running",
@@ -155,13 +158,13 @@ function handleCommand(p: LoopContext, run: FlowRun, received: Received<SentComm
   } catch (refusal) {
     answer = () => p.reject(reply, refusal as Error);
   }
-  ignoringClosed(answer);
+  unlessClosed(answer);
 }
 
 function stopSteps(p: LoopContext, { steps }: FlowRun): void {
   for (const one of steps.filter(({ status }) => status === "running")) {
     const id = processId(stepRef.name, keyOf(p.info.key, one));
-    ignoringClosed(() => p.cancel(id, "the flow comes to its end"));
+    unlessClosed(() => p.cancel(id, "the flow comes to its end"));
   }
 }
 

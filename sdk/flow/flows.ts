@@ -238,7 +238,13 @@ function library(client: Client) {
 
 function viewOf({ ID, Status, Vars = {} }: StateOut): FlowView {
   if (!ID.startsWith(prefixOf(flowRef.name))) throw new SlctError("not_found", `${ID} is no execution of a flow`);
-  const none = { status: Status === "done" ? "aborted" : "pending", steps: {}, levels: [], errors: {}, effects: {} };
+  const none = {
+    status: Status === "done" || Status === "failed" ? "aborted" : "pending",
+    steps: {},
+    levels: [],
+    errors: {},
+    effects: {},
+  };
   const shown = { ...none, ...Vars } as unknown as FlowView;
   return Status === "paused" ? { ...shown, status: "suspend" } : shown;
 }

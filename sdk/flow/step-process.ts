@@ -3,12 +3,13 @@
  */
 import type { Json } from "../../api/answers.js";
 import type { Case, Fired } from "../client/cases.js";
-import { Failure, isSlctError } from "../client/errors.js";
+import { Failure } from "../client/errors.js";
 import { toPlainJson } from "../client/json.js";
 import type { ProcessRef } from "../client/process-data.js";
 import { activity } from "../process/activity.js";
 import type { ProcessContext, Settled, StepContext } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
+import { unlessClosed } from "../process/effects.js";
 import { targetOf, type Endpoint, type Target } from "./endpoint.js";
 import { inputText, responseOf } from "./message.js";
 import type { Answer, MessageData, StepInput, StepInputData, StoredInput } from "./message.js";
@@ -56,15 +57,6 @@ export async function readAnswers(
   return Object.fromEntries(await Promise.all(read));
 }
 
-/** Ignores that the channel is closed already, or has an invalid name. */
-export function ignoringClosed(close: () => void): void {
-  try {
-    close();
-  } catch (error) {
-    if (!isSlctError(error, "closed", "bad_id")) throw error;
-  }
-}
-
 async function perform(p: ProcessContext, { endpoint, input: stored }: StepCall, options: CallOptions) {
   const { responses, response, ...rest } = stored;
   const undone = response && (await readAnswers(p, { response }));
@@ -100,7 +92,7 @@ async function answerOf(
   const r = await p.select(cases as Waits).catch((reason: Failure) => ({ tag: "cancelled", reason }) as const);
   if (r.tag === "answer") return valueOf(r);
   // Until the end of what it called, the step runs, so that nothing before it is undone.
-  ignoringClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
+  unlessClosed(() => p.cancel(id, r.tag === "late" ? "the step took too long" : r.reason.message));
   const end = await p.select({ answer: result });
   if (r.tag === "late" && !end.ok) throw late(ref.name, endpoint.timeout, true);
   return valueOf(end);

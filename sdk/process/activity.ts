@@ -13,9 +13,12 @@ import type { ProcessRef } from "../client/process-data.js";
 import { checkInput } from "./accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";
+import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
 
-/** Limits of an activity. They are sent with each task, so the caller's apply. */
-export interface ActivityOptions<Output> {
+/** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
+export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
+  /** Default for the `priority` of its calls. */
+  readonly priority?: number;
   /** Default: as for steps. */
   readonly retry?: RetryPolicy;
   /** Time for one attempt, and after {@link ActivityContext.pending} also for the completion from outside. */
@@ -41,6 +44,7 @@ export interface Activity<Input, Output> extends ProcessRef<Input, Output> {
   readonly queue: string;
   readonly activity: string;
   readonly options: ActivityOptions<Output>;
+  readonly limits?: LimitsOf | undefined;
 }
 
 /** The second argument of the function of an activity. */
@@ -94,14 +98,15 @@ const version = "1";
 export function activity<Input = null, Output = void>(
   queue: string,
   name: string,
-  options: ActivityOptions<Output> = {},
+  options: ActivityOptions<Output, Input> = {},
 ): Activity<Input, Output> {
   checkProcessName(queue);
   const limits = storedLimits(options);
-  const { within = Infinity } = options;
+  const { within = Infinity, priority } = options;
   const limit = limitMs(within) < Infinity && { within };
   const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits });
-  return { name: queue, version, queue, activity: name, options, wrap, bound: true, task: true, ...limit };
+  const order = { limits: limitsOf(`${queue}:${name}`, options), ...(priority !== undefined && { priority }) };
+  return { name: queue, version, queue, activity: name, options, wrap, bound: true, task: true, ...limit, ...order };
 }
 
 /**
@@ -141,6 +146,12 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
     ...process<never, Json>(queue, { version }, (p, task) => perform(p, task, known)),
     task: true,
     mustEnd: true,
+    ...([...known.values()].some((one) => one.activity.limits) && {
+      limits: (task: Json) => {
+        const { activity: name, input } = task as unknown as Task;
+        return known.get(name)?.activity.limits?.(input) ?? [];
+      },
+    }),
     lacks: (task) => {
       const { activity: name } = task as unknown as Task;
       return known.has(name) ? undefined : unknownActivity(queue, name);

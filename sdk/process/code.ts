@@ -6,11 +6,13 @@
  */
 import type { Json } from "../../api/answers.js";
 import { Failure, SlctError, writeError, type WrittenError } from "../client/errors.js";
+import { intercept } from "../client/intercept.js";
 import { restore, store } from "../client/json.js";
-import { cancelSelect, startSelect, type Completion, type JournalEntry } from "../client/process-data.js";
+import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../client/process-data.js";
 import { checkInput } from "./accepts.js";
 import { bugOf, isOutcome } from "./bug.js";
 import type { Thread } from "./cancellation.js";
+import { isPlumbing } from "./definition.js";
 import { Driver } from "./driver.js";
 import { callSite, placeOf } from "./guard.js";
 import { newScope } from "./journal.js";
@@ -20,8 +22,6 @@ import { Operations } from "./operations.js";
 import { Program } from "./program.js";
 import type { Records } from "./records.js";
 import type { ExecutionOptions } from "./settings.js";
-
-const marks = { failed: "failed", undo: "undo" } as const;
 
 export class Code {
   readonly program = new Program();
@@ -35,6 +35,9 @@ export class Code {
     const { id, warn, refused = new Map() } = options;
     const { program } = this;
     this.#options = options;
+    program.setHeaders(options.data.headers);
+    program.hasState = options.hasState;
+    program.interceptors = options.interceptors ?? [];
     this.#driver = new Driver({
       ...options,
       onBroken: (error) => void this.break(error),
@@ -73,6 +76,7 @@ export class Code {
     if (entry.op === startSelect) await this.#driver.run(() => this.#launch());
     else if (entry.op === cancelSelect) await this.#driver.run(() => this.#cancel(entry));
     else if (this.operations.has(entry.op)) await this.#driver.run(() => this.operations.resolve(entry));
+    else if (this.#options.onUnasked) this.#options.onUnasked(entry.op);
     else this.missing(entry.op, entry.is);
     await this.#settle();
   }
@@ -169,13 +173,14 @@ export class Code {
     const input = structuredClone(restore({ value, none })) as never;
     program.isLaunched = true;
     program.isRaw = raw;
-    const { process } = this.#options;
+    const { id, process } = this.#options;
     const { accepts: schema } = process;
     // A replay shows that the input was right, also if the schema has changed.
     const mustCheck = schema !== undefined && raw && !program.isReplay;
     void this.#run(main.thread, async () => {
       if (mustCheck) await checkInput(schema, input);
-      return process.run(p, input);
+      const call = { id, name: process.name, input, p, headers: program.headers, isReplay: program.isReplay };
+      return intercept(isPlumbing(process) ? [] : program.interceptors, "process", call, () => process.run(p, input));
     });
   }
 
@@ -184,7 +189,10 @@ export class Code {
     const { data = null, kept = false } = entry as { readonly data?: Json; readonly kept?: true };
     if (kept && program.phase !== "running") return;
     const text = typeof data === "string" ? data : "the process was cancelled";
-    const failure = new Failure(text, { code: "cancelled", details: data });
+    const failure =
+      "case" in entry && entry.case > 0
+        ? tooLate(this.#options.data.timeoutMs)
+        : new Failure(text, { code: "cancelled", details: data });
     this.operations.interrupt(program.cancellation, failure, kept);
     if (!program.isLaunched) this.#end({ error: writeError(failure) });
   }
@@ -195,4 +203,9 @@ export class Code {
     if (outcome) throw new SlctError("not_durable", `${label}: the process has ended`);
     this.#driver.ask(label);
   }
+}
+
+function tooLate(timeoutMs: number | undefined): Failure {
+  const details = { Kind: "run", Details: null };
+  return new Failure(`the process took longer than ${timeoutMs} ms`, { code: "timeout", details, maybeDone: true });
 }

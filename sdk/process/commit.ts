@@ -3,16 +3,19 @@
  */
 import type { SelectBody } from "../../api/requests.js";
 import { SlctError } from "../client/errors.js";
-import { layouts, type DoneData, type RunningData } from "../client/process-data.js";
+import { layouts, marks, type DoneData, type RunningData } from "../client/process-data.js";
+import { storedHeaders } from "../client/start.js";
+import { storedData } from "../client/stored.js";
 import { checkCalls, type Circle } from "./circles.js";
-import type { AnyProcess } from "./definition.js";
+import { isPlumbing, type AnyProcess } from "./definition.js";
 import type { JournalChange } from "./journal.js";
 import type { Operations } from "./operations.js";
+import type { Outgoing } from "./outbox.js";
 import type { Program } from "./program.js";
 import type { Effect, Records } from "./records.js";
 import type { Vars } from "./settings.js";
 
-export interface Commit {
+export interface Commit extends Pick<Outgoing, "published"> {
   readonly data: RunningData | DoneData;
   /** For the journal of the state, if the process uses it: then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
@@ -35,7 +38,8 @@ export interface Parts {
   /** As stored last. */
   readonly data: RunningData;
   readonly vars: Vars;
-  readonly process: Pick<AnyProcess, "name" | "version" | "mustEnd" | "eager">;
+  readonly process: AnyProcess;
+  readonly outgoing: Outgoing;
   readonly turns: number;
   readonly records: Records;
   readonly operations: Operations;
@@ -43,27 +47,31 @@ export interface Parts {
 }
 
 export function composeCommit(parts: Parts): Commit {
-  const { data, vars, process, turns, records, operations, program } = parts;
-  const { seed, task, callers, input, none, request } = data;
-  const { name, version } = process;
-  const head = { process: name, version, ...(request !== undefined && { request }) };
+  const { vars, process, turns, records, operations, program } = parts;
   const journal = records.journal.change;
-  const isKeyed = records.journal.entries.some((entry) => "keyed" in entry);
   const selects = operations.newSelects();
   const checked = checkCalls([...records.effects.values()], selects);
   const isSame = textOf(program.vars) === JSON.stringify(vars);
   const common = {
     mustEnd: process.mustEnd === true || (process.eager === true && turns > 0),
     ...("refused" in checked ? { effects: [], circle: checked } : { effects: checked }),
+    published: parts.outgoing.published,
     disown: [...records.disowned],
     ...(!isSame && { vars: structuredClone(program.vars) }),
   };
   if (program.outcome !== undefined) {
+    const run = program.hasFailed ? failedRun(parts) : undefined;
     const cancel = [...records.cancels, ...records.registered.keys()];
     return {
       ...common,
-      data: { slct: layouts.whole, ...head, result: program.outcome },
-      ...(journal && { journal: { keep: 0, add: [] } }),
+      data: {
+        slct: layouts.whole,
+        ...headOf(parts),
+        result: program.outcome,
+        ...(program.hasFailed && { failed: true }),
+        ...(run && { run }),
+      },
+      ...(journal && { journal: run ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel,
       bound: [...records.bound, ...program.bound.keys()],
@@ -72,22 +80,45 @@ export function composeCommit(parts: Parts): Commit {
   const retries = [...records.timers].map(([ID, one]): SelectBody => ({ ID, Cases: [one] }));
   return {
     ...common,
-    data: {
-      slct: journal ? layouts.apart : isKeyed ? layouts.keyed : layouts.whole,
-      ...head,
-      seed,
-      ...(task && { task }),
-      ...(callers && { callers }),
-      input,
-      ...(none && { none }),
-      turn: turns + 1,
-      ...records.snapshot(),
-    },
+    data: runningData(parts),
     ...(journal && { journal }),
     add: [...retries, ...selects],
     cancel: [...records.cancels],
     bound: [...records.bound],
   };
+}
+
+function headOf({ process: { name, version }, data: { request } }: Parts) {
+  return { process: name, version, ...(request !== undefined && { request }) };
+}
+
+function runningData(parts: Parts): RunningData {
+  const { records, program, outgoing } = parts;
+  const { seed, task, callers, input, none, timeoutMs, retried } = parts.data;
+  const isExtended = (timeoutMs ?? retried) !== undefined || records.journal.entries.some((entry) => "keyed" in entry);
+  return {
+    slct: records.journal.isApart ? layouts.apart : isExtended ? layouts.extended : layouts.whole,
+    ...headOf(parts),
+    seed,
+    ...(task && { task }),
+    ...(callers && { callers }),
+    input,
+    ...(none && { none }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(retried && { retried }),
+    ...(outgoing.streams && { streams: outgoing.streams }),
+    ...storedHeaders(program.headers),
+    turn: parts.turns + 1,
+    ...records.snapshot(),
+  };
+}
+
+/** What a retry needs. An object and its messages cannot be retried. */
+function failedRun(parts: Parts): DoneData["run"] {
+  const { process, program, records, data } = parts;
+  if (!program.keepsRun || (isPlumbing(process) && !process.task)) return undefined;
+  const isUndone = program.undos.length > 0 && records.journal.entries.at(-1)?.op !== marks.undo;
+  return { ...storedData(runningData(parts)), ...(data.raw && { raw: true }), ...(isUndone && { undone: true }) };
 }
 
 /** @throws SlctError `not_durable` */

@@ -9,7 +9,9 @@ import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "
 import type { Channel, ChannelLike, EndOf, StandardSchema } from "../client/channel.js";
 import type { Duration } from "../client/duration.js";
 import type { Failure } from "../client/errors.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { Topic } from "../client/inboxes.js";
+import type { ProcessHeaders, ProcessRef } from "../client/process-data.js";
+import type { RunOptions } from "../client/start.js";
 import type * as web from "../client/web.js";
 import type { Log } from "./log.js";
 
@@ -24,6 +26,10 @@ export interface Receiving<T, End = Json | undefined> extends Case<Received<T, E
 export interface Sending extends Case<Sent>, Awaitable<void> {}
 /** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */
 export interface Timer extends Case<Fired>, Awaitable<void> {}
+
+/** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
+export interface Incoming<T>
+  extends Case<{ readonly ok: true; readonly value: T; readonly headers: ProcessHeaders }>, Awaitable<T> {}
 
 /** How a promise was settled. */
 export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: Failure };
@@ -53,11 +59,9 @@ export interface Child<T> {
 }
 
 /** Options of a process that another one starts. */
-export interface SpawnOptions {
+export interface SpawnOptions extends RunOptions {
   /** The process' key. If a process with this key exists, it is not started again. Default: a new key for each call. */
   readonly id?: string;
-  /** When the process starts: unix ms, a date, or RFC 3339. Default: now. */
-  readonly startAt?: number | string | Date;
   /** Those of an earlier child. The steps of this one get the same idempotency keys, so that others see a repetition. */
   readonly keys?: string;
 }
@@ -114,6 +118,14 @@ export interface StepContext {
   retryAfter(pause: Duration): void;
   /** As {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
   retryAt(time: number | string | Date): void;
+  /**
+   * Appends a value to a stream of the process, for `client.subscribe`. Resolves when it is stored, or the worker has lost the
+   * process. Values that are not awaited are stored together, at the latest with the result of the step.
+   * @throws SlctError `too_large` if too much is not stored yet
+   */
+  readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T) => Promise<void>;
+  /** Those of the process. */
+  readonly headers: Readonly<ProcessHeaders>;
   /** Writes to the `logger` of the worker, in every attempt. */
   readonly log: Log;
 }
@@ -162,6 +174,10 @@ export interface ProcessContext {
   recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
   /** Sends a value. @throws SlctError when awaited: `closed`, `invalid_value` */
   send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
+  /** Takes the next message that was told to this process under `name`, also long before. */
+  inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
+  /** Stores a message in an inbox of another process. Waits only if that is full. @throws SlctError `ended` */
+  tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after(duration: Duration): Timer;
   /** A timer that starts now, for several selects: `duration` is the time for all of them. */
@@ -180,7 +196,8 @@ export interface ProcessContext {
   go<T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T>;
 
   /**
-   * Runs `body` as a part of the process, with its own `p`. Threads that it starts end with it.
+   * Runs `body` as a part of the process, with its own `p`. Its threads and calls end with it. What it has spawned is
+   * cancelled unless `body` returns.
    * @throws Failure `timeout` from the waits and steps of the part when its time is over
    */
   scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
@@ -242,6 +259,8 @@ export interface ProcessContext {
    */
   defer(undo: () => PromiseLike<unknown>): void;
   readonly info: ProcessInfo;
+  /** Those of its start, or in an object those of the message. They travel on with all that it starts and tells. */
+  readonly headers: Readonly<ProcessHeaders>;
   /**
    * Writes to the `logger` of the worker, and not again when the code is replayed. Only what was written since the last
    * put-back can come twice, after a crash or a pause.

@@ -6,9 +6,10 @@ import { checkProcessName } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
+import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
 
-/** The version of a process, and how to take over earlier ones. */
-export interface ProcessOptions<Input> {
+/** The version of a process, how to take over earlier ones, and its limits. */
+export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
   /** Change it when the code waits for or does something else than before. A process that runs keeps its version. */
   readonly version: number | string;
   /**
@@ -37,10 +38,16 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
   readonly eager?: true;
+  readonly limits?: LimitsOf | undefined;
 }
 
 /** A process with its types left out. */
 export type AnyProcess = ProcessDefinition<never, unknown>;
+
+/** Whether the SDK has written its code: it is a queue, an object, a message or a gate. */
+export function isPlumbing({ mustEnd, eager }: AnyProcess): boolean {
+  return mustEnd ?? eager ?? false;
+}
 
 /**
  * Defines a durable process: after a crash it continues on another worker. `run` may wait and act only through `p`.
@@ -61,5 +68,8 @@ export function process<Input = null, Output = void>(
   checkProcessName(name);
   const version = String(options.version);
   const { accepts } = run;
-  return { name, version, run, ...(options.migrate && { migrate: options.migrate }), ...(accepts && { accepts }) };
+  const { migrate, timeout, priority } = options;
+  const start = { ...(timeout !== undefined && { timeout }), ...(priority !== undefined && { priority }) };
+  const limits = limitsOf(name, options);
+  return { name, version, run, limits, ...start, ...(migrate && { migrate }), ...(accepts && { accepts }) };
 }

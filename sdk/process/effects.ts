@@ -12,11 +12,11 @@ import { fingerprint } from "../client/fingerprint.js";
 import { restore, store, toPlainJson, type Stored } from "../client/json.js";
 import { cancelChannel, ownChannels, processId, resultChannel } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
-import { newData, type MessageRef } from "../client/start.js";
+import { newData, newSpawn, type MessageRef } from "../client/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Host } from "./host.js";
-import { newScope, type Scope } from "./journal.js";
-import { keySeed, Random } from "./random.js";
+import { isInPart, newScope, spawnsOf, type Scope } from "./journal.js";
+import { inRound, keySeed, Random } from "./random.js";
 import type { Effect } from "./records.js";
 import { awaitable } from "./waiting.js";
 
@@ -24,52 +24,55 @@ type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
 type Failed = Extract<Settled<never>, { ok: false }>;
 type Channels = Pick<ProcessContext, "chan" | "make" | "close" | "promise" | "resolve" | "reject">;
 
-export function processes(scope: Scope, host: Host): Processes {
+function begin<Input, Output>(
+  scope: Scope,
+  host: Host,
+  process: ProcessRef<Input, Output> & MessageRef,
+  input: Input | undefined,
+  { id: key, keys, ...options }: SpawnOptions = {},
+  callers: readonly string[] = [],
+): Child<Output> & { readonly op: string } {
   const { operations, program } = host;
-  const { bound } = program;
-  const { seed, callers: waiting } = host.data;
-
-  const begin = <Input, Output>(
-    process: ProcessRef<Input, Output> & MessageRef,
-    input: Input | undefined,
-    { id: key, startAt, keys }: SpawnOptions = {},
-    callers: readonly string[] = [],
-  ): Child<Output> & { readonly op: string } => {
-    const prefix = key === undefined ? undefined : process.to?.prefix;
-    const idOf = (op: string, before: string | undefined) =>
-      processId(process.name, key ?? secret(seed, "child", op), before);
-    const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", op);
-    const time = startAt === undefined ? undefined : cases.instant(startAt);
-    const own = restore(store(input, "the input of a process", "not_durable"));
-    const make = (op: string): Effect => {
-      const fresh = secret(seed, "seed", op);
-      const data = {
-        ...newData(process, keysOf(op) === fresh ? fresh : fresh + keysOf(op), own),
-        ...(callers.length > 0 && { callers }),
-      };
-      const { to } = process;
-      return { kind: "spawn", spawn: { id: idOf(op, prefix), data, to, ...(time !== undefined && { startAt: time }) } };
+  const { seed, retried } = host.data;
+  const prefix = key === undefined ? undefined : process.to?.prefix;
+  const idOf = (op: string, before: string | undefined, round: number | undefined) =>
+    processId(process.name, key ?? secret(seed, "child", inRound(op, round)), before);
+  const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", inRound(op, retried?.keys));
+  const own = restore(store(input, "the input of a process", "not_durable"));
+  const headers = { ...program.headers, ...options.headers };
+  // Wrong options throw before the journal has the start.
+  const spawn = newSpawn(process, "", newData(process, "", own), { ...options, headers });
+  const make = (op: string): Effect => {
+    const fresh = secret(seed, "seed", inRound(op, retried?.round));
+    const data = {
+      ...spawn.data,
+      seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
+      ...(callers.length > 0 && { callers }),
     };
-    const given = `input ${fingerprint(JSON.stringify(own ?? null))}`;
-    const notes = { given, ...(prefix && { keyed: true as const }) };
-    const { op, keyed } = operations.effect(scope, `spawn ${process.name}`, make, notes);
-    const id = idOf(op, keyed && prefix);
-    operations.use(scope, op, id, ownChannels(id));
-    return { id, op, keys: keysOf(op), result: awaiting(scope, host, resultChannel(id), () => bound.delete(id)) };
+    return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
+  const given = `input ${fingerprint(JSON.stringify(own ?? null))}`;
+  const notes = { given, ...(prefix && { keyed: true as const }), ...(retried && { round: retried.round }) };
+  const { op, keyed, round } = operations.effect(scope, `spawn ${process.name}`, make, notes);
+  const id = idOf(op, keyed && prefix, round);
+  operations.use(scope, op, id, ownChannels(id));
+  host.onSpawn?.(id, op);
+  return { id, op, keys: keysOf(op), result: awaiting(scope, host, resultChannel(id), () => program.bound.delete(id)) };
+}
+
+export function processes(scope: Scope, host: Host): Processes {
+  const { program } = host;
+  const { bound } = program;
+  const { callers: waiting, retried } = host.data;
 
   /** Ends the call `op` of a process when its time is over. */
   const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
-    ...cases.at(host.now() + durationMs(within)),
+    ...cases.at(Math.max(host.now(), retried?.at ?? 0) + durationMs(within)),
     read: () => {
       bound.delete(id);
       const message = `${name} gave no result within ${within}: does a worker serve it?`;
-      try {
-        // A loop may run in the scope of the call by now.
-        close(newScope(op, scope.thread, scope), host, cancelChannel(id), message);
-      } catch (error) {
-        if (!isSlctError(error, "closed")) throw error;
-      }
+      // A loop may run in the scope of the call by now.
+      unlessClosed(() => close(newScope(op, scope.thread, scope), host, cancelChannel(id), message));
       const details = { Kind: "call", Details: null };
       return { ok: false, error: new Failure(message, { code: "timeout", details, maybeDone: true }) };
     },
@@ -77,12 +80,13 @@ export function processes(scope: Scope, host: Host): Processes {
 
   return {
     spawn: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, result, keys } = begin(process, input, options);
+      const { id, result, keys } = begin(scope, host, process, input, options);
+      if (!bound.has(id)) program.bind(id, spawnsOf(scope));
       return { id, result, keys };
     },
     call: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, op, result } = begin(process, input, options, program.callers ?? waiting);
-      if (process.bound) bound.set(id, op);
+      const { id, op, result } = begin(scope, host, process, input, options, program.callers ?? waiting);
+      if (process.bound ?? isInPart(scope)) bound.set(id, op);
       if (process.within === undefined) return result;
       return awaiting(scope, host, resultChannel(id), () => bound.delete(id), giveUp(process, id, op));
     },
@@ -133,6 +137,15 @@ export function promiseId(id: string, seed: string, op: string): string {
 /** A name that only those can guess who know the seed. */
 export function secret(seed: string, kind: string, op: string): string {
   return new Random(seed, `${kind} ${op}`).hex();
+}
+
+/** Ignores that a channel is closed already, or has an invalid name: then nobody waits there. */
+export function unlessClosed(close: () => void): void {
+  try {
+    close();
+  } catch (error) {
+    if (!isSlctError(error, "closed", "bad_id")) throw error;
+  }
 }
 
 function close(scope: Scope, { operations }: Host, chan: ChannelLike<never, unknown>, value?: unknown): void {

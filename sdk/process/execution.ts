@@ -6,7 +6,7 @@
  */
 import type { ResultOut } from "../../api/answers.js";
 import type { WrittenError } from "../client/errors.js";
-import { cancelSelect, startSelect } from "../client/process-data.js";
+import { cancelSelect, prioritySelect, startSelect } from "../client/process-data.js";
 import type { JournalEntry, RunningData } from "../client/process-data.js";
 import { Code } from "./code.js";
 import { composeCommit, type Commit } from "./commit.js";
@@ -14,8 +14,9 @@ import type { ExecutionOptions } from "./settings.js";
 import { entryOf, type Journal } from "./journal.js";
 import { restarted } from "./migration.js";
 import type { Operations } from "./operations.js";
+import type { Outgoing } from "./outbox.js";
 import type { Program } from "./program.js";
-import { keySeed, Random } from "./random.js";
+import { inRound, keySeed, Random } from "./random.js";
 import { readRetrySelect, Records, type Effect } from "./records.js";
 import { endAttempt, loseAttempt } from "./retry.js";
 import type { DueStep, OpenStep, StepResult } from "./step.js";
@@ -63,9 +64,15 @@ export class Execution {
     return this.#turns;
   }
 
+  /** The activity and its input, if the process is a task. */
+  get task(): { readonly activity: string; readonly input: unknown } | undefined {
+    return this.#options.process.task && (this.#options.data.input as { activity: string; input: null });
+  }
+
   /** The same for every attempt of a step, and different for all other steps of all processes. */
   idempotencyKey(op: string): string {
-    return new Random(keySeed(this.#options.data.seed), `step ${op}`).uuid();
+    const { seed, retried } = this.#options.data;
+    return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
   }
 
   /** Gives results to the code. Results that it already has are ignored. */
@@ -123,10 +130,10 @@ export class Execution {
     return this.#ended.size > 0 || this.#records.hasNews || this.#operations.newSelects().length > 0;
   }
 
-  commit(): Commit {
+  commit(outgoing: Outgoing): Commit {
     const { process, data } = this.#options;
     const parts = { records: this.#records, operations: this.#operations, program: this.program };
-    return composeCommit({ process, data, vars: this.#stored.vars, turns: this.#turns, ...parts });
+    return composeCommit({ process, data, vars: this.#stored.vars, turns: this.#turns, outgoing, ...parts });
   }
 
   /** To be called when the service has stored `commit`. */
@@ -178,7 +185,7 @@ export class Execution {
     const { Select } = result;
     const { journal, retries, registered, loops, takeover } = this.#records;
     registered.delete(Select);
-    if (journal.get(Select) !== undefined || takeover.take(result)) return;
+    if (Select === prioritySelect || journal.get(Select) !== undefined || takeover.take(result)) return;
     const retry = readRetrySelect(Select);
     if (retry !== undefined) {
       const step = this.#operations.steps().find(({ op }) => op === retry.op);

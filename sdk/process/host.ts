@@ -14,7 +14,8 @@ export interface Host {
   /** ID of the process' state. */
   readonly id: string;
   readonly process: { readonly name: string; readonly version: string };
-  readonly data: Pick<RunningData, "seed" | "callers">;
+  readonly data: Pick<RunningData, "seed" | "callers" | "retried">;
+  readonly onSpawn?: (id: string, op: string) => void;
   readonly startedAt: number;
   readonly operations: Operations;
   readonly program: Program;

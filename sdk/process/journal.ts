@@ -23,6 +23,8 @@ export interface Scope {
   /** The loop that runs in this scope. Until it ends, only the body of the loop may ask for operations. */
   loop: string | undefined;
   readonly thread: Thread;
+  /** It is the body of a `p.scope`. */
+  isPart?: true;
 }
 
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
@@ -34,6 +36,16 @@ export function newScope(path: string, thread: Thread, parent?: Scope): Scope {
 
 export function hasEnded({ ended, parent }: Scope): boolean {
   return ended || (parent !== undefined && hasEnded(parent));
+}
+
+export function isInPart({ isPart, parent }: Scope): boolean {
+  return isPart ?? (parent !== undefined && isInPart(parent));
+}
+
+/** The operation under which the nearest `p.scope` keeps what is spawned here. A loop in between would forget it. */
+export function spawnsOf({ isPart, path, parent }: Scope): string | undefined {
+  if (isPart) return `${path}.spawned`;
+  return parent && !/@\d+$/.test(path) ? spawnsOf(parent) : undefined;
 }
 
 /** The name of the next operation. @throws SlctError `not_durable` */

@@ -11,6 +11,9 @@ import { never, outcomeOf } from "./step.js";
 
 type Body<C, R> = (carry: C, iteration: Scope) => PromiseLike<C | LoopDone<R>>;
 
+/** JSON text of a failed iteration that is kept for a retry. A larger iteration begins again. */
+const lastMax = 256 * 1024;
+
 export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Body<C, R>): Promise<R> {
   const { operations, program } = host;
   const { journal, loops } = operations.records;
@@ -47,7 +50,9 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
       next = await body(structuredClone(restore({ value: carry, none })) as C, iteration);
     } catch (thrown) {
       const error = writeLoopError(thrown);
-      end(iteration, { op, is: label, error });
+      const own = journal.entries.filter((entry) => entry.op.startsWith(`${iteration.path}.`));
+      const last = { frame: loops.get(op) as LoopFrame, journal: JSON.stringify(own).length > lastMax ? [] : own };
+      end(iteration, { op, is: label, error, ...(error.code !== "cancelled" && { last }) });
       throw readLoopError(error, thrown);
     }
     if (isLoopDone<R>(next)) {

@@ -7,7 +7,8 @@ import type { Cancellation } from "./cancellation.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, processes } from "./effects.js";
 import type { Host, OwnContext } from "./host.js";
-import { lastOp, newScope, type Scope } from "./journal.js";
+import { inboxes } from "./inboxes.js";
+import { lastOp, newScope, spawnsOf, type Scope } from "./journal.js";
 import { loopDone, runLoop } from "./loop.js";
 import { Random } from "./random.js";
 import { running, waiting } from "./waiting.js";
@@ -18,6 +19,7 @@ export function makeContext(scope: Scope, host: Host): OwnContext {
     ...waiting(scope, host),
     ...processes(scope, host),
     ...channels(scope, host),
+    ...inboxes(scope, host),
     ...work(scope, host),
     ...chance(scope, host),
     now: () => host.now(),
@@ -33,6 +35,7 @@ export function makeContext(scope: Scope, host: Host): OwnContext {
       if (!scope.inLoop) return void program.undos.push(undo);
       throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
     },
+    headers: program.headers,
     info: infoOf(host),
     log: host.log.lines,
     program,
@@ -72,7 +75,11 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
               () => operations.interrupt(part, late()),
               () => undefined,
             );
-          return await body(p);
+          own.isPart = true;
+          const value = await body(p);
+          for (const [id, op] of program.bound)
+            if (op === spawnsOf(own) && !part.signal.aborted) program.bind(id, spawnsOf(scope));
+          return value;
         } finally {
           outer.cancellation.leave(part);
           operations.endScope(own);

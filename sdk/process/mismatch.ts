@@ -2,7 +2,7 @@
  * The errors for code that does not fit the journal. They name both sides and the line of the code.
  */
 import { SlctError } from "../client/errors.js";
-import { cancelSelect, startSelect } from "../client/process-data.js";
+import { cancelSelect, prioritySelect, startSelect } from "../client/process-data.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Operations } from "./operations.js";
 import { readRetrySelect, type Records } from "./records.js";
@@ -34,6 +34,10 @@ export function unasked(records: Records, operations: Operations): readonly [str
     const op = readRetrySelect(id)?.op ?? id;
     // A select can be in the journal and in the state: the journal was stored while the lock was kept.
     const isKnown = operations.open.has(id) || steps.has(op) || records.journal.get(op) !== undefined;
-    return !isKnown && id !== startSelect && id !== cancelSelect && !records.journal.isPast(id, records.loops);
+    return (
+      !isKnown &&
+      ![startSelect, cancelSelect, prioritySelect].includes(id) &&
+      !records.journal.isPast(id, records.loops)
+    );
   });
 }

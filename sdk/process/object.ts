@@ -7,15 +7,16 @@
  */
 import type { Json } from "../../api/answers.js";
 import { Failure, isSlctError, readError, SlctError } from "../client/errors.js";
+import { intercept } from "../client/intercept.js";
 import { toJson } from "../client/json.js";
 import { checkProcessName, inboxChannel, processId } from "../client/names.js";
-import { startSelect, type ProcessRef } from "../client/process-data.js";
-import { newData, type Recipient } from "../client/start.js";
+import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/process-data.js";
+import { newData, storedHeaders, type Recipient } from "../client/start.js";
 import { checkInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
 import { isOutcome } from "./bug.js";
 import type { LoopContext, ProcessContext, Running } from "./context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
-import { promiseId, secret } from "./effects.js";
+import { promiseId, secret, unlessClosed } from "./effects.js";
 import { extended, type OwnContext } from "./host.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
@@ -63,6 +64,7 @@ interface Delivered extends Omit<Message, "key"> {
   readonly callers?: readonly string[];
   /** As in the data of a process. */
   readonly raw?: boolean;
+  readonly headers?: ProcessHeaders;
 }
 
 /**
@@ -97,7 +99,8 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const answer = p.promise();
     try {
       const { isRaw: raw } = (p as OwnContext).program;
-      await p.send<Delivered>(inboxChannel(id), { handler, input, reply: answer.id, version, ...(raw && { raw }) });
+      const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
+      await p.send<Delivered>(inboxChannel(id), { handler, input, reply: answer.id, version, ...more });
     } catch (error) {
       if (isSlctError(error, "closed")) throw new Failure(`object ${id} has ended`, { code: "ended" });
       throw error;
@@ -116,7 +119,10 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const Data: Delivered = { handler, input, reply: promiseId(id, seed, "2"), version, callers, ...(raw && { raw }) };
     return {
       data: { ...data, input: { key, handler }, turn: 1, journal },
-      select: { ID: "3", Cases: [{ Op: 2, Chan: inboxChannel(object), Data }] },
+      select: {
+        ID: "3",
+        Cases: [{ Op: 2, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
+      },
       object: { id: object, data: newData(own, secret(seed, "seed", "1"), null) },
     };
   };
@@ -164,6 +170,8 @@ async function receive<State>(
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
   const { handler: name, input, reply, version = p.info.version, callers = [], raw = false } = message;
+  // A replay has those that were stored, with the changes of interceptors.
+  if (!program.isReplay) program.setHeaders(message.headers);
   program.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {
@@ -176,7 +184,10 @@ async function receive<State>(
     if (raw && handler.accepts && !program.isReplay) await checkInput(handler.accepts, input);
     // It may have failed already.
     await Promise.race([threads.failure, Promise.resolve()]);
-    const value = await Promise.race([threads.failure, handler(o, input as never)]);
+    const { headers, isReplay, interceptors } = program;
+    const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
+    const handled = intercept(interceptors, "process", call, () => handler(o, input as never));
+    const value = await Promise.race([threads.failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
     const next = toJson(o.state, `the state of ${p.info.id}`, "not_durable") as State;
     unlessClosed(() => p.resolve(reply, value));
@@ -191,15 +202,6 @@ async function receive<State>(
 function isDelivered(message: unknown): message is Delivered {
   const { handler, reply, callers = [] } = (message ?? {}) as { readonly [member: string]: unknown };
   return typeof handler === "string" && typeof reply === "string" && Array.isArray(callers);
-}
-
-/** Ignores that a channel is closed already, or has an invalid name: then nobody waits there. */
-function unlessClosed(close: () => void): void {
-  try {
-    close();
-  } catch (error) {
-    if (!isSlctError(error, "closed", "bad_id")) throw error;
-  }
 }
 
 /** The threads of a handler. An error that its code does not await fails the message, not the object. */

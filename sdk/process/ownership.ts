@@ -1,6 +1,6 @@
 /**
  * The channels that the service deletes together with a process: its result, its cancellation, its promises, the buffers
- * that it made, and the closed inbox of an object.
+ * that it made, its inboxes and streams, and the closed inbox of an object.
  */
 import type { PatchBody } from "../../api/requests.js";
 import { inboxChannel, isPromiseOf, ownChannels } from "../client/names.js";
@@ -10,12 +10,16 @@ import type { Commit } from "./commit.js";
 const namesMax = 1024;
 
 /** What a put-back says about the channels of the process `id`. */
-export function ownership(id: string, { data, add, effects, disown }: Commit): Pick<PatchBody, "Own" | "Disown"> {
+export function ownership(
+  id: string,
+  { data, add, effects, disown, published }: Commit,
+): Pick<PatchBody, "Own" | "Disown"> {
   const awaited = add.flatMap(({ Cases }) => (Cases ?? []).flatMap(({ Op, Chan }) => (Op === 1 && Chan ? [Chan] : [])));
   const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
   const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close.Chan] : []));
   const own = new Set([
-    ...awaited.filter((chan) => typeof chan === "string" && isPromiseOf(id, chan)),
+    ...awaited.filter((chan) => typeof chan === "string" && (isPromiseOf(id, chan) || chan.startsWith(`${id}/~in/`))),
+    ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
     ...closed.filter((chan) => chan === inboxChannel(id)),
     // Older clients do not say it when they start a process.

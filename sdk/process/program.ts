@@ -4,10 +4,11 @@
  * All methods must be called in a turn. Nothing here is stored; the records of the execution are.
  */
 import type { Json } from "../../api/answers.js";
-import type { SlctError, WrittenError } from "../client/errors.js";
-import type { Completion } from "../client/process-data.js";
+import { codeOf, type SlctError, type WrittenError } from "../client/errors.js";
+import type { Completion, ProcessHeaders } from "../client/process-data.js";
 import type * as web from "../client/web.js";
 import { Cancellation } from "./cancellation.js";
+import type { Interceptor } from "./interceptor.js";
 
 /** The end of a warning about something that will never be done. */
 export const endsWithout = "the process ends without it";
@@ -16,6 +17,10 @@ const unusedMax = 100;
 
 export class Program {
   readonly vars: Record<string, Json> = {};
+  readonly headers: ProcessHeaders = {};
+  interceptors: readonly Interceptor[] = [];
+  /** False if it cannot be retried: it undoes its work in its own way, or the service refuses its journal. */
+  keepsRun = true;
   readonly cancellation = new Cancellation();
   /** What `p.defer` has registered. */
   readonly undos: (() => PromiseLike<unknown>)[] = [];
@@ -35,6 +40,8 @@ export class Program {
   callers: readonly string[] | undefined;
   /** Ends a process that the service refuses to store. An object fails its message instead. */
   refuse = (error: WrittenError): void => void (this.outcome ??= { error: { ...error, maybeDone: true } });
+  /** For steps of the SDK. A program without endpoints cannot ask. */
+  hasState: ((id: string) => Promise<boolean>) | undefined;
   isLaunched = false;
   /** The code gets what its journal has. */
   isReplay = true;
@@ -48,6 +55,22 @@ export class Program {
 
   get signal(): web.AbortSignal {
     return this.cancellation.signal;
+  }
+
+  /** It ended with an error, and nobody had cancelled it. */
+  get hasFailed(): boolean {
+    return this.outcome !== undefined && "error" in this.outcome && codeOf(this.signal.reason) !== "cancelled";
+  }
+
+  /** The process `id` is cancelled when the operation ends. Without one it goes on. */
+  bind(id: string, op: string | undefined): void {
+    if (op === undefined) this.bound.delete(id);
+    else this.bound.set(id, op);
+  }
+
+  setHeaders(headers: ProcessHeaders = {}): void {
+    for (const name of Object.keys(this.headers)) delete this.headers[name];
+    Object.assign(this.headers, headers);
   }
 
   get isOver(): boolean {

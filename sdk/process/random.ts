@@ -59,6 +59,11 @@ export function keySeed(seed: string): string {
   return seed.slice(-32);
 }
 
+/** Names an operation that gets other IDs or keys after a retry of the process. */
+export function inRound(op: string, round = 0): string {
+  return round === 0 ? op : `${op} retry ${round}`;
+}
+
 function chacha(state: Uint32Array): Uint32Array<ArrayBuffer> {
   const x = Uint32Array.from(state);
   for (let round = 0; round < rounds; round++) {

@@ -6,6 +6,7 @@ import type { SlctError, WrittenError } from "../client/errors.js";
 import type { RunningData } from "../client/process-data.js";
 import type { AnyProcess } from "./definition.js";
 import type { Guard } from "./guard.js";
+import type { Interceptor } from "./interceptor.js";
 import type { ProcessLog } from "./log.js";
 
 export type Vars = { readonly [name: string]: Json };
@@ -39,6 +40,11 @@ export interface ExecutionOptions {
   readonly onBroken: (error: SlctError) => void;
   /** Called for every operation that the code asks for, with the line of the code. */
   readonly onAsked?: (op: string, label: string, place: string) => void;
+  readonly onSpawn?: (id: string, op: string) => void;
+  /** Called for an entry of the journal that the code does not wait for. Without it, that is a mismatch. */
+  readonly onUnasked?: (op: string) => void;
+  readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
+  readonly interceptors?: readonly Interceptor[];
   /** The code runs again from the top, because an iteration begins again for a new version. */
   readonly onRestart?: () => void;
   /** Effects that the service refused in an earlier run, by operation. */

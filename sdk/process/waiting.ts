@@ -83,7 +83,7 @@ export function awaitable<Outcome, T>(
   return both;
 }
 
-async function selectIn<C extends Cases>(
+export async function selectIn<C extends Cases>(
   scope: Scope,
   { operations, program, warn }: Host,
   some: C,
@@ -150,7 +150,7 @@ export function running<T, P extends PromiseLike<T>>(one: P, label: string, abor
 }
 
 /** Rejects an asynchronous schema: awaiting it would not be repeated by a replay. */
-function synchronous<T>(value: T | Promise<T>, label: string): T {
+export function synchronous<T>(value: T | Promise<T>, label: string): T {
   if (value instanceof Promise) {
     throw new SlctError("not_durable", `${label}: the schema is asynchronous; in a process it cannot be waited for`);
   }

@@ -16,8 +16,8 @@ import { createTestCluster, type TestCluster } from "./test-cluster.js";
 
 type Runs = NonNullable<WorkerOptions["processes"]>;
 
-/** The scenario of an exploration, and how often it runs. */
-export interface ExploreOptions {
+/** The scenario of an exploration, and how often it runs. `interceptors` and `namespace` are those of its workers. */
+export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "namespace"> {
   /**
    * One run: starts processes, talks to them, and checks the results. When everything waits for a timer, time advances
    * by itself. It runs many times, so it must not keep state outside of the cluster.
@@ -100,13 +100,14 @@ function* plansFor({ putBacks, possible }: Run, options: ExploreOptions): Genera
 }
 
 async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promise<Run> {
-  const { activities = [], scenario, within = "365 days", failSteps = true } = options;
+  const { activities = [], interceptors = [], namespace, scenario, within = "365 days", failSteps = true } = options;
   const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1 });
   const silent = () => undefined;
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;
   const begin = () => {
-    if (workers++ < workersMax) cluster.worker({ processes, lease, logger });
+    if (workers++ < workersMax)
+      cluster.worker({ processes, lease, logger, interceptors, ...(namespace && { namespace }) });
   };
   const own = cluster.newClient();
   let letCancel: (() => void) | undefined;

@@ -116,7 +116,8 @@ export class TestCluster {
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
-    const client = this.newClient({ fetch, ...(options.codec && { codec: options.codec }) });
+    const { codec, namespace } = options;
+    const client = this.newClient({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const inner = worker({ guard: "throw", ...replayed, ...options, client, clock: this.time });
     const started: TestWorker = {
@@ -238,7 +239,8 @@ export class TestCluster {
     const lines = [];
     for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
       const why = PausedReason ?? (Status === "pending" && (LastError ?? `no worker runs ${ID.split("/")[0]}`));
-      if (Status !== "done") lines.push(`${ID} is ${Status}${why ? `: ${why}` : waitsOf(Selects)}`);
+      if (Status !== "done" && Status !== "failed")
+        lines.push(`${ID} is ${Status}${why ? `: ${why}` : waitsOf(Selects)}`);
     }
     return lines.join("; ") || "no process is there";
   }

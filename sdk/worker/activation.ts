@@ -5,21 +5,24 @@
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
 import type { Json, ResultOut, StateOut } from "../../api/answers.js";
-import { labelOfBodies } from "../client/cases.js";
-import { decode } from "../client/codec.js";
+import { decode, encode } from "../client/codec.js";
 import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
 import { isProcessData, type JournalEntry, type StoredData } from "../client/process-data.js";
+import { storedData } from "../client/stored.js";
 import type { Commit } from "../process/commit.js";
 import { Execution } from "../process/execution.js";
+import { gate } from "../process/gate.js";
+import { Outbox } from "../process/outbox.js";
 import { bytesOf, describeSize, warningSize } from "../process/payload.js";
 import type { Effect } from "../process/records.js";
 import type { DueStep, OpenStep } from "../process/step.js";
+import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
 import { Retake, type Holder, type Patch } from "./holder.js";
 import { Inbox } from "./inbox.js";
 import { subjectOf } from "./logger.js";
-import { withJournal } from "./journals.js";
-import { patchOf, storedData } from "./patch.js";
+import { mended, open } from "./opening.js";
+import { patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
 /**
@@ -31,8 +34,9 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
   holder.subject = subjectOf(state.ID, data.version);
   // The process has ended, and nobody needs the results that came since.
-  if ("result" in data) return holder.putBack({ Cancel: unresolved(state).map(({ ID }) => ID) });
-  return new Activation(state, holder, runtime).run(data);
+  if ("result" in data) return holder.putBack({ Cancel: unresolved(state).map(({ ID }) => ID), Failed: data.failed });
+  const first = await (data.gaps ? mended(state, data, holder, runtime) : admission(state, data, runtime));
+  return first ? holder.putBack(first) : new Activation(state, data, holder, runtime).run(data);
 }
 
 interface Running {
@@ -45,6 +49,8 @@ class Activation {
   readonly #state: StateOut;
   readonly #holder: Holder;
   readonly #runtime: Runtime;
+  readonly #outbox: Outbox;
+  readonly #life: string;
   /** Running steps by operation, the oldest first. */
   readonly #steps = new Map<string, Running>();
   /** The last heartbeat details of each step. */
@@ -56,7 +62,9 @@ class Activation {
   /** Ends the wait for new results, if there is one. */
   #listening: AbortController | undefined;
 
-  constructor(state: StateOut, holder: Holder, runtime: Runtime) {
+  constructor(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime) {
+    this.#outbox = new Outbox(data.streams);
+    this.#life = `${state.CreatedAt} ${data.seed}`;
     this.#state = state;
     this.#holder = holder;
     this.#runtime = runtime;
@@ -65,19 +73,24 @@ class Activation {
   }
 
   async run(data: StoredData): Promise<StateOut | undefined> {
-    const { ID, CreatedAt, Attempt, Results } = this.#state;
+    const { ID, Attempt, Results } = this.#state;
     try {
-      let execution = this.#runtime.take(ID, CreatedAt, data.turn) ?? (await this.#open(data));
+      let execution =
+        this.#runtime.take(ID, this.#life, data.turn) ?? (await open(this.#state, data, this.#holder, this.#runtime));
       execution.program.attempt = Attempt ?? 1;
       await execution.deliver(await this.#decoded(Results));
       if (execution.program.attempt > 1) await execution.loseAttempts();
-      for (;;) {
+      for (let hasWorked = false; ;) {
         this.#holder.signal.throwIfAborted();
         for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
         if (execution.program.broken) throw await this.#rescue(execution, execution.program.broken);
         const isWorking = execution.hasStep("due", "running");
-        if (isWorking && !execution.mustStore) {
+        // A step that publishes all the time must not keep other steps and events waiting.
+        const isPublishing = hasWorked && this.#outbox.size > 0;
+        hasWorked = false;
+        if (isWorking && !execution.mustStore && !isPublishing) {
           await this.#work(execution);
+          hasWorked = true;
           continue;
         }
         // The answer of the put-back has the results that arrive in the meantime.
@@ -90,34 +103,14 @@ class Activation {
       this.#stopListening();
       const over = new SlctError("lock_error", `process ${ID} is no longer run here`);
       for (const { controller } of this.#steps.values()) controller.abort(over);
+      this.#outbox.release();
     }
   }
 
   /** Before a process is left, stores the results of steps that have ended, so that these do not run again. */
   async #rescue({ rescued }: Execution, error: Error): Promise<Error> {
-    if (rescued) await this.#holder.checkpoint({ Data: await storedData(rescued, this.#runtime.codecs) });
+    if (rescued) await this.#holder.checkpoint({ Data: await encode(this.#runtime.codecs, storedData(rescued)) });
     return error;
-  }
-
-  async #open(stored: StoredData): Promise<Execution> {
-    const { registry, guard, warn, foreignMs, clock } = this.#runtime;
-    const { ID: id, Vars: vars = {} } = this.#state;
-    const data = await withJournal(stored, this.#runtime.codecs, this.#holder.journal?.read);
-    const { isMigrated, ...found } = registry.find(data);
-    const lack = found.process.lacks?.(found.data.input);
-    const sinceMs = this.#state.Results.at(-1)?.At ?? this.#state.UpdatedAt;
-    // During a deployment another worker may be able to run it already, or still.
-    const isNew = clock.now() - sinceMs < deploymentMs;
-    if (lack !== undefined && isNew) throw new SlctError("unknown_process", lack);
-    const registered = new Map(this.#state.Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
-    const onBroken = (error: SlctError) => this.#runtime.isKept(id) && this.#runtime.onLate(id, error);
-    const migrating = isMigrated && this.#state.Selects;
-    const log = this.#runtime.reports.logOf(subjectOf(id, found.process.version));
-    const options = { id, ...found, vars, registered, migrating, guard, warn, log, foreignMs, onBroken };
-    const execution = await Execution.open(options);
-    const { broken } = execution.program;
-    if (!isMigrated || broken?.code !== "journal_mismatch" || !isNew) return execution;
-    throw new SlctError("unknown_process", `it cannot move to version ${found.process.version}: ${broken.message}`);
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
@@ -130,7 +123,8 @@ class Activation {
     }
     if (execution.mustStore || !execution.hasStep("running")) return;
     void this.#listen();
-    const event = await this.#inbox.next();
+    const event = await this.#inbox.next(() => this.#outbox.size > 0);
+    if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
       this.#holder.subject = event.report(await execution.endStep(event.op, event.result), execution);
@@ -167,7 +161,12 @@ class Activation {
       this.#holder.report?.({ ...this.#reports });
     };
     const controller = new AbortController();
-    const common = { attempt, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
+    const publish = (stream: string, value: Json) => {
+      const isOver = controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller;
+      this.#inbox.wake();
+      return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
+    };
+    const common = { attempt, publish, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
     this.#steps.set(step.op, { step, controller, begunMs: this.#runtime.clock.now() });
     void runAttempt(step, { ...common, report, lastDetails: left ?? lastDetails }).then((end) => this.#inbox.push(end));
   }
@@ -176,7 +175,8 @@ class Activation {
   async #store(execution: Execution, hold: boolean): Promise<Execution | { next: StateOut | undefined }> {
     const { journal } = execution;
     if (!journal.isApart && journal.isLarge && (await this.#holder.journal?.isKnown())) journal.moveApart();
-    const commit = execution.commit();
+    const outgoing = this.#outbox.outgoing(this.#state.ID);
+    const commit = execution.commit(outgoing);
     const { circle } = commit;
     if (circle) return execution.rewind((effect) => effect === circle.refused, circle.error);
     let patch = await patchOf(commit, this.#state, this.#runtime.codecs);
@@ -185,12 +185,16 @@ class Activation {
       try {
         const next = hold ? await this.#holder.checkpoint(patch) : await this.#holder.putBack(patch);
         execution.stored(commit);
+        this.#outbox.stored(outgoing);
         this.#refused = false;
         return { next: next ?? undefined };
       } catch (error) {
         const isTooLarge = isSlctError(error, "too_large");
         const why = isTooLarge ? tooLarge(this.#state.ID, describeSize(bytesOf(patch), commit), error) : error;
-        if (isLasting(why)) {
+        if (isLasting(why) && "run" in commit.data) {
+          execution.program.keepsRun = false;
+          return execution;
+        } else if (isLasting(why)) {
           if (!commit.mustEnd || this.#refused) throw why;
           this.#refused = true;
           return execution.rewind(() => false, writeError(why));
@@ -204,7 +208,7 @@ class Activation {
           const { message, code } = error;
           const isRefused = (effect: Effect) => effectChan(effect) === chan;
           const made = patch.Make?.find(({ Chan }) => Chan === chan);
-          if (code === "exists" && made && (await this.#holder.bufferOf?.(chan)) === made.Buffer) {
+          if (code === "exists" && made && (await this.#holder.client?.getChannel(chan))?.Buffer === made.Buffer) {
             // The channel has the right buffer. The service refuses to make it only because somebody waits there.
             patch = { ...patch, Make: (patch.Make ?? []).filter((one) => one !== made) };
             continue;
@@ -229,9 +233,13 @@ class Activation {
     this.#runtime.warn(message, `size of ${ID} beyond ${step}`);
   }
 
-  #leave(execution: Execution, next: StateOut | undefined): StateOut | undefined {
+  async #leave(execution: Execution, next: StateOut | undefined): Promise<StateOut | undefined> {
     if (execution.program.outcome) this.#runtime.reports.ended(this.#holder.subject, execution.program);
-    else this.#runtime.keep(this.#state.ID, execution, this.#state.CreatedAt);
+    else this.#runtime.keep(this.#state.ID, execution, this.#life);
+    const { client, subject } = this.#holder;
+    // A gate that stays does no harm.
+    if (client && subject.process === gate.name && execution.program.vars["idle"] === true)
+      await removeIfIdle(client, this.#state.ID).catch(() => undefined);
     return next;
   }
 
@@ -247,12 +255,6 @@ class Activation {
     );
   }
 }
-
-/**
- * How long a task waits for a worker that knows its activity, and a process that does not fit a new version for one that
- * has its own. Then the task fails, and the process is paused.
- */
-const deploymentMs = 5 * 60_000;
 
 const advice =
   "the service takes 4 MiB unless it is configured otherwise: keep what is big elsewhere, and its name here";

@@ -4,7 +4,10 @@
 import type { Json } from "../../api/answers.js";
 import { durationMs, isLimit, type Duration } from "../client/duration.js";
 import { Failure, SlctError, writeError } from "../client/errors.js";
+import { topicName } from "../client/inboxes.js";
+import { intercept } from "../client/intercept.js";
 import { lostKind, store, toJson, toPlainJson } from "../client/json.js";
+import type { StepContext } from "../process/context.js";
 import type { Execution } from "../process/execution.js";
 import type { Log } from "../process/log.js";
 import type { NextAttempt, OpenStep, StepResult } from "../process/step.js";
@@ -29,6 +32,7 @@ export interface Attempt {
   /** Sends the details of a heartbeat. */
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
+  readonly publish: (stream: string, value: Json) => Promise<void>;
 }
 
 /** Never rejects. */
@@ -85,15 +89,25 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       if (Number.isNaN(At)) throw new Failure(`no time: ${String(time)}`, { code: "bad_time" });
       next = { At };
     };
-    const retries = { retryAfter, retryAt };
-    const context = { attempt, signal: controller.signal, idempotencyKey, heartbeat, lastDetails, ...retries, log };
-    const value = await Promise.race([step.run(context), limits.exceeded]);
+    const publish: StepContext["publish"] = (stream, value) =>
+      given.publish(topicName(stream), toPlainJson(value, "what is published"));
+    const more = { retryAfter, retryAt, publish, headers: { ...execution.program.headers } };
+    const context = { attempt, signal: controller.signal, idempotencyKey, heartbeat, lastDetails, ...more, log };
+    const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
     return checked(value, step, runtime);
   } catch (thrown) {
     return { thrown, ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
     limits.end();
   }
+}
+
+function intercepted(step: OpenStep, context: StepContext, { runtime, execution, process }: Attempt): unknown {
+  if (runtime.interceptors.length === 0) return step.run(context);
+  const name = step.label.replace(/^step /, "");
+  const task = execution.task?.activity === name ? execution.task : undefined;
+  const call = { ...context, id: process.processId, name, input: task?.input };
+  return intercept(runtime.interceptors, task ? "activity" : "step", call, () => step.run(context));
 }
 
 /** The limits of an attempt: its time, and the time between two heartbeats. */

@@ -41,7 +41,8 @@ export class Callback implements Holder {
     const known = new Set(Selects.map(({ ID }) => ID));
     const added = all((one) => one.Add).filter(({ ID }) => !cancelled.has(ID));
     return {
-      ...(last?.Data !== undefined && { Data: last.Data }),
+      Data: last?.Data ?? this.#state.Data,
+      ...(last?.Failed && { Failed: true }),
       Vars: this.#patches.findLast((one) => one.Vars !== undefined)?.Vars ?? Vars,
       Callback,
       Selects: [...(kept as readonly SelectBody[]), ...added],

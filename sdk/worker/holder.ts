@@ -3,6 +3,7 @@
  */
 import type { PatchBody } from "../../api/requests.js";
 import type { Json, ResultOut, StateOut } from "../../api/answers.js";
+import type { Client } from "../client.js";
 import type { Subject } from "./logger.js";
 import type { JournalAccess } from "./journals.js";
 
@@ -19,13 +20,12 @@ export interface Holder {
   secure?(): Promise<void>;
   /** Stores a change and gives up the lock. Returns the state if it already has the next result and is locked again. */
   putBack(patch: Patch): Promise<StateOut | undefined>;
+  readonly client?: Client;
   readonly journal?: JournalAccess;
   /** Aborts when the lock is lost, or the worker stops. */
   readonly signal: AbortSignal;
   /** Sends heartbeat details, which the next holder of the state gets. */
   report?(details: Json): void;
-  /** The buffer of an existing channel. */
-  bufferOf?(chan: string): Promise<number | undefined>;
   /**
    * Waits for results that arrive while steps run. Rejects when `signal` aborts.
    * @param oldest when the longest running step began, by the clock of the worker. Undefined: no step runs

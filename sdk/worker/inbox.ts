@@ -17,11 +17,17 @@ export class Inbox<T> {
     this.#wake();
   }
 
-  async next(): Promise<T> {
+  /** Makes {@link next} ask `hasOther` again. */
+  wake(): void {
+    this.#wake();
+  }
+
+  /** Undefined if there is no event, and the reader has something else to do. */
+  async next(hasOther: () => boolean): Promise<T | undefined> {
     for (;;) {
       if (this.#failure) throw this.#failure.error;
       const event = this.#events.shift();
-      if (event !== undefined) return event;
+      if (event !== undefined || hasOther()) return event;
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }

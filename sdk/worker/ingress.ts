@@ -6,33 +6,30 @@
  * part of it.
  */
 import type { Json } from "../../api/answers.js";
-import { createClient, type Client, type ClientOptions } from "../client.js";
+import type { Client } from "../client.js";
 import { checked } from "../client/channel.js";
-import { systemClock, type Clock } from "../client/clock.js";
+import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { Failure, isSlctError, SlctError } from "../client/errors.js";
 import { processId } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
 import type { MessageRef } from "../client/start.js";
+import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";
 
 /** Handlers by name, of a service or an object. */
 export type Handlers = { readonly [handler: string]: ProcessRef<never, unknown> };
 
 /** The handlers that can be called over HTTP, and how long a request waits for its result. */
-export interface IngressOptions {
+export interface IngressOptions extends Connection {
   readonly services?: readonly { readonly name: string; readonly handlers: Handlers }[];
   readonly objects?: readonly { readonly name: string; readonly of: (key: string) => Handlers }[];
-  /** URLs of the service. Not needed with a `client`. */
-  readonly endpoints?: ClientOptions["endpoints"];
-  readonly client?: Client;
   /** Prefix of all paths, such as `/api`. Default: none. */
   readonly path?: string;
   /** How long a request waits for its result, at most 45 s. A request can change it with `?wait=`. Default 30 s. */
   readonly wait?: Duration;
   /** The URL that the service calls to run the processes. Default: a worker polls for them. */
   readonly callback?: string;
-  readonly clock?: Clock;
 }
 
 /** The process that a request is about. */
@@ -59,10 +56,9 @@ const passing = ["unreachable", "timeout", "no_leader", "overloaded"] as const;
  * ```
  */
 export function ingress(options: IngressOptions): Handler {
-  const { endpoints, clock = systemClock } = options;
-  if (options.client === undefined && endpoints === undefined)
-    throw new TypeError("ingress needs endpoints or a client");
-  const client = options.client ?? createClient({ endpoints: endpoints as string });
+  const { clock = systemClock } = options;
+  const client = clientOf(options);
+  if (client === undefined) throw new TypeError("ingress needs endpoints or a client");
 
   return async (request) => {
     try {

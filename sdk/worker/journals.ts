@@ -4,10 +4,8 @@
 import type { Json } from "../../api/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
-import { decode, type Codecs } from "../client/codec.js";
 import { SlctError } from "../client/errors.js";
 import type { JournalHead } from "../client/journal.js";
-import { layouts, type JournalEntry, type RunningData, type StoredData } from "../client/process-data.js";
 
 /** How a holder of a state gets to its journal. */
 export interface JournalAccess {
@@ -49,22 +47,4 @@ async function hasJournals(client: Client, clock: Clock): Promise<boolean> {
   );
   if (version > 1) askedMs.set(client, Infinity);
   return version > 1;
-}
-
-/**
- * The data of a process with its journal, wherever that is.
- * @throws SlctError `unknown_process` if the journal is apart and cannot be read here
- */
-export async function withJournal(
-  data: StoredData,
-  codecs: Codecs,
-  read: (() => Promise<readonly Json[]>) | undefined,
-): Promise<RunningData> {
-  if (data.slct !== layouts.apart) return { journal: [], ...data };
-  if (read === undefined) {
-    const message = "its journal is not part of its state: `serve` needs endpoints to read it";
-    throw new SlctError("unknown_process", message);
-  }
-  const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
-  return { ...data, journal: entries as unknown as readonly JournalEntry[] };
 }

@@ -77,6 +77,10 @@ export class Lease implements Holder, Trial {
     this.#endsAt = this.#endOf(state);
   }
 
+  get client(): Client {
+    return this.#options.client;
+  }
+
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -124,10 +128,6 @@ export class Lease implements Holder, Trial {
   async release({ delayMs, timeoutMs }: { readonly delayMs: number; readonly timeoutMs: number }): Promise<void> {
     const options = { timeoutMs, ...(delayMs > 0 && { delay: delayMs }) };
     await this.#options.client.unlockState(this.id, this.#lock, options);
-  }
-
-  async bufferOf(chan: string): Promise<number | undefined> {
-    return (await this.#options.client.getChannel(chan)).Buffer;
   }
 
   async news(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]> {

@@ -4,8 +4,8 @@
 import type { StateOut } from "../../api/answers.js";
 import { encode, type Codecs } from "../client/codec.js";
 import { cancelChannel, resultChannel } from "../client/names.js";
-import { layouts, type RunningData } from "../client/process-data.js";
 import { newStates } from "../client/start.js";
+import { storedData } from "../client/stored.js";
 import type { Commit } from "../process/commit.js";
 import { ownership } from "../process/ownership.js";
 import type { Patch } from "./holder.js";
@@ -17,6 +17,7 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const { data, journal, vars, add, cancel, bound, effects } = commit;
   const make = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const close = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
+  for (const [Chan, batch] of commit.published) close.push({ Chan, Value: await encode(codecs, batch) });
   if ("result" in data) close.push({ Chan: resultChannel(ID), Value: await encode(codecs, data.result) });
   close.push(...bound.map((id) => ({ Chan: cancelChannel(id), Value: "who called it has ended" })));
   const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [effect.spawn] : []));
@@ -24,7 +25,8 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const spawn = (await Promise.all(spawns.map((one) => newStates({ ...one, ...sent }, codecs, Callback)))).flat();
   const entries = await Promise.all(journal?.add.map((entry) => encode(codecs, entry)) ?? []);
   return {
-    Data: "result" in data ? await encode(codecs, data) : await storedData(data, codecs),
+    Data: await encode(codecs, "result" in data ? data : storedData(data)),
+    ...("failed" in data && { Failed: true }),
     ...(journal && { Journal: { Keep: journal.keep, Add: entries } }),
     ...(vars && { Vars: vars }),
     ...(add.length > 0 && { Add: add }),
@@ -34,9 +36,4 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
     ...(spawn.length > 0 && { Spawn: spawn }),
     ...ownership(ID, commit),
   };
-}
-
-/** What `Data` has of a process that goes on. */
-export function storedData({ journal, ...rest }: RunningData, codecs: Codecs): Promise<object> {
-  return encode(codecs, rest.slct === layouts.apart ? rest : { ...rest, journal });
 }

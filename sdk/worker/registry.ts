@@ -8,7 +8,7 @@ import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
 
 /** A process with any types of input and result. */
-export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate"> & { readonly run: unknown };
+export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
 
 interface Found {
   readonly process: AnyProcess;

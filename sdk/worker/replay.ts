@@ -11,9 +11,10 @@ import { isSlctError, SlctError, type WrittenError } from "../client/errors.js";
 import type { WholeState } from "../client/journal.js";
 import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../client/process-data.js";
 import { Execution } from "../process/execution.js";
+import type { Interceptor } from "../process/interceptor.js";
 import { entryOf } from "../process/journal.js";
 import { ProcessLog } from "../process/log.js";
-import { withJournal } from "./journals.js";
+import { withJournal } from "../client/stored.js";
 import { Registry, type Runnable } from "./registry.js";
 
 /** Options of a replay. */
@@ -22,6 +23,8 @@ export interface ReplayOptions {
   readonly codec?: Codec | Codecs;
   /** How long the code may await something that is not an operation of `p`, ms. Default 2000. */
   readonly foreignMs?: number;
+  /** Those of the workers that use `p`, or change results. */
+  readonly interceptors?: readonly Interceptor[];
 }
 
 /** An operation that the code asked for. */
@@ -74,7 +77,7 @@ export interface Replayed {
 export async function replay(
   process: Runnable | readonly Runnable[],
   state: WholeState,
-  { codec, foreignMs = 2000 }: ReplayOptions = {},
+  { codec, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
   const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
   const stored = await runningData(state, codecList(codec));
@@ -90,6 +93,7 @@ export async function replay(
     warn,
     log: new ProcessLog(() => undefined),
     foreignMs,
+    interceptors,
     registered: new Map(state.Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)])),
     migrating: isMigrated && state.Selects,
     onBroken: () => undefined,
@@ -114,9 +118,10 @@ export async function replay(
 }
 
 async function runningData(state: WholeState, codecs: Codecs): Promise<RunningData> {
-  const data = (await decode(codecs, state.Data)) as unknown;
-  if (!isProcessData(data)) throw new SlctError("bad_request", `state ${state.ID} is not that of a process`);
-  if ("result" in data) {
+  const found = (await decode(codecs, state.Data)) as unknown;
+  if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a process`);
+  const data = "result" in found ? found.run : found;
+  if (data === undefined) {
     throw new SlctError("bad_request", `process ${state.ID} has ended: its result is kept, its journal is not`);
   }
   const { JournalLength = 0, Journal = [] } = state;

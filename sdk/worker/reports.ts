@@ -95,9 +95,9 @@ export class Reports {
   }
 
   /** A process has ended, and that is stored. */
-  ended(subject: Subject, { outcome, signal }: Program): void {
+  ended(subject: Subject, { outcome, hasFailed }: Program): void {
     const error = outcome && "error" in outcome ? outcome.error : undefined;
-    if (error && !signal.aborted) return this.left("failed", subject, error);
+    if (hasFailed) return this.left("failed", subject, error);
     this.#metrics?.processes.add({ process: subject.process, result: error ? "cancelled" : "done" });
   }
 

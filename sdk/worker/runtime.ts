@@ -6,7 +6,9 @@ import { codecList, type Codec, type Codecs } from "../client/codec.js";
 import type { SlctError } from "../client/errors.js";
 import { queuesOf, type Implementation } from "../process/activity.js";
 import type { Execution } from "../process/execution.js";
+import { gate } from "../process/gate.js";
 import type { Guard } from "../process/guard.js";
+import type { Interceptor } from "../process/interceptor.js";
 import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { QuickSteps } from "./quick-steps.js";
@@ -18,6 +20,8 @@ export interface RuntimeOptions {
   readonly processes?: readonly Runnable[];
   /** Activities that this program runs. Their callers can be processes on any worker. */
   readonly activities?: readonly Implementation[];
+  /** Hooks around processes, steps and activities. */
+  readonly interceptors?: readonly Interceptor[];
   /** The same as in the clients that start the processes. Default: plain JSON. */
   readonly codec?: Codec | Codecs;
   /** For clocks, random numbers and network in process code outside of steps: `warn` (default), `throw`, `off`. */
@@ -41,13 +45,15 @@ const defaults = { cached: 1000, foreignMs: 2000 } as const;
 
 interface Kept {
   readonly execution: Execution;
-  /** Creation time of the state. A deleted state that is created again is another process. */
-  readonly createdAt: number;
+  /** Creation time and seed. A deleted state that is created again is another process. */
+  readonly life: string;
 }
 
 export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
+  readonly hasLimits: boolean;
+  readonly interceptors: readonly Interceptor[];
   readonly guard: Guard | undefined;
   readonly foreignMs: number;
   readonly reports: Reports;
@@ -69,7 +75,10 @@ export class Runtime {
       cached = defaults.cached,
       clock = systemClock,
     } = options;
-    this.registry = new Registry([...processes, ...queuesOf(activities)]);
+    const all = [...processes, ...queuesOf(activities)];
+    this.hasLimits = all.some(({ limits }) => limits !== undefined);
+    this.registry = new Registry(this.hasLimits ? [...all, gate] : all);
+    this.interceptors = options.interceptors ?? [];
     this.codecs = codecList(codec);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.warn = (message, key) => this.reports.advise(message, key);
@@ -80,18 +89,18 @@ export class Runtime {
     this.#keptMax = cached;
   }
 
-  keep(id: string, execution: Execution, createdAt: number): void {
+  keep(id: string, execution: Execution, life: string): void {
     if (this.#keptMax === 0) return;
-    this.#kept.set(id, { execution, createdAt });
+    this.#kept.set(id, { execution, life });
     const [oldest] = this.#kept.keys();
     if (this.#kept.size > this.#keptMax && oldest !== undefined) this.#kept.delete(oldest);
   }
 
   /** Removes a process from memory and returns it, if it is as new as the state. */
-  take(id: string, createdAt: number, turns: number): Execution | undefined {
+  take(id: string, life: string, turns: number): Execution | undefined {
     const kept = this.#kept.get(id);
     this.#kept.delete(id);
-    if (kept === undefined || kept.createdAt !== createdAt) return undefined;
+    if (kept === undefined || kept.life !== life) return undefined;
     const { execution } = kept;
     return execution.turns === turns && execution.program.broken === undefined ? execution : undefined;
   }

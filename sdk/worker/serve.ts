@@ -5,12 +5,14 @@
  * endpoints, the new state is the answer. Steps are then stored only with the answer.
  */
 import type { StateOut } from "../../api/answers.js";
-import { createClient, type Client, type ClientOptions } from "../client.js";
+import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { isLasting, isSlctError, SlctError } from "../client/errors.js";
+import { Namespace } from "../client/namespace.js";
 import { activate } from "./activation.js";
 import { Callback } from "./callback.js";
+import { clientOf, type Connection } from "./connection.js";
 import { Returns } from "./give-back.js";
 import { Lease, type PutBack } from "./lease.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
@@ -18,14 +20,11 @@ import { verifier } from "./webhook.js";
 import type * as web from "../client/web.js";
 
 /** What to run for calls of the service, and which calls to accept. */
-export interface ServeOptions extends RuntimeOptions {
+export interface ServeOptions extends RuntimeOptions, Connection {
   /** The service's callback secrets, `whsec_…`. While a secret is being changed, give both. Other calls are refused. */
   readonly secrets?: readonly string[];
   /** Accepts calls without a signature. Only for a private network, or if something else checks them. */
   readonly unsigned?: boolean;
-  /** URLs of the service, to store results through the API. Not needed with a `client`. */
-  readonly endpoints?: ClientOptions["endpoints"];
-  readonly client?: Client;
   /**
    * With endpoints: work that takes longer is answered with 202 and continues. Must be shorter than the service's
    * timeout for calls. Default 8 s.
@@ -51,11 +50,12 @@ const bodyLengthMax = 8 * 1024 * 1024;
  * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
  */
 export function serve(options: ServeOptions): Handler {
-  const { secrets = [], unsigned = false, endpoints, respondWithin = defaultWithin } = options;
+  const { secrets = [], unsigned = false, respondWithin = defaultWithin } = options;
   if (secrets.length === 0 && !unsigned) {
     throw new SlctError("bad_request", "serve needs the secrets of the service, or `unsigned: true`");
   }
-  const client = options.client ?? (endpoints === undefined ? undefined : createClient({ endpoints }));
+  const client = clientOf(options);
+  const space = new Namespace(options.namespace ?? client?.namespace);
   const runtime = new Runtime(options);
   const returns = client && new Returns({ client, reports: runtime.reports });
   const verify = unsigned ? undefined : verifier(secrets);
@@ -66,8 +66,10 @@ export function serve(options: ServeOptions): Handler {
       const body = await request.text();
       if (body.length > bodyLengthMax) return new Response(null, { status: 413 });
       await verify?.(request.headers, body, runtime.clock.now());
-      const state = JSON.parse(body) as StateOut;
-      if (client === undefined || returns === undefined) return await answer(state, runtime);
+      const called = JSON.parse(body) as StateOut;
+      if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
+      const state = space.local(called);
+      if (client === undefined || returns === undefined) return await answer(state, runtime, space);
       const withinMs = durationMs(respondWithin);
       return await store(state, { runtime, client, returns, withinMs, waitUntil: options.waitUntil });
     } catch (error) {
@@ -77,11 +79,11 @@ export function serve(options: ServeOptions): Handler {
 }
 
 /** Sends the new state as the answer. */
-async function answer(state: StateOut, runtime: Runtime): Promise<Response> {
+async function answer(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
   const call = new Callback(state);
   try {
     await activate(state, call, runtime);
-    return Response.json(call.answer());
+    return Response.json(space.global(call.answer()));
   } catch (error) {
     // A 410 makes the service pause the process. After any other status it calls again.
     const status = isLasting(error) ? 410 : isSlctError(error, "unknown_process") ? 503 : 500;

@@ -5,13 +5,14 @@
  * decides when and how many processes run; activation.ts runs one.
  */
 import type { StateOut } from "../../api/answers.js";
-import { createClient, type Client, type ClientOptions } from "../client.js";
+import type { Client } from "../client.js";
 import { isSlctError } from "../client/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
 import type { PollOptions } from "../client/states.js";
 import { durationMs, limitMs, type Duration } from "../client/duration.js";
 import { prefixOf } from "../client/names.js";
 import { activate } from "./activation.js";
+import { clientOf, type Connection } from "./connection.js";
 import { Contact } from "./contact.js";
 import { giveBack, Returns } from "./give-back.js";
 import { Lease, type PutBack } from "./lease.js";
@@ -21,10 +22,7 @@ import { Slots } from "./slots.js";
 import { mustWait } from "./trial.js";
 
 /** Options of a worker. */
-export interface WorkerOptions extends RuntimeOptions {
-  /** URLs of the service. Not needed with a `client`. */
-  readonly endpoints?: ClientOptions["endpoints"];
-  readonly client?: Client;
+export interface WorkerOptions extends RuntimeOptions, Connection {
   /** The most processes that run at the same time. Waiting ones do not count. Default 100. */
   readonly concurrency?: number;
   /** How long a process stays locked when its worker has crashed. Then another worker gets it. Default 30 s. */
@@ -108,10 +106,10 @@ class PollingWorker implements Worker {
   #onStopped: () => void = () => undefined;
 
   constructor(options: WorkerOptions) {
-    const { endpoints, client, clock, stopOn = [] } = options;
+    const client = clientOf(options);
     this.#options = { concurrency: options.concurrency ?? defaults.concurrency, ...timesOf(options) };
-    if (client === undefined && endpoints === undefined) throw new TypeError("a worker needs endpoints or a client");
-    this.#client = client ?? createClient({ endpoints: endpoints as string, ...(clock && { clock }) });
+    if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
+    this.#client = client;
     this.#runtime = new Runtime({ onLate: (id, error) => void this.#returns.pause(subjectOf(id), error), ...options });
     const { reports, clock: time } = this.#runtime;
     this.#returns = new Returns({ client: this.#client, reports });
@@ -123,7 +121,7 @@ class PollingWorker implements Worker {
     queueMicrotask(() => {
       for (const name of this.#runtime.registry.names) void this.#poll(name);
     });
-    for (const signal of stopOn) onSignal(signal, () => void this.stop());
+    for (const signal of options.stopOn ?? []) onSignal(signal, () => void this.stop());
   }
 
   get running(): number {

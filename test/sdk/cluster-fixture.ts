@@ -63,3 +63,14 @@ export async function until(condition: () => boolean): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
+
+/** Starts a worker that keeps no process in memory, and does not print failures. */
+export function quietWorker(options: Omit<WorkerOptions, "client">) {
+  return cluster.worker({ cached: 0, warn: () => undefined, ...options });
+}
+
+export async function listOf<T>(values: AsyncIterable<T>): Promise<T[]> {
+  const list = [];
+  for await (const value of values) list.push(value);
+  return list;
+}

@@ -30,6 +30,8 @@ test.for([
   [{ every: "30 min" }, "1h", "01-01T00:30 01-01T01:00"],
   // 8 in the morning in New York, also when the clocks change on 10 March.
   [{ cron: "0 8 9-11 3 *", timeZone: "America/New_York" }, "70 days", "03-09T13:00 03-10T12:00 03-11T12:00"],
+  // 2:30 comes twice on 27 October.
+  [{ cron: "30 2 27,28 10 *", timeZone: "Europe/Berlin" }, "302 days", "10-27T00:30 10-28T01:30"],
   // There is no 2:30 on 31 March in Berlin.
   [{ cron: "30 2 30,31 3 *", timeZone: "Europe/Berlin" }, "90 days", "03-30T01:30 03-31T01:00"],
 ] as const)("%j", async ([times, time, expected]) => {
@@ -80,7 +82,7 @@ test("pause, resume, trigger, change, list and remove", async () => {
   const run = await cluster.complete(plans.trigger("s"));
   expect(await cluster.complete(cluster.client.result(run ?? ""))).toBe("0s");
   expect(news()).toBe("01-01T01:30");
-  expect(await list()).toEqual([{ name: "s", process: "report", cron: "0 * * * *", last: run }]);
+  expect(await list()).toEqual([{ name: "s", process: "report", cron: "0 * * * *", last: run, paused: true }]);
   await cluster.complete(plans.resume("s"));
   await set("0s", { cron: "45 * * * *" });
   await cluster.advance("1h");
@@ -100,6 +102,21 @@ test.for([{}, { cron: "x" }, { cron: "0 0 30 2 *" }, { every: "1ms" }, { cron: "
     await expect(plans.set("s", report, "0s", times)).rejects.toThrow();
   },
 );
+
+test("a run that was deleted does not hold up the next ones, and each trigger starts one", async () => {
+  cluster.worker({ processes });
+  await set("1 day", { every: "1h" });
+  const first = (await plans.trigger("s")) ?? "";
+  await cluster.untilQuiescent();
+  await cluster.client.deleteState(first, { force: true });
+  expect([first, undefined]).not.toContain(await plans.trigger("s"));
+});
+
+test("wrong rules and names that are too long for their runs are refused", async () => {
+  for (const wrong of [{ tz: "Asia/Tokyo" }, { overlap: "buffer" }, { missed: "some" }])
+    await expect(plans.set("s", report, "0s", { every: "1h", ...wrong } as Timetable)).rejects.toThrow(TypeError);
+  await expect(plans.set("s".repeat(160), report, "0s", { every: "1h" })).rejects.toMatchObject({ code: "bad_id" });
+});
 
 test("a crash at any write starts each run once", { timeout: 120_000 }, async () => {
   const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));

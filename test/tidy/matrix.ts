@@ -91,13 +91,19 @@ export const matrix: readonly Row[] = [
     ],
     mayTypes: [seams, wire],
   },
+  { from: /^sdk\/otel\.ts$/, may: [/^sdk\/(?!testing)/, /^@opentelemetry\/api$/] },
   { from: /^sdk\/schedules\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
   { from: /^sdk\//, may: [/^sdk\/(?!testing)/, duration], mayTypes: [wire] },
   // As users of the package write them.
   // What users have at hand: the package, and the libraries that it can write to.
   {
     from: /^examples\//,
-    may: [/^examples\//, builtin, /^slct\/(client|sdk|schedules|testing)$/, /^(vitest|pino|prom-client)$/],
+    may: [
+      /^examples\//,
+      builtin,
+      /^slct\/(client|sdk|otel|schedules|testing)$/,
+      /^(vitest|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
+    ],
   },
   // It runs in a browser, and is bundled with its libraries.
   {

@@ -17,15 +17,20 @@ import * as payment from "../../../examples/payment.js";
 import * as philosophers from "../../../examples/philosophers.js";
 import * as pizza from "../../../examples/pizza.js";
 import * as pool from "../../../examples/pool.js";
+import * as expense from "../../../examples/expense.js";
+import * as queues from "../../../examples/queues.js";
+import * as retry from "../../../examples/retry.js";
+import * as streaming from "../../../examples/streaming.js";
+import * as tracing from "../../../examples/tracing.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-async function play({ processes, activities = [], demo }: Example): Promise<string[]> {
-  cluster.worker({ processes, activities, newsAfter: 0 });
+async function play({ processes, activities = [], interceptors = [], demo }: Example): Promise<string[]> {
+  cluster.worker({ processes, activities, interceptors, newsAfter: 0 });
   const lines: string[] = [];
   const told = async () => {
-    for await (const line of demo(cluster.client, [])) lines.push(line);
+    for await (const line of demo(cluster.newClient({ interceptors }), [])) lines.push(line);
   };
   await cluster.complete(told());
   return lines;
@@ -117,6 +122,15 @@ test.each<[string, Example, string[]]>([
     "philosophers",
     philosophers,
     [...[0, 1, 2, 3, 4].map((n) => `philosopher ${n} has eaten 3 times`), "neighbours who ate at the same time: 0"],
+  ],
+  ["expense", expense, ["form for 30 EUR: 30 EUR paid, approved by accounting", "a later decision: ended"]],
+  ["queues", queues, ["shop: orders", "shop: taxes", "shop: archive"]],
+  ["retry", retry, ["account A7 is closed", "invoice 1 is paid"]],
+  ["streaming", streaming, ["live: All is well with the cluster", "from word 4: the cluster"]],
+  [
+    "tracing",
+    tracing,
+    ["for shop", "1 trace: end parcel, end purchase, process parcel, process purchase, start purchase, step pack"],
   ],
   ["pizza", pizza, ["margherita by carla, paid", "cancelled_by_guest", "no_answer"]],
   ["pool", pool, ["all: 1 4 9 16 25 36", "done by the three: 6"]],

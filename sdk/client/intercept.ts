@@ -1,0 +1,34 @@
+/**
+ * Interceptors of a client, and how all interceptors are chained.
+ */
+import type { ProcessHeaders } from "./process-data.js";
+
+/** Runs around a call. `next` makes the call. What the hook returns or throws is the outcome. */
+export type Hook<Call> = (call: Call, next: () => Promise<unknown>) => unknown;
+
+/** A call of a client about one process. */
+export interface ClientCall {
+  readonly kind: "start" | "tell" | "cancel" | "retry";
+  readonly id: string;
+  /** The input, the message, or the reason. */
+  readonly input: unknown;
+  /** Change them before `next`. They travel with `start` and `tell`. */
+  readonly headers: ProcessHeaders;
+}
+
+/** For `createClient({ interceptors })`. The first one of the list is the outermost. */
+export interface ClientInterceptor {
+  readonly client?: Hook<ClientCall>;
+}
+
+export function intercept<Kind extends string, const Call, T>(
+  interceptors: readonly { readonly [One in NoInfer<Kind>]?: Hook<Call> }[],
+  kind: Kind,
+  call: Call,
+  run: () => T,
+): T {
+  const [first, ...rest] = interceptors;
+  if (first === undefined) return run();
+  const next = () => intercept(rest, kind, call, run);
+  return first[kind] ? (first[kind](call, async () => await next()) as T) : next();
+}

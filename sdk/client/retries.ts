@@ -1,0 +1,134 @@
+/**
+ * Calls about processes that have ended: retry the failed ones, and free an ID for a new start.
+ */
+import type { StateOut } from "../../api/answers.js";
+import type { Access } from "./access.js";
+import { decode } from "./codec.js";
+import { SlctError, unless } from "./errors.js";
+import { intercept } from "./intercept.js";
+import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "./names.js";
+import { isProcessData, layouts, type DoneData, type RunningData } from "./process-data.js";
+import type { CallOptions } from "./request.js";
+import { rollBack } from "./rollback.js";
+import { interruption, startNow } from "./start.js";
+import type { ListStatesOptions } from "./states.js";
+import { rewritten, withJournal } from "./stored.js";
+
+/** Options of `client.retry`. */
+export interface RetryRunOptions extends CallOptions {
+  /** The name of a step, a called process or a queue. All from its first use on runs again, with new idempotency keys. */
+  readonly from?: string;
+}
+
+/** Which failed processes to retry. Tasks of activities count only with a `prefix`: their callers retry them. */
+export type RetryFilter = Omit<ListStatesOptions, "status" | "chan" | "cursor" | "limit">;
+
+/** How often a call looks again at a process that another client changes, and how long each may hold it. */
+const looksMax = 10;
+const holdMs = 10_000;
+
+export function retryCalls(access: Access) {
+  const one = (id: string, options: RetryRunOptions) =>
+    intercept(access.interceptors, "client", { kind: "retry", id, input: options.from, headers: {} }, () =>
+      whenEnded(access, id, options, (state, data) => revive(access, state, data, options)),
+    );
+
+  /**
+   * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
+   * @returns false if the process has not failed
+   * @throws SlctError `not_found`; `bad_request` if it has kept no journal, or that does not have `from`
+   */
+  function retry(id: string, options?: RetryRunOptions): Promise<boolean>;
+  /** Retries all failed processes that match and can be retried. Returns how many. */
+  function retry(filter: RetryFilter, options?: RetryRunOptions): Promise<number>;
+  async function retry(which: string | RetryFilter, options: RetryRunOptions = {}): Promise<boolean | number> {
+    if (typeof which === "string") return one(which, options);
+    let count = 0;
+    for await (const state of access.calls.states({ ...options, ...which, status: "failed" })) {
+      const run = (await endOf(access, state))?.run;
+      if (run === undefined || (run.task && !which.prefix)) continue;
+      if (await one(state.ID, options).catch(unless("not_found", "bad_request"))) count += 1;
+    }
+    return count;
+  }
+
+  return { retry };
+}
+
+/** Deletes a process if it has ended. Returns whether its ID is free. */
+export async function forget(access: Access, id: string, options: CallOptions): Promise<boolean> {
+  const remove = async (state: StateOut) => {
+    await access.calls.deleteState(id, { ...options, lock: await reopen(access, state, [], options) });
+    return true;
+  };
+  return (await whenEnded(access, id, options, remove).catch(unless("not_found"))) ?? true;
+}
+
+type Change = (state: StateOut, data: DoneData) => Promise<boolean>;
+
+/** Returns false if the process runs. Of several clients one makes the change, and the others wait for it. */
+async function whenEnded(access: Access, id: string, options: CallOptions, change: Change): Promise<boolean> {
+  for (let looks = 0, wait = {}; looks < looksMax; looks++) {
+    const state = await access.calls.getState(id, { ...options, ...wait, journal: false });
+    const data = await endOf(access, state);
+    if (data === undefined) return false;
+    const isChanged = await change(state, data).catch(unless("lock_error", "version_mismatch"));
+    if (isChanged !== undefined) return isChanged;
+    wait = { after: state.Version, wait: holdMs / 5 };
+  }
+  throw new SlctError("busy", `somebody else holds process ${id}`);
+}
+
+async function endOf({ codecs }: Access, { Data }: StateOut): Promise<DoneData | undefined> {
+  const data: unknown = await decode(codecs, Data);
+  return isProcessData(data) && "result" in data ? data : undefined;
+}
+
+/** Locks a process that has ended, and deletes its closed channels, so that others can wait there again. */
+async function reopen({ calls }: Access, { ID, Version }: StateOut, more: readonly string[], options: CallOptions) {
+  const { Lock = "" } = await calls.takeLock(ID, { ...options, ifVersion: Version, for: holdMs });
+  for (const chan of [...more, ...ownChannels(ID)])
+    await calls.deleteChannel(chan, options).catch(unless("not_found", "busy"));
+  return Lock;
+}
+
+async function revive(access: Access, state: StateOut, { failed, run, result }: DoneData, given: RetryRunOptions) {
+  const { calls, codecs, clock } = access;
+  const { from, ...options } = given;
+  const { ID: id } = state;
+  if (!failed || !("error" in result)) return false;
+  if (run === undefined)
+    throw new SlctError("bad_request", `process ${id} has kept no journal: start it again`, { status: 400 });
+  const { undone, ...stored } = run;
+  const old = await withJournal(stored, codecs, async () => (await calls.getJournal(state, options)) ?? []);
+  const { at, awaited, journal, loops } = rollBack(old, result.error, from ?? undone);
+  const children: Record<string, boolean> = {};
+  for (const chan of (from ?? undone) ? [] : awaited) {
+    const child = ownerOf(chan);
+    if (child !== undefined && chan === resultChannel(child)) children[child] = await goesOn(access, child, options);
+  }
+  const { round = 0, keys = 0 } = old.retried ?? {};
+  const data: RunningData = {
+    ...old,
+    ...(old.slct === layouts.whole && { slct: layouts.extended }),
+    ...(undone && from === undefined && { seed: access.newSeed() }),
+    // A replay would not check the input again.
+    journal: old.raw && result.error.code === "invalid_value" ? [] : journal,
+    loops,
+    retried: { round: round + 1, keys: from === undefined ? keys : round + 1, at: clock.now() },
+    gaps: { at, children },
+  };
+  const patch = { ...(await rewritten(data, old.journal, codecs)), Add: [startNow, interruption({ id, data })] };
+  const promises = awaited.filter((chan) => isPromiseOf(id, chan));
+  const Lock = await reopen(access, state, [permitChannel(id, old), ...promises], options);
+  await calls.patchState(id, { ...patch, Lock, Own: ownChannels(id) }, options);
+  return true;
+}
+
+/** Retries a called process. Returns false if the caller has to start another one. */
+async function goesOn(access: Access, id: string, options: CallOptions): Promise<boolean> {
+  const isLost = await whenEnded(access, id, options, async (state, data) => {
+    return "error" in data.result && !(data.run && (await revive(access, state, data, options)));
+  }).catch(unless("not_found"));
+  return isLost === false;
+}

@@ -1,0 +1,45 @@
+/**
+ * Reads and writes the data of a process, whose journal is in `Data` or in the journal of its state.
+ */
+import type { Json } from "../../api/answers.js";
+import type { PatchBody } from "../../api/requests.js";
+import { decode, encode, type Codecs } from "./codec.js";
+import { SlctError } from "./errors.js";
+import { layouts, type JournalEntry, type RunningData, type StoredData } from "./process-data.js";
+
+/**
+ * The data of a process with its journal, wherever that is.
+ * @throws SlctError `unknown_process` if the journal is apart and cannot be read here
+ */
+export async function withJournal(
+  data: StoredData,
+  codecs: Codecs,
+  read: (() => Promise<readonly Json[]>) | undefined,
+): Promise<RunningData> {
+  if (data.slct !== layouts.apart) return { journal: [], ...data };
+  if (read === undefined) {
+    const message = "its journal is not part of its state: `serve` needs endpoints to read it";
+    throw new SlctError("unknown_process", message);
+  }
+  const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
+  return { ...data, journal: entries as unknown as readonly JournalEntry[] };
+}
+
+/** What `Data` has of a process that goes on. */
+export function storedData({ journal, ...rest }: RunningData): StoredData {
+  return rest.slct === layouts.apart ? rest : { ...rest, journal };
+}
+
+/** Stores a process whose journal was `before`. */
+export async function rewritten(
+  data: RunningData,
+  before: readonly JournalEntry[],
+  codecs: Codecs,
+): Promise<PatchBody> {
+  const Data = await encode(codecs, storedData(data));
+  if (data.slct !== layouts.apart) return { Data };
+  const changed = data.journal.findIndex((entry, at) => entry !== before[at]);
+  const Keep = changed < 0 ? data.journal.length : changed;
+  const Add = await Promise.all(data.journal.slice(Keep).map((entry) => encode(codecs, entry)));
+  return { Data, Journal: { Keep, Add } };
+}

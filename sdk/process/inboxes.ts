@@ -1,0 +1,42 @@
+/**
+ * The functions of `p` for messages between processes. client/inboxes.ts has their format.
+ */
+import type { ResultOut } from "../../api/answers.js";
+import { recv } from "../client/cases.js";
+import { validate } from "../client/channel.js";
+import { SlctError } from "../client/errors.js";
+import { delivery, hasEnded, lettersMax, topicName, type Letter } from "../client/inboxes.js";
+import { toPlainJson } from "../client/json.js";
+import { inboxChannel } from "../client/names.js";
+import { storedHeaders } from "../client/start.js";
+import type { ProcessContext } from "./context.js";
+import { unwatched } from "./guard.js";
+import type { Host } from "./host.js";
+import type { Scope } from "./journal.js";
+import { awaitable, selectIn, synchronous } from "./waiting.js";
+
+export function inboxes(scope: Scope, host: Host): Pick<ProcessContext, "inbox" | "tell"> {
+  const { id, program, operations } = host;
+  return {
+    inbox: (topic) => {
+      const name = topicName(topic);
+      const read = ({ Ok, Data }: ResultOut) => {
+        if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
+        const { value: input, headers = {} } = (Data ?? {}) as Partial<Letter>;
+        for (const one of program.isReplay ? [] : program.interceptors)
+          unwatched(() => one.message?.({ id, name, input, headers }, program));
+        return { ok: true as const, value: synchronous(validate(topic, input), `inbox ${name}`), headers };
+      };
+      return awaitable(scope, host, { ...recv(inboxChannel(id, name)), read }, ({ value }) => value);
+    },
+    tell: async (to, topic, given) => {
+      const Chan = inboxChannel(to, topicName(topic));
+      const value = toPlainJson(given, "a message");
+      synchronous(validate(topic, value), `tell ${Chan}`);
+      const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
+      operations.effect(scope, `make ${Chan}`, () => ({ kind: "make", make }));
+      const cases = delivery(to, Chan, { value, ...storedHeaders(program.headers) });
+      if ((await selectIn(scope, host, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
+    },
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * What steps have published and the service does not have yet. It is stored with the process, under its lock.
+ */
+import type { Json } from "../../api/answers.js";
+import { SlctError } from "../client/errors.js";
+import { streamChannel } from "../client/names.js";
+import type { RunningData } from "../client/process-data.js";
+import { batchMax, type Batch } from "../client/streams.js";
+
+/** For one put-back: the batches by their channels, and the lengths of the streams with them. */
+export interface Outgoing extends Pick<RunningData, "streams"> {
+  readonly published: ReadonlyMap<string, Batch>;
+}
+
+interface Unsent {
+  readonly stream: string;
+  readonly item: Batch[number];
+  readonly length: number;
+  readonly resolve: () => void;
+}
+
+const streamsMax = 100;
+const unsentMax = { values: 10_000, length: 512 * 1024 } as const;
+const nothing: Outgoing = { published: new Map() };
+
+export class Outbox {
+  #streams: RunningData["streams"];
+  readonly #names: Set<string>;
+  readonly #unsent: Unsent[] = [];
+  #length = 0;
+
+  constructor(streams: RunningData["streams"]) {
+    this.#streams = streams;
+    this.#names = new Set(Object.keys(streams ?? {}));
+  }
+
+  get size(): number {
+    return this.#unsent.length;
+  }
+
+  /** @throws SlctError `too_large` */
+  add(stream: string, value: Json, attempt: number): Promise<void> {
+    const { length } = JSON.stringify(value);
+    if (!this.#names.has(stream) && this.#names.size >= streamsMax)
+      throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
+    if (this.size >= unsentMax.values || this.#length + length > unsentMax.length) {
+      const most = `${unsentMax.values} values with ${unsentMax.length} characters`;
+      throw new SlctError("too_large", `at most ${most} can wait to be stored: await publish`);
+    }
+    this.#names.add(stream);
+    this.#length += length;
+    return new Promise((resolve) => this.#unsent.push({ stream, item: [value, attempt], length, resolve }));
+  }
+
+  outgoing(id: string): Outgoing {
+    if (this.#names.size === 0) return nothing;
+    const before = new Map(Object.entries(this.#streams ?? {}));
+    const counts = new Map(before);
+    const published = new Map<string, Batch>();
+    for (const { stream, item } of this.#unsent) {
+      const offset = counts.get(stream) ?? 0;
+      const chan = streamChannel(id, stream, Math.max(before.get(stream) ?? 0, offset - (offset % batchMax)));
+      published.set(chan, [...(published.get(chan) ?? []), item]);
+      counts.set(stream, offset + 1);
+    }
+    return { published, streams: Object.fromEntries(counts) };
+  }
+
+  /** To be called when the service has stored them. */
+  stored({ published, streams }: Outgoing): void {
+    this.#streams = streams;
+    for (const batch of published.values()) this.release(batch.length);
+  }
+
+  /** Lets the steps go on that wait for the first values. */
+  release(count = this.size): void {
+    for (const { length, resolve } of this.#unsent.splice(0, count)) {
+      this.#length -= length;
+      resolve();
+    }
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Sends a process through the gates of its limits before its code runs, and deletes gates that nobody uses.
+ *
+ * The select that starts the process is replaced by a send to the next gate. So the journal knows nothing of limits, and they
+ * can change without a new version.
+ */
+import type { StateOut } from "../../api/answers.js";
+import type { Client } from "../client.js";
+import { encode } from "../client/codec.js";
+import { permitChannel, processId } from "../client/names.js";
+import { prioritySelect, startSelect, type StoredData } from "../client/process-data.js";
+import { newData, newStates } from "../client/start.js";
+import { bugOf } from "../process/bug.js";
+import { secret } from "../process/effects.js";
+import { gate, priorityChannel, queueChannel, type Ticket } from "../process/gate.js";
+import type { Patch } from "./holder.js";
+import type { Runtime } from "./runtime.js";
+
+/** The put-back of a process that has to wait. Undefined if its code may run. */
+export async function admission(state: StateOut, data: StoredData, runtime: Runtime): Promise<Patch | undefined> {
+  const { ID: id, Results, Selects, Callback, Priority = 0 } = state;
+  const [start, ...others] = Results.filter(({ Select }) => Select !== prioritySelect);
+  if (start === undefined && Results.length > 0) return {};
+  if (start?.Select !== startSelect || others.length > 0 || !runtime.hasLimits) return undefined;
+  const limits = limitsFor(data, runtime);
+  const isRated = String(start.Chan).startsWith(`${gate.name}/rate/`);
+  const next = start.Op === 2 ? limits.find(({ periodMs }) => periodMs !== undefined && !isRated) : limits[0];
+  if (next === undefined) return undefined;
+  const { key, ...rule } = next;
+  const [to, permit] = [processId(gate.name, key), permitChannel(id, data)];
+  const send = (ID: string, Chan: string, Data: Ticket | number) => ({ ID, Cases: [{ Op: 2 as const, Chan, Data }] });
+  // A gate with too many priorities may not have heard this one. Then the select is still in use.
+  const isTelling = Selects.some(({ ID, Result }) => ID === prioritySelect && Result === undefined);
+  const priority = isTelling ? 0 : Priority;
+  const spawn = { id: to, data: newData(gate, secret(data.seed, "gate", key), null) };
+  return {
+    // With the same data and the same select, a worker would take the next hand-out for this one.
+    Data: await encode(runtime.codecs, { ...data, turn: data.turn + 1 }),
+    Add: [
+      ...(priority === 0 ? [] : [send(prioritySelect, priorityChannel(to), priority)]),
+      send(startSelect, queueChannel(to, priority), { ...rule, id, permit }),
+    ],
+    ...(rule.periodMs === undefined && { Close: [permit], Own: [permit] }),
+    Spawn: await newStates(spawn, runtime.codecs, Callback),
+  };
+}
+
+/** @throws SlctError `bug` if the function for a key throws; `unknown_process` */
+function limitsFor(stored: StoredData, { registry }: Runtime) {
+  const { process, data } = registry.find({ journal: [], ...stored });
+  try {
+    return process.limits?.(data.input) ?? [];
+  } catch (error) {
+    throw bugOf(error);
+  }
+}
+
+/** A run that arrives meanwhile changes the version of the gate. One that arrives later creates the gate again. */
+export async function removeIfIdle(client: Client, id: string): Promise<void> {
+  const { Status, Vars, Version } = await client.getState(id, { journal: false });
+  if (Status === "waiting" && Vars?.["idle"] === true)
+    await client.deleteState(id, { force: true, ifVersion: Version });
+}

@@ -1,0 +1,25 @@
+/**
+ * The client through which a worker or a handler reaches the service.
+ */
+import { createClient, type Client, type ClientOptions } from "../client.js";
+
+/** A `client`, or the `endpoints` and the `namespace` to make one. */
+export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "namespace" | "clock">> {
+  readonly client?: Client;
+  /** Names this program in the history of states. Default: its host and process ID. */
+  readonly name?: string;
+}
+
+/** @throws TypeError if the client is of another namespace */
+export function clientOf({ client, endpoints, namespace, clock, name = ownName() }: Connection): Client | undefined {
+  if (client && namespace !== undefined && namespace !== client.namespace)
+    throw new TypeError(`the client is not of the namespace ${namespace}`);
+  if (client || endpoints === undefined) return client;
+  const headers = name ? { "slct-worker": String.fromCharCode(...new TextEncoder().encode(name)) } : {};
+  return createClient({ endpoints, headers, ...(namespace !== undefined && { namespace }), ...(clock && { clock }) });
+}
+
+function ownName(): string | undefined {
+  const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
+  return process?.getBuiltinModule && `${process.getBuiltinModule("os").hostname().slice(0, 100)}:${process.pid}`;
+}

@@ -1,0 +1,61 @@
+/**
+ * Finds the code for a stored process, and restores the process from its journal.
+ */
+import type { StateOut } from "../../api/answers.js";
+import { labelOfBodies } from "../client/cases.js";
+import { SlctError } from "../client/errors.js";
+import { cancelSelect, type StoredData } from "../client/process-data.js";
+import { startNow } from "../client/start.js";
+import { rewritten, withJournal } from "../client/stored.js";
+import { Execution } from "../process/execution.js";
+import { closeGaps } from "../process/gaps.js";
+import type { ExecutionOptions } from "../process/settings.js";
+import type { Holder, Patch } from "./holder.js";
+import { subjectOf } from "./logger.js";
+import type { Runtime } from "./runtime.js";
+
+/**
+ * How long a task waits for a worker that knows its activity, and a process that does not fit a new version for one that
+ * has its own. Then the task fails, and the process is paused.
+ */
+const deploymentMs = 5 * 60_000;
+
+export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Execution> {
+  const options = await optionsOf(state, data, holder, runtime);
+  const execution = await Execution.open(options);
+  const { broken } = execution.program;
+  if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return execution;
+  throw new SlctError("unknown_process", `it cannot move to version ${options.process.version}: ${broken.message}`);
+}
+
+/** The put-back that completes a retry. The process gets its results again: the start, and perhaps a cancellation. */
+export async function mended(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Patch> {
+  const options = await optionsOf(state, data, holder, runtime);
+  const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
+  const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
+  return { ...(await rewritten(await closeGaps(options), options.data.journal, runtime.codecs)), Add };
+}
+
+async function optionsOf(
+  state: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<ExecutionOptions> {
+  const { registry, guard, warn, foreignMs, interceptors } = runtime;
+  const { ID: id, Vars: vars = {}, Selects } = state;
+  const { isMigrated, ...found } = registry.find(await withJournal(data, runtime.codecs, holder.journal?.read));
+  const lack = found.process.lacks?.(found.data.input);
+  if (lack !== undefined && isNew(state, runtime)) throw new SlctError("unknown_process", lack);
+  const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
+  const onBroken = (error: SlctError) => !data.gaps && runtime.isKept(id) && runtime.onLate(id, error);
+  const migrating = isMigrated && Selects;
+  const log = runtime.reports.logOf(subjectOf(id, found.process.version));
+  const hasState = holder.client?.hasState.bind(holder.client);
+  return { id, ...found, vars, registered, migrating, guard, warn, log, foreignMs, onBroken, interceptors, hasState };
+}
+
+/** During a deployment another worker may be able to run the process already, or still. */
+function isNew({ Results, UpdatedAt }: StateOut, { clock }: Runtime): boolean {
+  return clock.now() - (Results.at(-1)?.At ?? UpdatedAt) < deploymentMs;
+}

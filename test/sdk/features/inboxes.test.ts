@@ -1,0 +1,81 @@
+/** Messages to a process, and waits for its variables. */
+import { expect, test } from "vitest";
+import { channel, encrypted, process, type StandardSchema } from "../../../sdk/sdk.js";
+import { explore } from "../../../sdk/testing.js";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+const validate = (value: unknown) => (typeof value === "number" ? { value } : { issues: [{ message: "no number" }] });
+const number: StandardSchema<number> = { "~standard": { version: 1, vendor: "test", validate } };
+const votes = channel("投 票", number);
+const poll = process("poll", { version: 1 }, async (p) => {
+  const first = await p.inbox(votes);
+  p.vars["first"] = first;
+  const r = await p.select({ vote: p.inbox(votes), late: p.after("1h") });
+  return [first, r.tag === "vote" ? r.value : 0];
+});
+const codeOf = async (call: Promise<unknown>) => (await failureOf(call)).code;
+
+test("messages wait in order without a worker, encrypted, and a repeated one counts once", async () => {
+  const codec = encrypted(new Uint8Array(16));
+  const client = cluster.newClient({ codec });
+  const { id } = await client.start(poll);
+  for (const n of [1, 1, 2]) await client.tell(id, votes, n, { requestId: `vote-${n}` });
+  expect(JSON.stringify(await client.listValues(`${id}/~in/投 票`))).toContain("aes-gcm");
+  quietWorker({ processes: [poll], codec });
+  expect(await client.result(id)).toEqual([1, 2]);
+});
+
+test("the sender learns what is wrong, and a new run finds no old messages", async () => {
+  const { client } = cluster;
+  quietWorker({ processes: [poll] });
+  expect(await codeOf(client.tell("poll/1", votes, 1))).toBe("not_found");
+  await client.start(poll, null, { id: "1", startAt: cluster.time.now() + 1000 });
+  expect(await codeOf(client.tell("poll/1", votes, "x" as never))).toBe("invalid_value");
+  for (const n of [1, 2, 3]) await client.tell("poll/1", votes, n);
+  await cluster.advance("1s");
+  expect(await codeOf(client.tell("poll/1", votes, 4))).toBe("ended");
+  await client.start(poll, null, { id: "1", ifEnded: "restart" });
+  await client.tell("poll/1", votes, 5);
+  expect(await cluster.complete(client.result("poll/1"))).toEqual([5, 0]);
+});
+
+test("a wait for variables ends with its time, or with the process", async () => {
+  const { client } = cluster;
+  quietWorker({ processes: [poll] });
+  const { id } = await client.start(poll);
+  const until = () => false;
+  const late = codeOf(client.vars(id, { until, wait: "2m" }));
+  await cluster.advance("2m");
+  expect(await late).toBe("not_ready");
+  const waiting = codeOf(client.vars(id, { until }));
+  await client.cancel(id);
+  expect(await waiting).toBe("ended");
+});
+
+test("a crash at any write delivers each message once", async () => {
+  const voter = process("voter", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+  await explore([poll, voter], {
+    runs: 5,
+    scenario: async ({ client }) => {
+      const { id } = await client.start(poll);
+      await client.start(voter, id);
+      expect(await client.vars(id, { until: (vars) => vars["first"] })).toEqual({ first: 1 });
+      await client.tell(id, votes, 2);
+      expect(await client.result(id)).toEqual([1, 2]);
+      expect(await codeOf(client.result(await client.start(voter, id)))).toBe("ended");
+    },
+  });
+});
+
+test("an inbox that was never read goes with its process, and a request ID counts for one inbox", async () => {
+  const { client } = cluster;
+  const ids = [(await client.start(poll)).id, (await client.start(poll)).id];
+  for (const id of ids) {
+    await client.tell(id, "other", 1, { requestId: "same" });
+    expect((await client.getChannel(`${id}/~in/other`)).Values).toBe(1);
+    await client.deleteState(id, { force: true });
+    expect(await codeOf(client.getChannel(`${id}/~in/other`))).toBe("not_found");
+  }
+});

@@ -1,0 +1,146 @@
+/** Limits across workers, and limits of time. */
+import { expect, test } from "vitest";
+import { activity, Failure, implement, process, type ProcessOptions } from "../../../sdk/sdk.js";
+import { explore } from "../../../sdk/testing.js";
+import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+const zero = Date.UTC(2030, 0);
+/** Takes a minute, and returns the second in which it began. */
+const jobWith = (limits: Omit<ProcessOptions<string>, "version">, name = "job") =>
+  process<string, number>(name, { version: 1, ...limits }, async (p, input) => {
+    await p.sleep("1m");
+    if (input === "bad") throw new Failure("bad");
+    return (p.info.startedAt - zero) / 1000;
+  });
+type Job = ReturnType<typeof jobWith>;
+
+async function startAll(job: Job, inputs: readonly string[]): Promise<string[]> {
+  quietWorker({ processes: [job] });
+  cluster.worker({ processes: [job], warn: () => undefined });
+  const ids = [];
+  for (const input of inputs) {
+    ids.push((await cluster.client.start(job, input)).id);
+    await cluster.untilQuiescent();
+  }
+  return ids;
+}
+const results = (ids: readonly string[]) => cluster.complete(Promise.all(ids.map((id) => cluster.client.result(id))));
+const key = (input: string) => input;
+
+test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
+  ["concurrency", { concurrency: 2 }, [0, 0, 60, 60, 120]],
+  ["concurrency by key", { concurrency: { key, limit: 1 } }, [0, 60, 120, 0, 60]],
+  ["rate", { rate: "2/s" }, [0, 0, 1, 1, 2]],
+  ["rate by key", { rate: { key, limit: "1/10m" } }, [0, 600, 1200, 0, 600]],
+  ["both", { concurrency: 3, rate: "1/10s" }, [0, 10, 20, 60, 70]],
+])("%s; afterwards no gate is left", async ([, limits, expected]) => {
+  const long = "租户 /\n".repeat(50);
+  expect(await results(await startAll(jobWith(limits), ["a", "a", "a", long, long]))).toEqual(expected);
+  await cluster.advance("1h");
+  expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toEqual([]);
+});
+
+test("higher priorities pass first, with a crash at any write", async () => {
+  const job = jobWith({ concurrency: 1 });
+  const scenario = async (own: typeof cluster) => {
+    const first = await own.client.start(job, "", { id: "first" });
+    await own.advance("4s");
+    const others = [];
+    for (const priority of [-1, 70]) others.push(await own.client.start(job, "", { priority }));
+    await own.advance("4s");
+    await own.client.cancel(first.id);
+    await own.advance("4s");
+    const waits = await Promise.all(others.map(({ id }) => own.client.getState(id)));
+    expect(waits.map(({ Selects }) => Selects.some(({ ID }) => ID === "start"))).toEqual([true, false]);
+  };
+  await explore(job, { runs: 0, scenario });
+});
+
+test("each priority has its turn", async () => {
+  const job = jobWith({ concurrency: 1, rate: "9/s" });
+  const ids = await startAll(job, ["a"]);
+  for (const priority of [-5, 0, 3, 1000]) ids.push((await cluster.client.start(job, "", { priority })).id);
+  expect(await results(ids)).toEqual([0, 240, 180, 120, 60]);
+});
+
+test("two processes share a limit by its name", async () => {
+  const limits = { concurrency: { key: "bank", limit: 1 } };
+  const ids = [...(await startAll(jobWith(limits), ["a"])), ...(await startAll(jobWith(limits, "other"), ["a"]))];
+  expect(await results(ids)).toEqual([0, 60]);
+});
+
+test.for([
+  ["cancel", 0],
+  ["delete", 5],
+] as const)("a %s of a run and of one that waits loses no permit", async ([how, second]) => {
+  const [running = "", waiting = "", ...others] = await startAll(jobWith({ concurrency: 1 }), ["a", "b", "c", "d"]);
+  for (const id of [waiting, running])
+    await (how === "cancel" ? cluster.client.cancel(id) : cluster.client.deleteState(id, { force: true }));
+  expect(await results(others)).toEqual([second, second + 60]);
+});
+
+test("a failed run frees its place, and its retry waits for one", async () => {
+  const [bad = ""] = await startAll(jobWith({ concurrency: 1 }), ["bad", "b"]);
+  await cluster.advance("70s");
+  await cluster.client.retry(bad);
+  await failureOf(cluster.complete(cluster.client.result(bad)));
+  expect(cluster.time.now() - zero).toBe(120_000);
+});
+
+test.for([{ concurrency: 0 }, { concurrency: 1.5 }, { rate: "0/s" }, { rate: "2" }, { rate: "2/moon" }])(
+  "%j is refused",
+  (limits) => {
+    expect(() => jobWith(limits)).toThrow(RangeError);
+  },
+);
+
+test("the time of a run ends it, also while it waits for a limit", async () => {
+  const ids = await startAll(jobWith({ concurrency: 1, timeout: "90s" }), ["a", "b", "c"]);
+  await cluster.advance("90s");
+  const late = { code: "timeout", details: { Kind: "run" } };
+  expect(await Promise.all(ids.map((id) => failureOf(cluster.client.result(id))))).toMatchObject([0, late, late]);
+  expect(await listOf(cluster.client.states({ status: "failed" }))).toHaveLength(2);
+});
+
+test("a crash at any write keeps the limits of activities, and loses no permit", async () => {
+  const work = activity<string, null>("queue", "work", { concurrency: { key, limit: 1 }, rate: "5/s" });
+  let tokens = new Set<string>();
+  await explore([], {
+    runs: 3,
+    activities: [implement(work, (_, a) => (tokens.add(a.token), a.pending()))],
+    scenario: async (own) => {
+      tokens = new Set();
+      const started = [await own.client.start(work, "a"), await own.client.start(work, "a")];
+      for (const count of [1, 2]) {
+        while (tokens.size < count) await own.advance("1s");
+        await own.advance("2s");
+        expect(tokens.size).toBe(count);
+        await own.client.resolve([...tokens].at(-1) ?? "", null);
+      }
+      for (const one of started) await own.client.result(one);
+    },
+  });
+});
+
+test("a scope cancels what it started, with a crash at any write", async () => {
+  const job = jobWith({});
+  const main = process("main", { version: 1 }, async (p) => {
+    await p.scope((p) => Promise.resolve(p.spawn(job, "", { id: "kept" }).id));
+    await p
+      .scope((p) => (p.spawn(job, "", { id: "spawned" }), p.call(job, "", { id: "called" })), { timeout: "10s" })
+      .then(null, () => null);
+    await p.call(job, "", { id: "late", timeout: "10s" });
+  });
+  await explore([main, job], {
+    runs: 3,
+    scenario: async ({ client }) => {
+      await failureOf(client.result(await client.start(main)));
+      const ends = await Promise.all(
+        ["kept", "spawned", "called", "late"].map((id) => failureOf(client.result(`job/${id}`))),
+      );
+      expect(ends.map(({ code }) => code)).toEqual([undefined, "cancelled", "cancelled", "timeout"]);
+    },
+  });
+});
