@@ -1,12 +1,12 @@
 /**
- * `slct start`, `result`, `cancel`, `vars` and `events`: processes of the SDK, and what happens.
+ * `slct start`, `result`, `cancel`, `retry`, `vars` and `events`: processes of the SDK, and what happens.
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { EventOut } from "../../sdk/client.js";
 import { key, time, whole } from "../arguments.js";
 import { inputOf, writeJson } from "../json.js";
 import { each } from "../many.js";
-import { act, show } from "../shell.js";
+import { act, show, type Shell } from "../shell.js";
 
 export function addProcesses(program: Command): void {
   program
@@ -31,21 +31,7 @@ export function addProcesses(program: Command): void {
         out.json((await client.result(id, { ...(await patient()), wait })) ?? null),
       ),
     );
-  program
-    .command("cancel <ids...>")
-    .description("cancel processes; - stands for the IDs in the input. The exit code is 1 if one had ended")
-    .option("--reason <text>", "given to the code of the process")
-    .action(
-      act(async (shell, ids, { reason }) => {
-        let ended = 0;
-        const code = await each(shell, ids, async (id) => {
-          const Cancelled = await shell.client.cancel(id, reason);
-          if (!Cancelled) ended = 1;
-          return { ID: id, Cancelled };
-        });
-        return code || ended;
-      }),
-    );
+  addChanges(program);
   program
     .command("vars <id>")
     .description("print what a process shows of itself")
@@ -53,6 +39,35 @@ export function addProcesses(program: Command): void {
     .action(
       act((shell, id, { watch }) => show(shell, watch, async () => `${writeJson(await shell.client.vars(id))}\n`)),
     );
+}
+
+function addChanges(program: Command): void {
+  program
+    .command("cancel <ids...>")
+    .description("cancel processes; - stands for the IDs in the input. The exit code is 1 if one had ended")
+    .option("--reason <text>", "given to the code of the process")
+    .action(act((shell, ids, { reason }) => change(shell, ids, "Cancelled", (id) => shell.client.cancel(id, reason))));
+  program
+    .command("retry <ids...>")
+    .description(
+      "continue failed processes; - stands for the IDs in the input. The exit code is 1 if one had not failed",
+    )
+    .option("--from <step>", "run everything again from this step (default: the one that failed)")
+    .action(
+      act((shell, ids, { from }) =>
+        change(shell, ids, "Retried", (id) => shell.client.retry(id, from === undefined ? {} : { from })),
+      ),
+    );
+}
+
+async function change(shell: Shell, ids: readonly string[], field: string, run: (id: string) => Promise<boolean>) {
+  let unchanged = 0;
+  const code = await each(shell, ids, async (id) => {
+    const isChanged = await run(id);
+    if (!isChanged) unchanged = 1;
+    return { ID: id, [field]: isChanged };
+  });
+  return code || unchanged;
 }
 
 export function addEvents(program: Command): void {
