@@ -46,6 +46,7 @@ export type {
   PollOptions,
   PutOptions,
   ResumeFilter,
+  StateFilter,
   StateOptions,
 } from "./client/states.js";
 export type { Completion, JournalEntry, LoopFrame, ProcessHeaders, ProcessRef } from "./client/process-data.js";
@@ -78,11 +79,13 @@ export type {
   ChannelsDeletedOut,
   ChannelsOut,
   ClusterOut,
+  CountsOut,
   EventOut,
   EventsOut,
   JournalOut,
   Json,
   LeaseOut,
+  MinuteOut,
   NodeOut,
   ProblemOut,
   PutAnswerOut,
