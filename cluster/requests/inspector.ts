@@ -37,6 +37,10 @@ const keptMax = 32;
 
 /** The lists that can have findings, the most urgent first: states by status, and full channels. */
 const suspects = ["failed", "paused", "full", "waiting"] as const;
+/** The part of a page that is kept for each later list, so that many failures do not hide a circle. */
+const listShare = 0.1;
+/** No name has a control character. */
+const atStart = "\u0001";
 
 export class Inspector {
   readonly traffic: Traffic;
@@ -92,31 +96,34 @@ export class Inspector {
     }
   }
 
-  /** The cursor is one of {@link suspects} and a position in it. */
+  /** The cursor has a position for each of {@link suspects}, which is empty at the end of the list. */
   async #findings(reader: Reader, question: Question): Promise<FindingsOut> {
     const nowMs = Math.max(this.#time.wallMs(), reader.get<Meta>(keys.meta)?.nowMs ?? 0);
     const survey = { prefix: question.name, olderMs: question.olderMs, nowMs };
     const Findings: FindingOut[] = [];
-    const examine = async (one: State | Chan) => {
-      const finding = await this.#run(
-        "status" in one ? findInState(reader, one, survey) : findInChan(reader, one, survey),
-      );
-      return (finding ? Findings.push(finding) : Findings.length) >= question.limit;
-    };
-    const [from, cursor] = question.cursor?.split("\0") ?? [];
-    const first = suspects.findIndex((list) => list === from);
-    let Cursor: string | null = null;
-    for (const list of suspects.slice(Math.max(0, first))) {
-      const range = { prefix: question.name, limit: examinedMax, ...(list === from && cursor && { cursor }) };
+    const written = question.cursor?.split("\0") ?? suspects.map(() => atStart);
+    const positions = suspects.map((_, at) => written[at] ?? "");
+    for (const [at, list] of suspects.entries()) {
+      const cursor = positions[at];
+      const most =
+        question.limit - Math.floor(question.limit * listShare) * positions.slice(at + 1).filter(Boolean).length;
+      if (!cursor || Findings.length >= most) continue;
+      const examine = async (one: State | Chan) => {
+        const finding = await this.#run(
+          "status" in one ? findInState(reader, one, survey) : findInChan(reader, one, survey),
+        );
+        return (finding ? Findings.push(finding) : Findings.length) >= most;
+      };
+      const range = { prefix: question.name, limit: examinedMax, ...(cursor !== atStart && { cursor }) };
       const order = list === "waiting" ? "oldest" : "newest";
       const last = await this.#page(reader, examine, (visit) =>
         list === "full"
           ? searchFull(this.#store, range, visit)
           : search(this.#store, { ...range, status: list, order }, visit),
       );
-      Cursor = last && `${list}\0${last}`;
-      if (Cursor) break;
+      positions[at] = last ?? "";
     }
+    const Cursor = positions.some(Boolean) ? positions.join("\0") : null;
     return { Findings, KnownSince: Math.floor(this.traffic.chans.sinceMs), Complete: reader.isComplete, Cursor };
   }
 

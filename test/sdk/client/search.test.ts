@@ -3,6 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { ListStatesOptions, PutBody } from "../../../sdk/client.js";
+import type { FindingsOut } from "../../../src/select/inspect/answers.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -65,6 +66,19 @@ test("lists, counts and findings go by time", async () => {
   expect(Minutes.slice(56).map(({ Started, Ended }) => `${Started}/${Ended}`)).toEqual(["1/0", "1/0", "1/1", "0/0"]);
   const Findings = ["z", "a/2", "ab/1", "a/1"].map((id) => ({ Members: [id] }));
   expect(await client.listFindings({ older: "1s" })).toMatchObject({ Findings });
+});
+
+test("many failures do not hide other findings, and the pages have each once", async () => {
+  const { client } = cluster;
+  for (let n = 0; n < 12; n++) await client.putState(`f${n}`, { Failed: true });
+  await client.putState("alone", { Selects: waiting });
+  await cluster.advance("1h");
+  const page = async (cursor = "") => (await client.listFindings({ limit: 10, cursor })) as unknown as FindingsOut;
+  const first = await page();
+  const second = await page(first.Cursor ?? "");
+  const members = [...first.Findings, ...second.Findings].flatMap(({ Members }) => Members);
+  expect([first.Findings.at(-1)?.Kind, second.Cursor]).toEqual(["orphan", null]);
+  expect(members.sort()).toEqual(await ids({}));
 });
 
 test("a list can leave out the data", async () => {
