@@ -1,0 +1,73 @@
+/** Reads that repeat while the tab is visible. Unlike a stream of events, they cost no more on a busy cluster. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import type { SlctError } from "../../sdk/client.js";
+import type { Call } from "../../sdk/client/transport.js";
+import { cell } from "./cell.js";
+import { readJson } from "./json.js";
+import { logIndex, requester, scopes } from "./session.js";
+
+/** `restMs` is the pause until the next read. Answers that were much work for the node add to it. */
+export type Get = { <T>(path: string, query?: Call["query"]): Promise<T>; restMs: number };
+/** After an error, `data` is the last answer. `round` counts the calls of {@link refresh}. */
+export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly round?: number };
+
+/** The shortest pauses between two reads, ms. */
+export const pace = { quick: 1000, steady: 3000, slow: 10_000, off: 0 };
+const bytesPerMsMax = 10;
+const scanRestMs = 20_000;
+const restMsMax = 600_000;
+
+const round = cell(0);
+export const refresh = () => round.set(round.get() + 1);
+document.addEventListener("visibilitychange", refresh);
+
+/** When `inputs` change, and at {@link refresh}, it reads at once and gets nothing older than the page has seen. */
+export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...inputs: unknown[]): Live<T> {
+  const [live, setLive] = useState<Live<T>>({});
+  useLayoutEffect(() => {
+    const ended = new AbortController();
+    const options = { stale: true, retry: false, minIndex: logIndex.get(), signal: ended.signal };
+    async function read() {
+      if (ended.signal.aborted || document.hidden || pauseMs === pace.off) return;
+      const get: Get = async (path, query) => {
+        // Slow reads are the costly ones: the node may repeat an earlier answer to them.
+        if (pauseMs < pace.slow) options.minIndex = logIndex.get();
+        const { text } = await requester.send("GET", path, options, { query });
+        get.restMs += text.length / bytesPerMsMax;
+        return readJson(text);
+      };
+      get.restMs = pauseMs;
+      const next: Live<T> = await load(get).then(
+        (data) => ({ data, round: round.get() }),
+        (error: SlctError) => ({ error }),
+      );
+      if (ended.signal.aborted) return;
+      // The node may come back with a shorter log, as after a restore.
+      if (next.error && (next.error.status ?? 500) >= 500) logIndex.set((options.minIndex = 0));
+      setLive((last) => (next.error && next.error.code !== "not_found" ? { ...last, ...next } : next));
+      setTimeout(() => void read(), Math.min(get.restMs, restMsMax));
+    }
+    void read();
+    return () => ended.abort();
+  }, [round.use(), pauseMs, JSON.stringify(inputs)]);
+  return live;
+}
+
+/** Where a list goes on, for each readable prefix. */
+export type Places = readonly { readonly prefix: string; readonly cursor?: string }[];
+export type Source = { path: string; member: string; query?: Call["query"]; from?: Places; limit?: number };
+export const startAt = (prefix?: string): Places => scopes(prefix).map((prefix) => ({ prefix }));
+
+/** Reads up to `pagesMax` pages of a list, until it has `limit` items. */
+export async function readList<T>(get: Get, { path, member, query, from, limit = 100 }: Source, pagesMax = 3) {
+  const list = { items: [] as T[], rest: from ?? startAt() };
+  for (let page = 0; page < pagesMax && list.items.length < limit; page++) {
+    const asked = list.rest.map((place) => get<Record<string, unknown>>(path, { ...query, ...place, limit }));
+    const answers = await Promise.all(asked);
+    list.items.push(...answers.flatMap((answer) => answer[member] as T[]));
+    const next = list.rest.map(({ prefix }, n) => ({ prefix, cursor: answers[n]?.["Cursor"] as string }));
+    list.rest = next.filter(({ cursor }) => cursor);
+    if (list.items.length < limit) get.restMs += list.rest.length * scanRestMs;
+  }
+  return list;
+}

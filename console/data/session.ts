@@ -1,0 +1,59 @@
+/** The connection to the node that served the page: the token, its rights, and requests. */
+import { createClient } from "../../sdk/client.js";
+import { Requester } from "../../sdk/client/request.js";
+import { Transport } from "../../sdk/client/transport.js";
+import type { TokenOut } from "../../src/select/inspect/answers.js";
+import { cell } from "./cell.js";
+import { readJson } from "./json.js";
+
+export const token = sessionStorage.getItem("token") ?? "";
+export const rights = cell<TokenOut | undefined>(undefined);
+/** The largest log index seen in an answer. */
+export const logIndex = cell(0);
+/** The query before the `#`, which holds for all views. */
+export const settings = Object.fromEntries(new URLSearchParams(location.search));
+
+async function fetchAndNoteIndex(url: string, init: RequestInit) {
+  const response = await fetch(url, { ...init, cache: "no-store" });
+  logIndex.set(Math.max(logIndex.get(), Number(response.headers.get("slct-index"))));
+  return response;
+}
+
+const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, retry: { timeoutMs: 10_000 } };
+export const requester = new Requester(new Transport(options));
+export const client = createClient(options);
+export const statePath = (id: string) => `/state/${encodeURIComponent(id)}`;
+export const channelPath = (chan: string) => `/channel/${encodeURIComponent(chan)}`;
+
+/** A process knows its children by their names within its namespace, so the client must use the same. */
+export function inNamespace(globalId: string) {
+  const [, namespace, id = globalId] = /^([\w.-]{1,40}):(.*)/s.exec(globalId) ?? [];
+  return { client: createClient({ ...options, namespace }), id };
+}
+
+/** For requests with values of users, whose numbers the client would round. */
+export async function post<T>(path: string, body: object, waitMs = 0, limits: { signal?: AbortSignal } = {}) {
+  return readJson<T>((await requester.send("POST", path, limits, { body, waitMs })).text);
+}
+
+/** An empty token signs out. Reloading drops all that the last token has read. */
+export function signIn(next: string): void {
+  sessionStorage.setItem("token", next);
+  location.reload();
+}
+
+export const mayWrite = (name: string) => rights.get()?.Write.some((prefix) => name.startsWith(prefix)) ?? false;
+
+/** Prefixes without overlap, which cover all readable names that begin with `wanted`. */
+export function scopes(wanted = ""): string[] {
+  const within = (a: string) => (b: string) => (a.startsWith(b) ? a : b.startsWith(a) ? b : []);
+  const all = [
+    ...new Set(
+      rights
+        .get()
+        ?.Read.flatMap(within(wanted))
+        .flatMap(within(settings["prefix"] ?? "")),
+    ),
+  ];
+  return all.filter((one) => !all.some((other) => other !== one && one.startsWith(other)));
+}

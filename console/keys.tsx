@@ -1,0 +1,50 @@
+/** Keyboard shortcuts. */
+import { question } from "./parts/dialog.js";
+
+export const menu = [
+  { view: "overview", title: "Overview", key: "o" },
+  { view: "processes", title: "Processes", key: "p" },
+  { view: "channels", title: "Channels", key: "c" },
+  { view: "graph", title: "Who waits", key: "w" },
+  { view: "timers", title: "Timers", key: "t" },
+  { view: "playground", title: "Playground", key: "s" },
+] as const;
+
+const find = (selector: string) => document.querySelector<HTMLElement>(selector);
+const keys = new Map<string, { text: string; run: () => unknown }>([
+  ["/", { text: "Find a process or channel", run: () => find("#find")?.focus() }],
+  ["f", { text: "Filter the list", run: () => find("#filter")?.focus() }],
+  ["j", { text: "Next row; Enter opens it", run: () => move(1) }],
+  ["k", { text: "Previous row", run: () => move(-1) }],
+  ["x", { text: "Mark the row", run: () => find("tr:focus-within input")?.click() }],
+  ["?", { text: "Show the keys", run: showKeys }],
+]);
+for (const { view, title, key } of menu) keys.set(`g ${key}`, { text: title, run: () => location.assign(`#/${view}`) });
+
+function move(by: number): void {
+  const links = [...document.querySelectorAll<HTMLElement>("td:first-child a")];
+  links[links.findIndex((link) => link.matches("tr:focus-within a")) + by]?.focus();
+}
+
+export function showKeys(): void {
+  question.set({
+    title: "Keys",
+    text: <dl>{[...keys].map(([key, { text }]) => [<dt>{key}</dt>, <dd>{text}</dd>])}</dl>,
+  });
+}
+
+let previous = "";
+
+export function onKey(event: KeyboardEvent): void {
+  const { key, ctrlKey, metaKey, altKey } = event;
+  const field = find("textarea:focus, input:focus:not([type=checkbox])");
+  if (key === "Enter" && (ctrlKey || metaKey))
+    field?.closest("dialog, .columns")?.querySelector<HTMLElement>(".main")?.click();
+  if (ctrlKey || metaKey || altKey || find("dialog[open]")) return;
+  if (key === "Escape") field?.blur();
+  if (field) return;
+  const shortcut = keys.get(`${previous} ${key}`) ?? keys.get(key);
+  previous = key;
+  if (shortcut) event.preventDefault();
+  shortcut?.run();
+}

@@ -1,0 +1,123 @@
+/** The frame of the console: the side bar, the state of the connection, and the view that the address names. */
+import { render, type ComponentType } from "preact";
+import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
+import type { TokenOut } from "../src/select/inspect/answers.js";
+import { pace, refresh, useLive, type Get } from "./data/live.js";
+import { route } from "./data/route.js";
+import { logIndex, rights, signIn } from "./data/session.js";
+import { Summary, useNewSummary, useSummary } from "./data/summary.js";
+import { menu, onKey, showKeys } from "./keys.js";
+import { Overlay, question } from "./parts/dialog.js";
+import { Find } from "./parts/find.js";
+import { Icon } from "./parts/icon.js";
+import { Button, Head, Progress, Switch } from "./parts/page.js";
+import { moment, now, number } from "./parts/time.js";
+import { ChannelView } from "./views/channel.js";
+import { Channels } from "./views/channels.js";
+import { SignIn } from "./views/doors.js";
+import { WhoWaits } from "./views/graph.js";
+import { Overview } from "./views/overview.js";
+import { Playground } from "./views/playground.js";
+import { ProcessView } from "./views/process.js";
+import { Processes } from "./views/processes.js";
+import { Timers } from "./views/timers.js";
+
+const views = new Map<string, ComponentType<{ name: string }>>([
+  ["overview", Overview],
+  ["processes", Processes],
+  ["process", ProcessView],
+  ["channels", Channels],
+  ["channel", ChannelView],
+  ["graph", WhoWaits],
+  ["timers", Timers],
+  ["playground", Playground],
+]);
+
+/** A node that is cut off from the others still answers stale reads, but is not ready. */
+async function contact(get: Get): Promise<number> {
+  const isFirst = !rights.get();
+  rights.set(await get<TokenOut>("/token"));
+  if (!isFirst) await get("/readyz");
+  return Date.now();
+}
+
+function Console() {
+  const live = useLive(contact, pace.steady);
+  const isLost = live.error !== undefined;
+  useEffect(() => {
+    if (isLost) return refresh;
+    const timer = setInterval(() => now.set(Date.now()), 1000);
+    return () => clearInterval(timer);
+  }, [isLost]);
+  if (live.error?.status === 401) return <SignIn />;
+  return live.data ? <Frame lostAt={isLost && live.data} /> : <Progress of={live} />;
+}
+
+function Frame({ lostAt }: { lostAt: number | false }) {
+  const { view, name } = route.use();
+  const warning = lostAt && `No news from the cluster since ${moment(lostAt)}. What you see may have changed.`;
+  return (
+    <Summary.Provider value={useNewSummary()}>
+      <aside>
+        <a class="brand row" href="#/overview">
+          <img src="/console/icon.svg" alt="" width="18" /> slct
+        </a>
+        <Find />
+        <Menu current={view} />
+        <Foot isLive={!lostAt} />
+      </aside>
+      <main class="stack">
+        {warning && (
+          <p class="banner" role="alert">
+            {warning}
+          </p>
+        )}
+        <View key={`${view}/${name}`} view={view} name={name} />
+        <Overlay />
+      </main>
+    </Summary.Provider>
+  );
+}
+
+function View({ view, name }: { view: string; name: string }) {
+  const [error] = useErrorBoundary() as [Error?, unknown?];
+  useLayoutEffect(() => {
+    document.title = `${name || view} · slct`;
+    question.set(undefined);
+    scrollTo(0, 0);
+  }, []);
+  const Content = views.get(view);
+  return Content && !error ? <Content name={name} /> : <Head title="This page cannot be shown" text={error?.message} />;
+}
+
+function Menu({ current }: { current: string }) {
+  const { things, counts } = useSummary();
+  const links = menu.map(({ view, title }) => (
+    <a href={`#/${view}`} aria-current={view.startsWith(current) && "page"}>
+      <Icon of={view} /> {title}
+      {view === "overview" && things.length > 0 && <small class="bad">{things.length}</small>}
+      {view === "processes" && <small>{counts.data?.text()}</small>}
+    </a>
+  ));
+  return <nav>{links}</nav>;
+}
+
+function Foot({ isLive }: { isLive: boolean }) {
+  const [scheme, setScheme] = useState(localStorage.getItem("scheme") ?? "");
+  useLayoutEffect(() => {
+    document.documentElement.style.colorScheme = scheme;
+    localStorage.setItem("scheme", scheme);
+  }, [scheme]);
+  const [user, index] = [rights.use()?.Name, logIndex.use()];
+  return (
+    <footer class="row spread">
+      <small>{isLive ? `Live, log ${number(index)}` : "No connection"}</small>
+      <Button text="Keys" look="quiet" run={showKeys} />
+      <Switch options={{ "": "Auto", light: "Light", dark: "Dark" }} value={scheme} set={setScheme} />
+      {user && <Button text={`Sign out ${user}`} run={() => signIn("")} />}
+    </footer>
+  );
+}
+
+addEventListener("keydown", onKey);
+render(<Console />, document.body);

@@ -1,0 +1,74 @@
+/** Selects as Go code, JSON as a tree, and requests as commands. */
+import type { ComponentChild } from "preact";
+import { useState } from "preact/hooks";
+import type { CaseOut } from "../../api/answers.js";
+import { excerpt, membersOf } from "../data/json.js";
+import { token } from "../data/session.js";
+import { report } from "./dialog.js";
+import { Channel } from "./names.js";
+import { Button, Section } from "./page.js";
+import { moment, number } from "./time.js";
+
+export type Case = CaseOut & { readonly After?: string };
+
+export function caseCode({ Op, Chan, Data, At = 0, After }: Case): ComponentChild {
+  if (Op === 1) return ["<-", <Channel name={Chan} />];
+  if (Op === 2) return [<Channel name={Chan} />, ` <- ${excerpt(Data, 40)}`];
+  return Op === 3 && (After ? `<-after(${After})` : `<-at(${moment(At)})`);
+}
+
+type SelectProps = { id?: string; cases: readonly Case[]; won: number | undefined; notes?: ComponentChild[] };
+
+export function SelectCode({ id, cases, won, notes }: SelectProps) {
+  const line = (keyword: string, code: ComponentChild, note?: ComponentChild, look = "") => (
+    <div class={`row spread ${look}`}>
+      <code>
+        <span class="soft">{keyword}</span>
+        {code}
+      </code>
+      <small>{note}</small>
+    </div>
+  );
+  const look = (n: number) => (won === undefined ? "" : n === won ? "won" : "lost");
+  const lines = cases.map((one, n) =>
+    line(one.Op === 4 ? "default" : "case ", [caseCode(one), ":"], notes?.[n], look(n)),
+  );
+  return <div class="select">{[line("select", " {", id), lines, line("", "}")]}</div>;
+}
+
+const membersAtOnce = 50;
+const textLengthMax = 10_000;
+
+export function Tree({ value }: { value: unknown }) {
+  const [shown, setShown] = useState(membersAtOnce);
+  const members = membersOf(value);
+  if (members.length === 0) return excerpt(value, textLengthMax);
+  const more = <Button text={`${number(members.length - shown)} more`} look="quiet" run={() => setShown(2 * shown)} />;
+  const branches = members.slice(0, shown).map(([name, one]) => <Branch key={name} name={name} value={one} />);
+  return [branches, members.length > shown && more];
+}
+
+/** Its members are drawn only while it is open. */
+export function Branch({ name, value, brief }: { name: string; value: unknown; brief?: string | undefined }) {
+  const [isOpen, setOpen] = useState(false);
+  const label = <span class="soft">{name} </span>;
+  if (membersOf(value).length === 0) return <div>{[label, <Tree value={value} />]}</div>;
+  return (
+    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>{[label, brief ?? (isOpen || excerpt(value))]}</summary>
+      {isOpen && <Tree value={value} />}
+    </details>
+  );
+}
+
+export function Command({ title, method, path, body }: { title: string; method: string; path: string; body?: object }) {
+  const json = body ? ` \\\n  --json '${JSON.stringify(body).replaceAll("'", "'\\''")}'` : "";
+  const header = token && ' -H "Authorization: Bearer $SLCT_TOKEN"';
+  const text = `curl -X ${method} '${location.origin}${path}'${header}${json}`;
+  const copy = <Button text="Copy" look="quiet" run={() => report(navigator.clipboard.writeText(text), "Copied.")} />;
+  return (
+    <Section title={title} more={isSecureContext && copy}>
+      <pre>{text}</pre>
+    </Section>
+  );
+}

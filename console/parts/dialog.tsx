@@ -1,0 +1,68 @@
+/** The question before an action, and the message after it. */
+import type { ComponentChild } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { cell } from "../data/cell.js";
+import { refresh } from "../data/live.js";
+import { Button } from "./page.js";
+
+export interface Question {
+  readonly title: string;
+  readonly text: ComponentChild;
+  /** The first value of each field, by its label. */
+  readonly fields?: Record<string, string>;
+  /** Gets the values of the fields. The first word of the title is on its button. */
+  readonly run?: (...values: string[]) => Promise<unknown>;
+}
+
+export const question = cell<Question | undefined>(undefined);
+export const toast = cell("");
+const toastMs = 6000;
+
+/** Reports how an action without a question has ended. */
+export async function report(action: Promise<unknown>, done: string): Promise<void> {
+  toast.set(await action.then(() => done).catch((error: Error) => error.message));
+  refresh();
+}
+
+export function Overlay() {
+  const [asked, message] = [question.use(), toast.use()];
+  useEffect(() => {
+    const timer = setTimeout(() => toast.set(""), toastMs);
+    return () => clearTimeout(timer);
+  }, [message]);
+  return [asked && <Dialog key={asked} {...asked} />, <output class="toast">{message}</output>];
+}
+
+function Dialog({ title, text, fields = {}, run }: Question) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [{ isBusy, problem }, setState] = useState({ isBusy: false, problem: "" });
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const close = () => dialog.current?.close();
+  async function submit() {
+    if (isBusy) return;
+    setState({ isBusy: true, problem: "" });
+    try {
+      await run?.(...[...(dialog.current?.querySelectorAll("textarea") ?? [])].map(({ value }) => value));
+      close();
+    } catch (error) {
+      setState({ isBusy: false, problem: (error as Error).message });
+    }
+    refresh();
+  }
+  return (
+    <dialog ref={dialog} class="box" aria-label={title} aria-busy={isBusy}>
+      <h1>{title}</h1>
+      <div class="soft">{text}</div>
+      {Object.entries(fields).map(([label, value]) => (
+        <label>
+          {label} <textarea defaultValue={value} spellcheck={false} />
+        </label>
+      ))}
+      {problem && <p role="alert">{problem}</p>}
+      <div class="row">
+        <Button text={run ? "Not now" : "Close"} run={close} />
+        {run && <Button text={title.replace(/ .*/s, "")} look="main" run={submit} />}
+      </div>
+    </dialog>
+  );
+}

@@ -1,0 +1,64 @@
+/** What views are made of: title, sections, buttons, and the look of a read without data. */
+import type { ComponentChildren as Children } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { refresh, type Live } from "../data/live.js";
+
+/** A new view puts the focus on its title. */
+export function Head({ title, text, children }: { title: Children; text?: Children; children?: Children }) {
+  const heading = useRef<HTMLHeadingElement>(null);
+  useLayoutEffect(() => heading.current?.focus(), []);
+  return (
+    <header class="row">
+      <div class="grow">
+        <h1 ref={heading} tabIndex={-1}>
+          {title}
+        </h1>
+        <p class="soft">{text}</p>
+      </div>
+      {children}
+    </header>
+  );
+}
+
+export const Section = ({ title, more, children }: { title: string; more?: Children; children: Children }) => (
+  <section aria-label={title}>
+    <div class="row spread">
+      <h2>{title}</h2>
+      <small>{more}</small>
+    </div>
+    <div class="box">{children}</div>
+  </section>
+);
+
+type ButtonProps = { text: string; run: () => unknown; look?: "main" | "quiet" | "news"; pressed?: boolean };
+export const Button = ({ text, run, look, pressed }: ButtonProps) => (
+  <button type="button" class={look} aria-pressed={pressed} onClick={() => void run()}>
+    {text}
+  </button>
+);
+
+export const Link = ({ text, to, look }: { text: string; to: string; look?: "button" }) => (
+  <a class={look} href={to}>
+    {text}
+  </a>
+);
+
+/** `options` has the label of each value. */
+export const Switch = (props: { options: Record<string, string>; value: string; set: (value: string) => void }) => (
+  <span class="switch">
+    {Object.entries(props.options).map(([value, text]) => (
+      <Button text={text} look="quiet" pressed={value === props.value} run={() => props.set(value)} />
+    ))}
+  </span>
+);
+
+/** A grey line until the data is there, or the error. The banner reports a lost connection. */
+export function Progress({ of: { data, error } }: { of: Live<unknown> }) {
+  if (!error || (data && !error.status)) return data ? null : <div class="loading" aria-busy />;
+  return (
+    <p class="nothing" role="alert">
+      Reading failed: {error.message} ({error.code}). Nothing was changed.
+      <Button text="Try again" run={refresh} />
+    </p>
+  );
+}

@@ -1,0 +1,118 @@
+/** One channel: senders, places and receivers, and what has passed through it. */
+import type { ChannelOut } from "../../api/answers.js";
+import { isSlctError } from "../../sdk/client.js";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../src/select/inspect/answers.js";
+import { pace, useLive, type Get } from "../data/live.js";
+import { searchUrl } from "../data/route.js";
+import { channelPath, mayWrite } from "../data/session.js";
+import { useFinding } from "../data/summary.js";
+import { askToClose, askToReceive, askToSend } from "../parts/actions.js";
+import { Bars } from "../parts/bars.js";
+import { question } from "../parts/dialog.js";
+import { Nobody, Party } from "../parts/names.js";
+import { Button, Head, Link, Progress, Section } from "../parts/page.js";
+import { Table, type Columns } from "../parts/table.js";
+import { Age, duration, hourMs, minuteMs, moment, number } from "../parts/time.js";
+import { describe } from "./channels.js";
+
+const shownMax = 12;
+
+async function load(get: Get, Chan: string) {
+  const path = channelPath(Chan);
+  const chan = await get<ChannelOut>(path).catch((error: unknown): ChannelOut => {
+    if (!isSlctError(error, "not_found")) throw error;
+    return { Chan, Buffer: 0, Values: 0, Senders: 0, Receivers: 0, Closed: false, OldestWaiter: null };
+  });
+  const [traffic, queues, buffer] = await Promise.all([
+    get<TrafficOut>(`${path}/traffic`),
+    chan.OldestWaiter ? get<WaitersOut>(`${path}/waiters`, { limit: shownMax }) : { Waiters: [] },
+    chan.Values ? get<ValuesOut>(`${path}/values`, { limit: shownMax }) : { Values: [] },
+  ]);
+  return { chan, traffic, waiters: queues.Waiters, values: buffer.Values };
+}
+type Loaded = Awaited<ReturnType<typeof load>>;
+
+export function ChannelView({ name }: { name: string }) {
+  const live = useLive((get) => load(get, name), pace.steady);
+  const { data } = live;
+  const isStuck = useFinding(({ Chan }) => Chan === name);
+  const mayChange = mayWrite(name) && !data?.chan.Closed;
+  return (
+    <>
+      <Head title={<span class="chan">{name}</span>} text={data && describe(data.chan)}>
+        {mayChange && <Button text="Send…" run={() => askToSend(name)} />}
+        {mayWrite(name) && <Button text="Receive…" run={() => askToReceive(name)} />}
+        {mayChange && <Button text="Close…" run={() => askToClose(name)} />}
+      </Head>
+      <Progress of={live} />
+      <div class={`meeting ${isStuck ? "stuck" : ""}`}>
+        {data && [queue(data, "Senders"), places(data), queue(data, "Receivers")]}
+      </div>
+      {data && <Traffic {...data.traffic} />}
+    </>
+  );
+}
+
+function queue({ chan, waiters, traffic }: Loaded, side: "Senders" | "Receivers") {
+  const shown = waiters.filter(({ Op }) => Op === (side === "Senders" ? "send" : "recv"));
+  const more = chan[side] - shown.length;
+  return (
+    <Section title={side} more={number(chan[side])}>
+      {shown.map(({ Who, Since }) => (
+        <div class="row spread boxed">
+          <Party who={Who} /> <Age at={Since} />
+        </div>
+      ))}
+      {more > 0 && <Link text={`and ${number(more)} more`} to={searchUrl("processes", `<-${chan.Chan}`)} />}
+      {chan[side] === 0 && (
+        <div class="boxed">
+          <Nobody text="Nobody waits on this side" />
+        </div>
+      )}
+      {traffic[side].length > 0 && (
+        <small class="row">
+          So far:{" "}
+          {traffic[side].map((who) => (
+            <Party who={who} />
+          ))}
+        </small>
+      )}
+    </Section>
+  );
+}
+
+function places({ chan: { Buffer, Values }, values }: Loaded) {
+  const slots = Array.from({ length: Math.min(Buffer, shownMax) }, (_, n) => {
+    const { Text, Bytes = 0 } = values[n] ?? {};
+    const open = () => question.set({ title: `Value ${n + 1}, ${number(Bytes)} bytes`, text: <pre>{Text}</pre> });
+    return Text ? <Button text={Text} run={open} /> : <span />;
+  });
+  return (
+    <Section title="Places" more={Buffer ? `${number(Values)} of ${number(Buffer)} taken` : "none"}>
+      {Buffer ? <div class="slots">{slots}</div> : <p class="soft">Values go straight from sender to receiver.</p>}
+    </Section>
+  );
+}
+
+const handOverColumns: Columns<TrafficOut["HandOvers"][number]> = {
+  From: ({ From }) => From && <Party who={From} />,
+  To: ({ To }) => <Party who={To} />,
+  Ago: ({ At }) => <Age at={At} />,
+  Waited: ({ WaitedMs }) => duration(WaitedMs),
+};
+
+const Traffic = ({ HandOvers, Minutes, KnownSince }: TrafficOut) => (
+  <div class="columns">
+    <Section title="Hand-overs">
+      <Table columns={handOverColumns} items={HandOvers} empty={`None since ${moment(KnownSince)}.`} />
+    </Section>
+    <Section title="Sent per minute">
+      <Bars
+        points={Minutes.map(({ At, Sent }) => [At, Sent])}
+        from={Date.now() - hourMs}
+        stepMs={minuteMs}
+        steps={60}
+      />
+    </Section>
+  </div>
+);

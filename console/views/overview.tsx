@@ -1,0 +1,136 @@
+/** Whether anything needs a person, and how the cluster does. */
+import { useRef } from "preact/hooks";
+import type { ClusterOut, NodeOut } from "../../api/answers.js";
+import type { FindingOut } from "../../src/select/inspect/answers.js";
+import { pace, useLive } from "../data/live.js";
+import { channelUrl, processUrl } from "../data/route.js";
+import { mayWrite, rights } from "../data/session.js";
+import { useSummary } from "../data/summary.js";
+import { Bars } from "../parts/bars.js";
+import { Icon } from "../parts/icon.js";
+import { Channel, Nobody, Process, WaitLine } from "../parts/names.js";
+import { Head, Link, Progress, Section } from "../parts/page.js";
+import { Coverage, Strip } from "../parts/status.js";
+import { Table, type Columns } from "../parts/table.js";
+import { Age, count, hourMs, minuteMs, number } from "../parts/time.js";
+import { FirstSteps } from "./doors.js";
+import { timerColumns, useTimers } from "./timers.js";
+
+const thingsMax = 20;
+const namesMax = 3;
+
+export function Overview() {
+  const { counts, findings, things } = useSummary();
+  const nodes = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data?.Nodes;
+  const { next } = useTimers(3);
+  const troubles = nodes?.flatMap(troublesOf) ?? [];
+  const needs = things.length + troubles.length;
+  const isNew = counts.data?.total === 0 && mayWrite("");
+  // The second and third step are still needed after the first.
+  const wasNew = (useRef(false).current ||= isNew);
+  const calm = isNew
+    ? "Ready for the first process"
+    : findings.data?.rest.length
+      ? "Nothing found so far"
+      : "Nothing needs you";
+  const title = needs > 0 ? count(needs, "thing needs you", "things need you") : calm;
+  const started = counts.data?.minutes.map(({ At, Started }) => [At, Started] as const) ?? [];
+  return (
+    <>
+      <Head
+        title={findings.data ? title : "Overview"}
+        text={
+          isNew
+            ? "Three lines, in any terminal. This page follows along."
+            : "Waiting is normal. Only what is stuck appears here."
+        }
+      />
+      <div class="box stuck">
+        {troubles.map((text) => (
+          <p class="finding bad">{text}</p>
+        ))}
+        {things.slice(0, thingsMax).map(finding)}
+        {things.length > thingsMax && <p class="finding">The command slct findings lists the others.</p>}
+      </div>
+      <Coverage />
+      {wasNew && <FirstSteps />}
+      <Section title="Processes" more={<Link text="All processes" to="#/processes?status=" />}>
+        {counts.error?.status ? <Progress of={counts} /> : <Strip counts={counts.data} />}
+      </Section>
+      <div class="columns">
+        {started.length > 0 && (
+          <Section title="Started per minute">
+            <Bars points={started} from={Date.now() - hourMs} stepMs={minuteMs} steps={60} />
+          </Section>
+        )}
+        <Section title="Next timers" more={<Link text="All timers" to="#/timers" />}>
+          <Table
+            columns={{ Process: timerColumns.Process, In: timerColumns.In }}
+            items={next}
+            empty="No timer is set."
+          />
+        </Section>
+      </div>
+      {nodes && (
+        <Section title="Nodes">
+          <Table columns={nodeColumns} items={nodes} />
+        </Section>
+      )}
+    </>
+  );
+}
+
+const troublesOf = ({ ID, Reachable, Alarms }: NodeOut) =>
+  Reachable
+    ? Alarms.map(({ Kind, About }) => `Node ${ID} has the alarm ${Kind}: ${About}`)
+    : `Node ${ID} does not answer.`;
+
+const nodeColumns: Columns<NodeOut> = {
+  Node: ({ ID }) => ID,
+  Role: ({ Role, Reachable }) => (Reachable ? Role : <span class="bad">no answer</span>),
+  Log: ({ AppliedIndex }) => number(AppliedIndex),
+  Version: ({ Version }) => Version,
+  "Disk free": ({ DiskFreeBytes: bytes }) => (bytes === undefined ? "–" : `${(bytes / 1e9).toFixed(1)} GB`),
+};
+
+function finding(one: FindingOut) {
+  const { text, line, url = processUrl(one.Members[0] ?? "") } = explain(one);
+  return (
+    <div class="finding row">
+      <div class="grow">
+        <p>
+          <span class="bad">
+            <Icon of={one.Kind} />
+          </span>{" "}
+          <b>{text}</b> {one.Error}
+        </p>
+        <WaitLine parts={line} />
+      </div>
+      <Age at={one.Since} />
+      <Link text="See why" to={url} look="button" />
+    </div>
+  );
+}
+
+function explain({ Kind, Members, Chan = "" }: FindingOut) {
+  const names = Members.map((id) => <Process id={id} />);
+  const some = [names.slice(0, namesMax), names.length > namesMax && <small>and more</small>];
+  const processes = (one: string, many: string) =>
+    names.length === 1 ? `${Members[0]} ${one}` : `${number(names.length)} processes ${many}`;
+  switch (Kind) {
+    case "circle": {
+      const line = [...names.flatMap((name) => [name, "waits for"]), names[0]];
+      return { text: processes("waits for itself.", "wait for each other."), line };
+    }
+    case "orphan": {
+      const line = [names[0], "waits at", <Channel name={Chan} />, "served by", <Nobody text="nobody known" />];
+      return { text: `${processes("waits", "wait")}, and nobody is on the other side.`, line };
+    }
+    case "full": {
+      const line = [some, names[0] && "sending to", <Channel name={Chan} />];
+      return { text: "A channel is full and nobody takes from it.", line, url: channelUrl(Chan) };
+    }
+    case "failed":
+      return { text: `${processes("has", "have")} failed.`, line: some };
+  }
+}

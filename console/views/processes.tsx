@@ -1,0 +1,90 @@
+/** The list of processes, with counts, a filter, and actions on marked rows. */
+import { useState } from "preact/hooks";
+import type { StateOut } from "../../api/answers.js";
+import { cancelChannel } from "../../sdk/client/names.js";
+import { excerpt } from "../data/json.js";
+import { pace, startAt, useLive } from "../data/live.js";
+import { route } from "../data/route.js";
+import { mayWrite } from "../data/session.js";
+import { readCounts, useFinding, useSummary } from "../data/summary.js";
+import { Actions } from "../parts/actions.js";
+import { caseCode } from "../parts/code.js";
+import { Process } from "../parts/names.js";
+import { Button, Head } from "../parts/page.js";
+import { brief, Strip } from "../parts/status.js";
+import { Filter, List, noMatch, type Columns } from "../parts/table.js";
+import { Age, Countdown } from "../parts/time.js";
+
+const casesMax = 3;
+const orders = { id: "by name", oldest: "longest wait first", newest: "latest change first" };
+
+function filterOf(text: string): { prefix?: string; label?: string; chan?: string } {
+  if (/^<-./.test(text)) return { chan: text.slice(2) };
+  return text.includes("=") ? { label: text } : { prefix: text };
+}
+
+export function Processes() {
+  const { q = "", status = q ? "" : "waiting" } = route.use().query;
+  const filter = filterOf(q);
+  const order = filter.prefix || filter.chan ? "id" : ["", "done", "failed"].includes(status) ? "newest" : "oldest";
+  const query = { ...filter, order, status: status || undefined };
+  const source = { path: "/state", member: "States", query, from: startAt(filter.prefix) };
+  const matching = useLive((get) => readCounts(get, filter), q && !filter.chan ? pace.steady : pace.off, q);
+  const all = useSummary().counts;
+  const counts = filter.chan ? undefined : (q ? matching : all).data;
+  const title = counts ? `${counts.text()} ${counts.total === 1 ? "process" : "processes"}` : "Processes";
+
+  const [marked, setMarked] = useState<StateOut[]>([]);
+  const unmark = (state: StateOut) => setMarked((states) => states.filter(({ ID }) => ID !== state.ID));
+  function name(state: StateOut) {
+    const isMarked = marked.some(({ ID }) => ID === state.ID);
+    const toggle = () => (isMarked ? unmark(state) : setMarked((states) => [...states, state]));
+    const mark = <input type="checkbox" aria-label={`Mark ${state.ID}`} checked={isMarked} onChange={toggle} />;
+    return [mayWrite(state.ID) && mark, <Process id={state.ID} status={state.Status} />];
+  }
+  const bar = [
+    <Actions states={marked} onEach={unmark} />,
+    <Button text="Mark this page" look="quiet" run={markPage} />,
+    <Button text="Unmark" look="quiet" run={() => setMarked([])} />,
+  ];
+  return (
+    <>
+      <Head title={title} text={`${status ? `The ${status} ones` : "All"}, ${orders[order]}.`} />
+      <div class="row">
+        <Filter hint="Beginning of a name, label=value, or <-channel" />
+        <div class="box">
+          <Strip counts={counts} q={q} current={status} />
+        </div>
+      </div>
+      {marked.length > 0 && <div class="marked row">{bar}</div>}
+      <div class="box">
+        <List columns={{ Process: name, ...columns }} source={source} keyOf={({ ID }) => ID} empty={noMatch} />
+      </div>
+    </>
+  );
+}
+
+function markPage(): void {
+  for (const box of document.querySelectorAll<HTMLElement>("tbody:has(:checked) input:not(:checked)")) box.click();
+}
+
+const openCases = ({ ID, Selects }: StateOut) =>
+  Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases)).filter(({ Chan }) => Chan !== cancelChannel(ID));
+
+const columns: Columns<StateOut> = {
+  "Waits on": (state) => <Situation state={state} />,
+  For: ({ UpdatedAt }) => <Age at={UpdatedAt} />,
+  "Next timer": (state) => {
+    const at = Math.min(...openCases(state).map(({ At = Infinity }) => At));
+    return at < Infinity ? <Countdown at={at} /> : "–";
+  },
+};
+
+function Situation({ state }: { state: StateOut }) {
+  const { ID, Status, LastError, PausedReason, Vars } = state;
+  const finding = useFinding(({ Members }) => Members.includes(ID));
+  const other = Status === "pending" ? "a worker" : (finding?.Error ?? LastError ?? PausedReason);
+  if (Status !== "waiting") return <span class="soft">{other ?? (Vars ? excerpt(Vars) : "–")}</span>;
+  const cases = openCases(state).map((one, n) => [n > 0 && " or ", <code>{caseCode(one)}</code>]);
+  return [cases.slice(0, casesMax), cases.length > casesMax && " …", finding && brief(finding)];
+}

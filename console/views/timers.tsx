@@ -1,0 +1,86 @@
+/** What fires next: timers and schedules. */
+import type { StateOut } from "../../api/answers.js";
+import { schedules, type Timetable } from "../../sdk/schedules.js";
+import type { TimerOut } from "../../src/select/inspect/answers.js";
+import { excerpt } from "../data/json.js";
+import { pace, readList, startAt, useLive } from "../data/live.js";
+import { inNamespace, mayWrite, scopes } from "../data/session.js";
+import { Bars } from "../parts/bars.js";
+import { report } from "../parts/dialog.js";
+import { Process } from "../parts/names.js";
+import { Button, Head, Section } from "../parts/page.js";
+import { List, type Columns } from "../parts/table.js";
+import { Countdown, hourMs, moment, number } from "../parts/time.js";
+
+const timers = { path: "/timers", member: "Timers" };
+const chartedMax = 500;
+const schedulePrefix = "slct.schedule/";
+const reasons = {
+  time: "select",
+  notBefore: "a late case of",
+  lease: "the end of its lease",
+  delay: "its next attempt",
+};
+
+export const timerColumns = {
+  Process: ({ ID }) => <Process id={ID} />,
+  "Wakes for": ({ Kind, Select = "" }) => `${reasons[Kind]} ${Select}`,
+  In: ({ At }) => <Countdown at={At} />,
+  At: ({ At }) => moment(At),
+} satisfies Columns<TimerOut>;
+
+export function useTimers(limit: number) {
+  const { data } = useLive((get) => readList<TimerOut>(get, { ...timers, limit }, 1), pace.steady);
+  return { next: data?.items.toSorted((a, b) => a.At - b.At).slice(0, limit), hasMore: !!data?.rest.length };
+}
+
+const scheduleColumns: Columns<StateOut> = {
+  Schedule: ({ ID }) => <Process id={ID} />,
+  Starts: ({ Vars: { process, times } = {} }) => {
+    const { cron, every, timeZone = "UTC" } = (times ?? {}) as Timetable;
+    return `${excerpt(process)} ${cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`}`.replaceAll(
+      '"',
+      "",
+    );
+  },
+  In: ({ Vars: { next } = {} }) =>
+    typeof next === "string" && Date.parse(next) ? <Countdown at={Date.parse(next)} /> : "paused",
+  Actions: ({ ID, Vars: { paused } = {} }) => {
+    const button = (text: string, verb: "trigger" | "pause" | "resume") => {
+      const { client, id } = inNamespace(ID);
+      const run = () => report(schedules(client)[verb](id.slice(schedulePrefix.length)), `${text}: done.`);
+      return <Button text={text} look="quiet" run={run} />;
+    };
+    return (
+      mayWrite(ID) && [button("Run now", "trigger"), paused ? button("Resume", "resume") : button("Pause", "pause")]
+    );
+  },
+};
+
+export function Timers() {
+  const { next, hasMore } = useTimers(chartedMax);
+  const first = next?.[0] && ["The next timer fires in ", <Countdown at={next[0].At} />];
+  const namespaces = new Set(scopes().map((prefix) => /^[\w.-]+:/.exec(prefix)?.[0] ?? ""));
+  const plans = {
+    path: "/state",
+    member: "States",
+    from: [...namespaces].flatMap((one) => startAt(one + schedulePrefix)),
+  };
+  return (
+    <>
+      <Head title={first ?? "Timers"} text="Time cases, ends of leases, and next attempts." />
+      <Section
+        title="Per hour"
+        more={hasMore ? `only the next ${number(next?.length ?? 0)} timers` : "the next 24 hours"}
+      >
+        <Bars points={next?.map(({ At }) => [At, 1]) ?? []} from={Date.now()} stepMs={hourMs} steps={24} />
+      </Section>
+      <Section title="Schedules">
+        <List columns={scheduleColumns} source={plans} keyOf={({ ID }) => ID} empty="No schedule is set." />
+      </Section>
+      <Section title="In order">
+        <List<TimerOut> columns={timerColumns} source={timers} keyOf={JSON.stringify} empty="No timer is set." />
+      </Section>
+    </>
+  );
+}

@@ -1,0 +1,234 @@
+import axe from "axe-core";
+import type { Page } from "playwright-core";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { createClient } from "../../../sdk/client.js";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
+import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { hasChromium } from "../clients/chromium.js";
+import { receiving, sending, stage } from "./scene.js";
+import { go, press, see, withConsole } from "./visit.js";
+
+describe.skipIf(!hasChromium)("the console (needs chromium)", () => {
+  const { visit, client, cluster } = withConsole();
+  beforeAll(() => stage(client()));
+
+  function work(processes: NonNullable<WorkerOptions["processes"]>, through = client()) {
+    const running = worker({ client: through, processes, warn: () => undefined });
+    onTestFinished(() => running.stop());
+  }
+
+  async function send(page: Page, button: RegExp, value: string) {
+    await page.getByRole("button", { name: button }).click();
+    await page.getByLabel("Value, as JSON").fill(value);
+    await press(page, "Send");
+  }
+
+  test("finds an order, tells why it waits, sends what is missing, and shows its end", async () => {
+    const order = process("order", { version: 1 }, async (p) => {
+      await p.step("reserve", () => "shelf 4");
+      return [await p.recv("approval"), await p.promise(), await p.inbox("address")];
+    });
+    work([order]);
+    const started = await client().start(order, null, { id: "订单 50%+?" });
+    const page = await visit("overview");
+    await page.getByLabel("Find").fill("order/");
+    await page.getByRole("search").getByText(started.id, { exact: true }).click();
+    await see(page, "for a value from approval. Nobody has sent one so far.");
+    await see(page, "case <-approval:", "Selects");
+    await see(page, "shelf 4", "Journal");
+    await send(page, /Send to approval/, "yes");
+    await see(page, "not valid JSON");
+    await press(page, "Not now");
+    await send(page, /Send to approval/, '"yes"');
+    await send(page, /Send to .*\/p\//, "7");
+    await send(page, /Send to .*address/, '"Oslo"');
+    await see(page, "Is done.");
+    await see(page, "Oslo", "Result");
+    expect(await client().result(started)).toEqual(["yes", 7, "Oslo"]);
+  });
+
+  test("retries, pauses, resumes and cancels a process of a namespace", async () => {
+    let isBroken = true;
+    const charge = process("charge", { version: 1 }, (p) =>
+      p.step("card", () => {
+        if (isBroken) throw new Failure("card declined");
+      }),
+    );
+    const pay = process("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.recv("receipt")]);
+    const shop = createClient({ endpoints: cluster().member("n1").api, namespace: "shop" });
+    work([pay, charge], shop);
+    const started = await shop.start(pay, null, { id: "1" });
+    const page = await visit("process/shop:pay/1");
+    await see(page, /Has failed.*card declined/);
+    isBroken = false;
+    await press(page, "Retry");
+    await see(page, "for a value from shop:receipt");
+    await press(page, "Pause");
+    await see(page, "Was paused");
+    for (const button of ["Resume", "Cancel…", "Cancel"]) await press(page, button);
+    await see(page, "Was cancelled.");
+    await expect(shop.result(started)).rejects.toMatchObject({ code: "cancelled" });
+  });
+
+  test("runs and pauses a schedule", async () => {
+    const report = process("report", { version: 1 }, (p) => p.sleep(0));
+    work([report, ...scheduler.processes]);
+    await schedules(client()).set("yearly", report, null, { cron: "0 2 1 7 *" });
+    const page = await visit("timers");
+    await see(page, "report at 0 2 1 7 * in UTC", "Schedules");
+    await press(page, "Run now");
+    await press(page, "Pause");
+    await see(page, "paused", "Schedules");
+    await go(page, "processes?q=report/");
+    await see(page, "report/yearly-");
+  });
+
+  test("keeps numbers as they were written, through a channel and the playground", async () => {
+    const value = '{"__proto__":1.0,"pi":3.14159265358979323846}';
+    const page = await visit("channels");
+    await press(page, "Make a channel…");
+    await page.getByLabel("Name").fill("exact");
+    await press(page, "Make");
+    await page.getByRole("link", { name: "exact" }).click();
+    await send(page, /Send…/, value);
+    await see(page, value, "Places");
+    await go(page, "playground");
+    await page.getByLabel("Select").fill("recv exact\nsend nobody 2.50\ndefault");
+    await see(page, '"Data":2.50', "Request");
+    await page.keyboard.press("Control+Enter");
+    await see(page, '"__proto__": 1.0, "pi": 3.14159265358979323846', "Answer");
+    await go(page, "channel/exact");
+    for (const button of ["Close…", "Close", "Receive…", "Receive"]) await press(page, button);
+    await see(page, "It is closed true");
+  });
+
+  test("works by keyboard", async () => {
+    const page = await visit("overview");
+    await see(page, "need you");
+    await page.keyboard.type("gp");
+    await page.locator("h1:focus", { hasText: "processes" }).waitFor();
+    await page.keyboard.type("fcart-");
+    await see(page, /9 processes All, by name.*cart-9/);
+    await page.keyboard.press("Escape");
+    await page.keyboard.type("jxjjxk");
+    await page.getByText("Pause 2 processes…").press("Enter");
+    await see(page, "Not now");
+    for (const key of ["Tab", "Enter"]) await page.keyboard.press(key);
+    await see(page, "Paused 2");
+    const { States } = await client().listStates({ prefix: "cart-", status: "paused" });
+    expect(States.map(({ ID }) => ID)).toEqual(["cart-1", "cart-3"]);
+    await page.keyboard.type("j\n");
+    await page.locator("h1:focus", { hasText: "cart-1" }).waitFor();
+    await page.keyboard.type("?");
+    await see(page, "Mark the row");
+  });
+
+  const views = {
+    overview: "3 processes wait for each other",
+    "processes?q=team=sales": /1 process .*expense-318 <-approved-318 No partner/,
+    "process/refunds": "Waits in a circle of 3",
+    channels: "resize Full. 4 senders wait.",
+    "channel/resize": /upload-6.*4 of 4 taken "photo-2".*upload-1 resizer/,
+    graph: /Circle of 3.*No partner.*Nobody receives.*cart-\*/,
+    timers: "cart-2 select remind",
+    playground: "case <-greetings:",
+  };
+
+  test.each([
+    ["light", 1440],
+    ["dark", 390],
+  ] as const)("every view has its data and passes axe: %s, %i pixels", async (colorScheme, width) => {
+    const page = await visit("overview");
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 900 });
+    await page.evaluate(axe.source);
+    for (const [view, text] of Object.entries(views)) {
+      await go(page, view);
+      await see(page, text);
+      const violations = "axe.run().then((all) => all.violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`))";
+      expect.soft(await page.evaluate(violations), view).toEqual([]);
+      expect.soft(await page.evaluate("document.documentElement.scrollWidth"), view).toBe(width);
+    }
+  });
+
+  test("shows markup in every field as text", async () => {
+    const markup = (field: string) => `<img src=x onerror=${field}()>`;
+    const pair = (field: string) => ({ [markup(`${field}Name`)]: markup(field) });
+    const [id, chan] = [markup("id"), markup("chan")];
+    const api = createClient({ endpoints: cluster().member("n1").api, headers: { "slct-worker": markup("worker") } });
+    await api.makeChannel(chan, 1);
+    await api.send(chan, markup("value"));
+    await api.putState(markup("sender"), sending(chan, ""));
+    await api.putState(id, {
+      ...{ Data: pair("data"), Vars: pair("vars"), Labels: { "<img>": markup("label") } },
+      Callback: { Type: 1, URI: `${cluster().member("n1").api}/<img/src=x/onerror=uri()>` },
+      Journal: { Add: [{ is: markup("step") }] },
+      Selects: [
+        {
+          ID: markup("select"),
+          Cases: [
+            { Op: 2, Chan: chan, Data: markup("sent") },
+            { Op: 3, After: "1h" },
+          ],
+        },
+      ],
+    });
+    const { Lock: lock = "" } = await api.takeLock(id);
+    await api.extendLock(id, { lock, for: "10m", details: markup("details") });
+    await api.unlockState(id, lock);
+    await api.pauseState(id, markup("reason"));
+    await api.putState("broken", { Failed: true, Data: { result: { error: { message: markup("error") } } } });
+    await api.putState(`slct.schedule/${markup("plan")}`, {
+      Vars: { process: markup("process"), times: { cron: markup("cron") } },
+    });
+    const fields = {
+      [`process/${id}`]: "id chan data dataName vars varsName label step select sent worker details reason",
+      [`channel/${chan}`]: "id chan value",
+      [`process/${markup("unknown")}`]: "unknown",
+      [`playground?cases=${markup("case")}`]: "case",
+      "processes?q=<img": "id chan reason",
+      ...{ overview: "error chan", channels: "chan", graph: "sender chan", timers: "id select plan process cron" },
+    };
+    const page = await visit("overview");
+    await page.getByLabel("Find").fill(id);
+    for (const [view, names] of Object.entries(fields)) {
+      await go(page, view);
+      for (const name of names.split(" ")) await see(page, markup(name));
+      expect(await page.locator("img:not(.brand img)").count(), view).toBe(0);
+    }
+  });
+
+  test("scrolls through a long list, and draws only the pages in sight", async () => {
+    const Spawn = Array.from({ length: 600 }, (_, n) => ({ ID: `row-${1000 + n}` }));
+    await client().putState("rows", { Spawn });
+    const page = await visit("processes?q=row-");
+    await see(page, "600 processes");
+    for (let last = 1099; last < 1600; last += 100) await page.getByText(`row-${last}`).scrollIntoViewIfNeeded();
+    await expect.poll(() => page.getByRole("checkbox").count(), { timeout: 30_000 }).toBeLessThanOrEqual(200);
+    await page.locator("h1").scrollIntoViewIfNeeded();
+    await see(page, "row-1000");
+  });
+
+  test("moves no row under the pointer, and changes a whole page", async () => {
+    await client().putState("line-2", {});
+    const page = await visit("processes?q=line-");
+    await page.getByLabel("Mark line-2").check();
+    await client().putState("line-1", {});
+    await see(page, /Next timer line-2.*Show 1 new/);
+    await press(page, "Show 1 new");
+    await see(page, /line-1.*line-2/);
+    for (const button of ["Mark this page", "Delete 2 processes…", "Delete"]) await press(page, button);
+    await see(page, "0 processes");
+  });
+
+  test("keeps what it shows while the node is down, and goes on afterwards", async () => {
+    await client().putState("patient", receiving("news"));
+    const page = await visit("process/patient");
+    await see(page, "for a value from news");
+    await cluster().kill("n1", "SIGKILL");
+    await see(page, /No news from the cluster.*for a value from news/);
+    await cluster().start("n1");
+    await client().send("news", 1);
+    await see(page, /Live.*no worker has taken it/);
+  });
+});

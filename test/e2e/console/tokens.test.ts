@@ -1,0 +1,48 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { hashOf } from "../../../api/access/tokens.js";
+import { hasChromium } from "../clients/chromium.js";
+import { stage } from "./scene.js";
+import { go, press, see, withConsole } from "./visit.js";
+
+describe.skipIf(!hasChromium)("the console with tokens (needs chromium)", () => {
+  let dir: string;
+  afterAll(() => rmSync(dir, { recursive: true }));
+  const { visit, client } = withConsole(() => {
+    dir = mkdtempSync(join(tmpdir(), "slct-console-"));
+    const lines = [`ops admin ${hashOf("all")}`, `desk read cart- cart-1 approved- write expense- ${hashOf("some")}`];
+    writeFileSync(join(dir, "tokens"), lines.join("\n"));
+    process.env["SLCT_TOKEN"] = "all";
+    return ["--tokens-file", join(dir, "tokens")];
+  });
+
+  test("asks for a token, and shows only what that may read and do", async () => {
+    const page = await visit("overview");
+    async function signIn(token: string) {
+      await page.getByLabel("Token").fill(token);
+      await Promise.all([page.waitForEvent("load"), press(page, "Sign in")]);
+    }
+    await signIn("wrong");
+    await see(page, "does not know this token");
+    await signIn("all");
+    await see(page, "Ready for the first process");
+    await stage(client());
+    await press(page, "Sign out ops");
+    await signIn("some");
+    await see(page, "1 thing needs you");
+    await go(page, "processes");
+    await see(page, /10 processes.*cart-9.*expense-318/);
+    expect(await page.getByRole("checkbox").count()).toBe(1);
+    const buttons = () => page.getByRole("main").getByRole("button").allInnerTexts();
+    await go(page, "process/expense-318");
+    await see(page, "for a value from approved-318");
+    expect(await buttons()).toEqual(["Pause", "Delete…"]);
+    await go(page, "process/cart-1");
+    await see(page, "a hidden channel");
+    expect(await buttons()).toEqual([]);
+    await go(page, "process/ledger");
+    await see(page, "(forbidden)");
+  });
+});
