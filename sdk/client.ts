@@ -53,7 +53,7 @@ export type { Completion, JournalEntry, LoopFrame, ProcessHeaders, ProcessRef } 
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
 export type { TellOptions, Topic } from "./client/inboxes.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
-export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
+export type { RetryRunOptions } from "./client/retries.js";
 export type { RunOptions } from "./client/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";

@@ -11,7 +11,7 @@ import { isProcessData, layouts, type DoneData, type RunningData } from "./proce
 import type { CallOptions } from "./request.js";
 import { rollBack } from "./rollback.js";
 import { interruption, startNow } from "./start.js";
-import type { ListStatesOptions } from "./states.js";
+import type { StateFilter } from "./states.js";
 import { rewritten, withJournal } from "./stored.js";
 
 /** Options of `client.retry`. */
@@ -19,9 +19,6 @@ export interface RetryRunOptions extends CallOptions {
   /** The name of a step, a called process or a queue. All from its first use on runs again, with new idempotency keys. */
   readonly from?: string;
 }
-
-/** Which failed processes to retry. Tasks of activities count only with a `prefix`: their callers retry them. */
-export type RetryFilter = Omit<ListStatesOptions, "status" | "chan" | "cursor" | "limit">;
 
 /** How often a call looks again at a process that another client changes, and how long each may hold it. */
 const looksMax = 10;
@@ -39,17 +36,21 @@ export function retryCalls(access: Access) {
    * @throws SlctError `not_found`; `bad_request` if it has kept no journal, or that does not have `from`
    */
   function retry(id: string, options?: RetryRunOptions): Promise<boolean>;
-  /** Retries all failed processes that match and can be retried. Returns how many. */
-  function retry(filter: RetryFilter, options?: RetryRunOptions): Promise<number>;
-  async function retry(which: string | RetryFilter, options: RetryRunOptions = {}): Promise<boolean | number> {
+  /**
+   * Retries all failed processes that match and can be retried, and returns how many. Tasks of activities count only with a
+   * `prefix` or a `type`: their callers retry them.
+   */
+  function retry(filter: StateFilter, options?: RetryRunOptions): Promise<number>;
+  async function retry(which: string | StateFilter, options: RetryRunOptions = {}): Promise<boolean | number> {
     if (typeof which === "string") return one(which, options);
-    let count = 0;
+    // A process that fails again can come again in the list.
+    const retried = new Set<string>();
     for await (const state of access.calls.states({ ...options, ...which, status: "failed" })) {
       const run = (await endOf(access, state))?.run;
-      if (run === undefined || (run.task && !which.prefix)) continue;
-      if (await one(state.ID, options).catch(unless("not_found", "bad_request"))) count += 1;
+      if (run === undefined || retried.has(state.ID) || (run.task && !which.prefix && !which.type)) continue;
+      if (await one(state.ID, options).catch(unless("not_found", "bad_request"))) retried.add(state.ID);
     }
-    return count;
+    return retried.size;
   }
 
   return { retry };

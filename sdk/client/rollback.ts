@@ -20,7 +20,7 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
 export function rollBack(data: RunningData, error: WrittenError, from: string | true | undefined): Rollback {
   const loops: Record<string, LoopFrame> = { ...data.loops };
   let entries = before(data.journal, marks.undo);
-  const isLate = entries.some(({ op }) => op === cancelSelect);
+  const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
   // The process goes back into the loops that the error has ended.
   while (from !== true) {
     const at = culprit(entries, error);

@@ -5,7 +5,7 @@
  * the queue, and a run that is cancelled or deleted leaves it. A run gives nothing back, so it cannot fail to: the gate waits
  * for its result, and checks from time to time that it has not been deleted.
  */
-import { otherwise, type Case } from "../client/cases.js";
+import { otherwise, recv, type Case } from "../client/cases.js";
 import { resultChannel } from "../client/names.js";
 import type { ProcessContext } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";
@@ -63,10 +63,10 @@ async function next(now: Gate, p: ProcessContext): Promise<Gate> {
   const cases: Record<string, Case<object>> = {};
   // In a busy gate, other cases are always ready.
   if (checkAt !== null && checkAt <= now.at) return check(now, p);
-  if (priorities.length < prioritiesMax) cases["priority"] = p.recv(priorityChannel(p.info.id));
+  if (priorities.length < prioritiesMax) cases["priority"] = recv(priorityChannel(p.info.id));
+  for (const [n, { id }] of holders.entries()) cases[`end ${n}`] = recv(resultChannel(id));
   if (notBefore > now.at) cases["open"] = p.at(notBefore);
-  else for (const one of served) cases[`pass ${one}`] = p.recv(queueChannel(p.info.id, one));
-  for (const [n, { id }] of holders.entries()) cases[`end ${n}`] = p.recv(resultChannel(id));
+  else for (const one of served) cases[`pass ${one}`] = recv(queueChannel(p.info.id, one));
   if (checkAt !== null) cases["check"] = p.at(checkAt);
   const { tag, value } = (await p.select(cases, { choice: "order" })) as { tag: string; value?: unknown };
   const [kind, n] = tag.split(" ");
@@ -83,7 +83,7 @@ async function next(now: Gate, p: ProcessContext): Promise<Gate> {
 }
 
 async function check(now: Gate, p: ProcessContext): Promise<Gate> {
-  const look = (permit: string) => p.select({ there: p.recv(permit), gone: otherwise() });
+  const look = (permit: string) => p.select({ there: recv(permit), gone: otherwise() });
   const found = await Promise.all(now.holders.map(({ permit }) => look(permit)));
   const holders = now.holders.filter((_, n) => found[n]?.tag === "there");
   const quietMs = now.at - now.passedAt;

@@ -96,6 +96,17 @@ test.for([{ concurrency: 0 }, { concurrency: 1.5 }, { rate: "0/s" }, { rate: "2"
   },
 );
 
+test("the time of a run counts from its start, in any zone", async () => {
+  const job = jobWith({});
+  quietWorker({ processes: [job] });
+  const started = await cluster.client.start(job, "", {
+    startAt: "2030-01-01T09:00:00+08:00[Asia/Shanghai]",
+    timeout: "10s",
+  });
+  expect((await failureOf(cluster.complete(cluster.client.result(started)))).code).toBe("timeout");
+  expect(cluster.time.now() - zero).toBe(3_610_000);
+});
+
 test("the time of a run ends it, also while it waits for a limit", async () => {
   const ids = await startAll(jobWith({ concurrency: 1, timeout: "90s" }), ["a", "b", "c"]);
   await cluster.advance("90s");
