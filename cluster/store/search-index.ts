@@ -13,6 +13,8 @@ import { carrierPrefix } from "../../src/select/history.js";
 import { isFull } from "../../src/select/inspect/findings.js";
 import { keys } from "../../src/select/keys.js";
 import {
+  anyLabel,
+  readCount,
   readSummary,
   rowKeys,
   summaryOf,
@@ -27,6 +29,7 @@ import { checkLevelFiles } from "./level-check.js";
 import type { LevelRecords } from "./level-records.js";
 import { openLevel, type Db } from "./level.js";
 import { ReadWriteLock } from "./read-write-lock.js";
+import { decodeRecord } from "./record.js";
 
 const folder = "search";
 const format = 1;
@@ -164,7 +167,7 @@ export class SearchIndex implements Search {
     do {
       const part = changed.splice(0, batchMax);
       if (changed.length === 0) mark.low = index;
-      await this.#write(part.map(([key, change]) => (this.#isInStep ? change : this.#changeTo(key, change.after))));
+      await this.#write(this.#isInStep ? part.map(([, change]) => change) : this.#lookUp(part));
     } while (changed.length > 0);
     this.#isInStep = this.isReady && mark.low >= mark.high;
   }
@@ -176,16 +179,20 @@ export class SearchIndex implements Search {
     while (mark.builtTo !== null) {
       const isAtChans = mark.builtTo.startsWith(chanRoot);
       const range = { gt: mark.builtTo, lt: isAtChans ? "c\u0001" : "s\u0001" };
+      const unpin = records.values.pin();
       await this.#locked("exclusive", async () => {
-        const found = (await records.iterate(range, (iterator) => iterator.nextv(batchMax))).map(([key]) => key);
-        const changes = found.filter(isState).map((key) => this.#changeTo(key, this.#current(key)));
-        const filled = found
-          .filter((key) => isAtChans && isFullChan(store.get(key)))
-          .map((key) => [key, true] as const);
-        mark.builtTo = found.at(-1) ?? (isAtChans ? stateRoot : null);
+        const held = await records.iterate(range, (iterator) => iterator.nextv(batchMax));
+        const filled: [string, boolean][] = [];
+        for await (const page of records.resolve(isAtChans ? held : []))
+          for (const [key, stored] of page)
+            if (isFullChan(decodeRecord(stored))) filled.push([key, isFullChan(store.get(key))]);
+        const changes = this.#lookUp(
+          held.filter(([key]) => isState(key)).map(([key]) => [key, { after: this.#current(key) }]),
+        );
+        mark.builtTo = held.at(-1)?.[0] ?? (isAtChans ? stateRoot : null);
         mark.high = Math.max(mark.high, store.appliedIndex);
         await this.#write(changes, filled);
-      });
+      }).finally(unpin);
     }
   }
 
@@ -194,10 +201,14 @@ export class SearchIndex implements Search {
     return state && summaryOf(state);
   }
 
-  #changeTo(key: string, after: Summary | undefined): StateChange {
-    let before: Summary | undefined;
-    for (const status of statuses) before ??= readSummary(this.#rows, status, key.slice(stateRoot.length));
-    return { before, after };
+  /** Finds what the rows say about each state now. */
+  #lookUp(changed: readonly (readonly [key: string, Pick<StateChange, "after">])[]): StateChange[] {
+    const used = statuses.filter((status) => readCount(this.#rows, rowKeys.count(anyLabel, "", status)) > 0);
+    return changed.map(([key, { after }]) => {
+      let before: Summary | undefined;
+      for (const status of used) before ??= readSummary(this.#rows, status, key.slice(stateRoot.length));
+      return { before, after };
+    });
   }
 
   #write(changes: readonly StateChange[], filled: Iterable<readonly [key: string, full: boolean]> = []): Promise<void> {
