@@ -141,6 +141,14 @@ const addresses = {
   API: Type.String({ description: "Base URL of its API." }),
 };
 
+const BatchItem = Type.Object({
+  Method: Type.Enum(["PUT", "PATCH", "POST", "DELETE"]),
+  Path: Type.String({ maxLength: 16 * 1024, description: "As in a URL: percent-encoded, with its query." }),
+  Body: json("The body of that route."),
+  RequestId: maybe(["string"], { description: "Default: made from the Request-Id of the batch and the position." }),
+  IfVersion: maybe(["integer"], { description: "As the header If-Match." }),
+});
+
 /** Every body by its name in the components of /openapi.json. */
 export const bodySchemas = {
   Case,
@@ -180,6 +188,10 @@ export const bodySchemas = {
   }),
   AddressBody: Type.Object(addresses),
   TransferBody: Type.Object({ To: Type.String({ description: "The member that is to lead." }) }),
+  BatchItem,
+  BatchBody: Type.Object({
+    Requests: Type.Unsafe<readonly Static<typeof BatchItem>[]>({ type: "array", items: ref("BatchItem") }),
+  }),
   PlainSelectBody: Type.Object({
     Cases: Type.Unsafe<readonly CaseBody[]>({ type: "array", items: ref("Case") }),
     Choice: choice,

@@ -248,6 +248,7 @@ export const answerSchemas = {
   Channels,
   ChannelsDeleted,
   ChannelDeleted: Type.Object({ Chan: text, Deleted: yes }),
+  BatchAnswer: Type.Object({ Answers: list(Type.Object({ Status: whole, Index: whole, Body: Type.Unknown() })) }),
   Event,
   Events,
   Node,

@@ -3,11 +3,12 @@
  *
  * Handlers return a {@link Reply} or throw. Only event streams and backups write to the response themselves.
  */
-import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from "node:http";
+import type { OutgoingHttpHeader, ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import type { Committed, Freshness, Node } from "../cluster/node.js";
-import type { Acceptance, Answer } from "../src/select/outcome.js";
+import type { Command } from "../src/select/command.js";
+import type { Acceptance, Answer, AnswerOf } from "../src/select/outcome.js";
 import { receiveBody } from "./wire/body.js";
 import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
@@ -17,7 +18,7 @@ import type { Access, Caller } from "./access/access.js";
 import type { PageGuard } from "./page-guard.js";
 import { refusalError } from "./problem.js";
 import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
-import type { Query } from "./wire/query.js";
+import type { Asked, Query } from "./wire/query.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
@@ -43,11 +44,13 @@ export interface Exchange {
   readonly api: Api;
   /** Absent if the request needs no token. */
   readonly caller?: Caller | undefined;
-  readonly req: IncomingMessage;
+  readonly req: Asked;
   readonly res: ServerResponse;
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
+  /** Of one request in a batch. `res` is then the response of the whole batch. */
+  readonly inBatch?: { readonly body: Buffer | undefined; readonly onSubmit: () => void };
 }
 
 export interface Reply {
@@ -133,9 +136,9 @@ export async function giveWay({ req }: Pick<Exchange, "req">): Promise<void> {
 }
 
 async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Promise<BodyOf<N> | undefined> {
-  const { api, req, res } = exchange;
+  const { api, res, inBatch } = exchange;
   const { limits } = api.rules;
-  const bytes = await receiveBody(req, limits);
+  const bytes = inBatch ? inBatch.body : await receiveBody(res.req, limits);
   if (bytes === undefined) return undefined;
   if (bytes.length > limits.bodyBytesSoft) {
     warn(res, "soft-limit");
@@ -150,6 +153,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
 }
 
 const ignoredMax = 10;
+const warningsMax = 32;
 
 /** Tells the client which of its names have no effect. */
 export function warnIgnored(res: ServerResponse, names: Iterable<string>): void {
@@ -160,7 +164,8 @@ export function warnIgnored(res: ServerResponse, names: Iterable<string>): void 
 }
 
 function warn(res: ServerResponse, warning: string): void {
-  res.appendHeader("Slct-Warning", warning);
+  const given = [res.getHeader("Slct-Warning") ?? []].flat();
+  if (given.length < warningsMax && !given.includes(warning)) res.appendHeader("Slct-Warning", warning);
 }
 
 /** How long the client wants to wait, as far as the service allows it. */
@@ -201,6 +206,13 @@ export async function freshen(exchange: Exchange): Promise<void> {
 export async function reachMinIndex({ api, req }: Exchange): Promise<void> {
   const minIndex = minIndexOf(req);
   if (minIndex > api.node.appliedIndex) await api.node.fresh({ stale: true, minIndex });
+}
+
+/** Replicates the one command of a request. */
+export function submit<C extends Command>({ api, inBatch }: Exchange, command: C): Promise<Committed<AnswerOf<C>>> {
+  const committed = api.node.submit(command);
+  inBatch?.onSubmit();
+  return committed;
 }
 
 /** @throws SlctError if the engine refused the command */

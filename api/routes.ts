@@ -2,6 +2,7 @@
  * All routes of the API, in the order in which they are tried. Their descriptions: openapi/routes.ts.
  */
 import { readBackup } from "./handlers/backup.js";
+import { runBatch, type Change } from "./handlers/batch.js";
 import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./handlers/channel.js";
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
@@ -59,6 +60,7 @@ export const routes: readonly Route[] = [
   { path: "/channel", right: "names", methods: { GET: listChans, DELETE: dropChans } },
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
   { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
+  { path: "/batch", right: "token", methods: { POST: (exchange) => runBatch(exchange, changes) } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
   { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },
@@ -79,6 +81,12 @@ export const routes: readonly Route[] = [
   { path: "/metrics", right: "metrics", methods: { GET: getMetrics } },
   { path: "/openapi.json", right: "token", methods: { GET: getOpenapi } },
 ];
+
+/** What a batch can have. */
+const changes = new Map<string, Change>();
+for (const route of routes.filter(({ path }) => /^\/(state\/:id|channel\/:chan|select$)/.test(path)))
+  for (const [method, handler] of Object.entries(route.methods) as [Method, Handler][])
+    if (method !== "GET") changes.set(`${method} ${route.path}`, { handler, parameters: parametersOf(route, method) });
 
 /** The names that the query of a route may have: those of its description. */
 export function parametersOf({ path }: Route, method: Method): ReadonlySet<string> {

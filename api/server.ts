@@ -10,16 +10,16 @@ import type { Logger } from "pino";
 import type { Registry } from "prom-client";
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../src/errors.js";
-import { InvariantError } from "../src/invariant.js";
 import { Access, type Caller, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
 import { consoleFiles } from "./handlers/console.js";
 import { Drain } from "./drain.js";
 import { sendReply, warnIgnored } from "./exchange.js";
-import type { Api, Handler, Reply } from "./exchange.js";
+import type { Api, Handler } from "./exchange.js";
 import { defaultHttpOptions, hardenedServer, sendError } from "./http.js";
 import type { Certificate, HttpOptions } from "./http.js";
+import { audit, report } from "./log.js";
 import { createApiMetrics } from "./metrics.js";
 import { PageGuard } from "./page-guard.js";
 import { HttpRefusal } from "./problem.js";
@@ -131,14 +131,14 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
     const { query, ignored } = parseQuery(req.url, parameters);
     warnIgnored(res, ignored);
     const params = req.params as Readonly<Record<string, string>>;
-    const reply = await handler({ api: apiFor(api, caller), caller, req, res, params, query }).finally(() => {
+    const exchange = { api: apiFor(api, caller), caller, req, res, params, query };
+    const reply = await handler(exchange).finally(() => {
       if (api.drain.begun) res.shouldKeepAlive = false;
     });
-    if (caller && reply && isChange && reply.changed !== false) audit(api, caller, req, reply);
+    if (reply && isChange) audit(exchange, reply);
     if (reply) sendReply(res, reply);
   } catch (error) {
-    code = error instanceof SlctError || error instanceof HttpRefusal ? error.code : "internal";
-    if (code === "internal") report(error, service, req);
+    code = report(api, error, { route, method: req.method });
     answerError(api, error, req, res);
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
@@ -156,29 +156,12 @@ function apiFor(api: Api, caller: Caller | undefined): Api {
 
 const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 
-/** One line for each change that somebody has made with a token. */
-function audit({ logger }: Api, { name: token }: Caller, { method, url, socket }: Request, { headers }: Reply): void {
-  const path = url.split("?", 1)[0];
-  const index = Number(headers?.["Slct-Index"]);
-  logger.info({ event: "change", token, address: socket.remoteAddress, method, path, index }, "change");
-}
-
 const knownMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS"]);
 
 function answerError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
   // Part of an answer may be sent already: then only a broken connection can report the error.
   if (res.headersSent) return void res.destroy();
   sendError({ req, res, error, index: api.node.appliedIndex });
-}
-
-/** A broken invariant stops the process: an error 500 alone would hide it. */
-function report(error: unknown, { api, route }: Service, req: IncomingMessage): void {
-  if (error instanceof InvariantError) {
-    queueMicrotask(() => {
-      throw error;
-    });
-  }
-  api.logger.error({ event: "internal", err: error, route, method: req.method }, "a request failed");
 }
 
 function notAllowed({ methods, unsafeGet }: Route): Handler {

@@ -14,6 +14,7 @@ slct state ls --status paused -o name | slct state resume -
 slct state get order/17 --watch
 slct state put cart-1 '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"till"}]}]}'
 slct state pause order/17 --reason 'wrong price' && slct state edit order/17
+slct state import < states.jsonl
 slct state rm cart-1
 slct chan make jobs 100 && slct chan get jobs
 slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -

@@ -22,6 +22,8 @@ export class GuardedNode implements Node {
   readonly #token: Token;
   readonly #budget: Budget;
   readonly #changes: boolean;
+  /** Later commands wait for it, so that those of a batch keep their order. */
+  #lastAdmission: Promise<void> | undefined;
 
   /** @param changes for requests that change what they read */
   constructor(node: Node, token: Token, budget: Budget, changes: boolean) {
@@ -41,7 +43,15 @@ export class GuardedNode implements Node {
 
   async submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
     checkCommand(this.#token, command);
-    if (this.#needsAdmission(command)) await this.#admit(command);
+    if (this.#lastAdmission || this.#needsAdmission(command)) {
+      const admit = () => this.#admit(command);
+      const own = (this.#lastAdmission = this.#lastAdmission?.then(admit, admit) ?? admit());
+      try {
+        await own;
+      } finally {
+        if (this.#lastAdmission === own) this.#lastAdmission = undefined;
+      }
+    }
     return await this.#node.submit(signCallbacks(command, this.#token));
   }
 

@@ -5,7 +5,7 @@ import { SlctError } from "../../src/errors.js";
 import type { Node } from "../../cluster/node.js";
 import type { Command } from "../../src/select/command.js";
 import type { Chan } from "../../src/select/types.js";
-import { accepted, bodyOf, chanOf, freshen, freshnessOf, json, reachMinIndex } from "../exchange.js";
+import { accepted, bodyOf, chanOf, freshen, freshnessOf, json, reachMinIndex, submit } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
@@ -29,7 +29,7 @@ export async function closeChan(exchange: Exchange): Promise<Reply> {
 /** 201 is for a channel that PUT has made. Closing an unknown channel also creates it, but answers 200. */
 async function changed(exchange: Exchange, command: Extract<Command, { kind: "make" | "close" }>): Promise<Reply> {
   await reachMinIndex(exchange);
-  const committed = await exchange.api.node.submit(command);
+  const committed = await submit(exchange, command);
   const { answer, repeated } = accepted(committed);
   const status = command.kind === "make" && answer.created && repeated !== true ? 201 : 200;
   return json(status, channelOut(answer.chan, answer.oldestWaiterMs), committed.index);
@@ -39,7 +39,7 @@ export async function dropChan(exchange: Exchange): Promise<Reply> {
   const chan = chanOf(exchange);
   const given = mutation(preconditionsOf(exchange.req));
   await reachMinIndex(exchange);
-  const committed = await exchange.api.node.submit({ kind: "drop", ...given, chan });
+  const committed = await submit(exchange, { kind: "drop", ...given, chan });
   accepted(committed);
   return json(200, { Chan: chan, Deleted: true }, committed.index);
 }

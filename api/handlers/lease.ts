@@ -2,7 +2,18 @@
  * Requests of workers: poll for states, take and extend a lease, give it back, pause a state.
  */
 import type { Command } from "../../src/select/command.js";
-import { accepted, bodyOf, chunks, etag, json, reachMinIndex, signalOf, targetOf, waitMsOf } from "../exchange.js";
+import {
+  accepted,
+  bodyOf,
+  chunks,
+  etag,
+  json,
+  reachMinIndex,
+  signalOf,
+  submit,
+  targetOf,
+  waitMsOf,
+} from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { listChunks } from "../wire/json-writer.js";
 import { clamp, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
@@ -39,13 +50,12 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
 
 /** With a lock it extends the lease (a heartbeat); without one it takes a lease by hand. */
 export async function lockState(exchange: Exchange): Promise<Reply> {
-  const { api } = exchange;
   const { id, given } = targetOf(exchange);
   const body = await bodyOf(exchange, "LockBody");
   const forMs = Math.round(clamp(body.For ?? ranges.lease.default, ranges.lease) * 1000);
   await reachMinIndex(exchange);
   const command = lockCommand(body, { id, given, forMs });
-  const committed = await api.node.submit({ ...command, worker: workerOf(exchange.req) });
+  const committed = await submit(exchange, { ...command, worker: workerOf(exchange.req) });
   const { answer } = accepted(committed);
   if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
   const [handOut] = answer.handOuts;
@@ -76,7 +86,7 @@ type Change = Extract<Command, { kind: "unlock" | "pause" | "resume" }>;
 
 export async function change(exchange: Exchange, command: Change): Promise<Reply> {
   await reachMinIndex(exchange);
-  const committed = await exchange.api.node.submit(command);
+  const committed = await submit(exchange, command);
   const { id, status, version } = accepted(committed).answer;
   return json(200, { ID: id, Status: status, Version: version }, committed.index, etag(version));
 }

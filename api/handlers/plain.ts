@@ -6,7 +6,17 @@
  */
 import { SlctError } from "../../src/errors.js";
 import type { CaseSpec, Choice } from "../../src/select/types.js";
-import { accepted, bodyOf, chanOf, chunks, neededBodyOf, reachMinIndex, signalOf, waitMsOf } from "../exchange.js";
+import {
+  accepted,
+  bodyOf,
+  chanOf,
+  chunks,
+  neededBodyOf,
+  reachMinIndex,
+  signalOf,
+  submit,
+  waitMsOf,
+} from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
@@ -55,7 +65,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   await reachMinIndex(exchange);
   const committed =
     waitMs === 0
-      ? await api.node.submit(command)
+      ? await submit(exchange, command)
       : await api.node.submitAndWait((ref) => ({ ...command, wait: { ref } }), { waitMs, signal: signalOf(exchange) });
   const { answer } = accepted(committed);
   if (answer.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");

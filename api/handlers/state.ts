@@ -7,7 +7,7 @@ import type { Acceptance, AnswerOf } from "../../src/select/outcome.js";
 import { statuses, type State } from "../../src/select/types.js";
 import { SlctError } from "../../src/errors.js";
 import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
-import { reachMinIndex, signalOf, waitMsOf, targetOf } from "../exchange.js";
+import { reachMinIndex, signalOf, submit, waitMsOf, targetOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { checkUpgraded } from "../upgraded.js";
 import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
@@ -41,7 +41,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
         waitMs,
         signal: signalOf(exchange),
       })
-    : await api.node.submit(command);
+    : await submit(exchange, command);
   return putReply(accepted(committed), committed.index);
 }
 
@@ -116,12 +116,12 @@ function noneMatch(header: string | undefined, tag: string): boolean {
 // --------------------------------------------------------------------------------------------------------- deleting
 
 export async function deleteState(exchange: Exchange): Promise<Reply> {
-  const { api, query } = exchange;
+  const { query } = exchange;
   const { id, given } = targetOf(exchange);
   const force = flagOf(query, "force");
   const lock = lockOf((await bodyOf(exchange, "HolderBody")).Lock, given.lock);
   await reachMinIndex(exchange);
-  const committed = await api.node.submit({
+  const committed = await submit(exchange, {
     kind: "delete",
     id,
     ...mutation(given),

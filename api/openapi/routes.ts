@@ -171,6 +171,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Result" },
     errors: [...body, "not_ready"],
   },
+  "POST /batch": {
+    summary: "Many changes of states and channels, in order. Each has its own answer.",
+    parameters: [...mutation, "SlctWorker"],
+    body: "BatchBody",
+    bodyRequired: true,
+    answers: { 200: "BatchAnswer" },
+    errors: body,
+  },
   "GET /events": {
     summary: "The ordered feed of changes; with Accept: text/event-stream as a stream.",
     parameters: ["afterIndex", "prefix", "wait", "limit", "LastEventId", ...read],

@@ -29,7 +29,9 @@ export interface ReadBody<N extends BodyName> {
  * @throws SlctError `bad_request`, and those of {@link parseBody}
  */
 export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: JsonLimits): ReadBody<N> {
-  const { value, ignored } = parseBody(bytes, limits, fieldsOf(name));
+  // The bodies in a batch begin three levels down.
+  const own = name === "BatchBody" ? { ...limits, jsonDepthMax: limits.jsonDepthMax + 3 } : limits;
+  const { value, ignored } = parseBody(bytes, own, fieldsOf(name));
   return { body: checkBody(name, value), ignored };
 }
 

@@ -8,6 +8,9 @@ import { instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
 import { noVersion, type Preconditions } from "./commands.js";
 
+/** A request without its body. */
+export type Asked = Pick<IncomingMessage, "method" | "url" | "headers" | "socket">;
+
 /** Decoded parameters by their right names. A repeated one is refused, because either value could be meant. */
 export type Query = ReadonlyMap<string, string>;
 
@@ -158,7 +161,7 @@ export function cursorOf(query: Query): string | undefined {
 // -------------------------------------------------------------------------------------------------------- headers
 
 /** @throws SlctError `bad_request` */
-export function preconditionsOf(req: IncomingMessage): Preconditions {
+export function preconditionsOf(req: Asked): Preconditions {
   const requestId = textHeader(req, "request-id", requestIdLengthMax);
   const lock = textHeader(req, "slct-lock", 256);
   const ifMatch = req.headers["if-match"];
@@ -174,13 +177,13 @@ export function preconditionsOf(req: IncomingMessage): Preconditions {
 }
 
 /** The name of a client that asks for a state: the header `Slct-Worker` in UTF-8, or else its address. */
-export function workerOf(req: IncomingMessage): string {
+export function workerOf(req: Asked): string {
   const name = textHeader(req, "slct-worker", workerLengthMax);
   return name === undefined ? (req.socket.remoteAddress ?? "a client") : Buffer.from(name, "latin1").toString();
 }
 
 /** The header `Slct-Min-Index`; 0 if there is none. */
-export function minIndexOf(req: IncomingMessage): number {
+export function minIndexOf(req: Asked): number {
   const text = req.headers["slct-min-index"];
   if (text === undefined) return 0;
   if (typeof text !== "string" || !/^\d{1,16}$/.test(text) || !Number.isSafeInteger(Number(text))) {
@@ -189,7 +192,7 @@ export function minIndexOf(req: IncomingMessage): number {
   return Number(text);
 }
 
-function textHeader(req: IncomingMessage, name: string, lengthMax: number): string | undefined {
+function textHeader(req: Asked, name: string, lengthMax: number): string | undefined {
   const value = req.headers[name];
   if (value === undefined) return undefined;
   return plainText(typeof value === "string" ? value : value.join(", "), name, lengthMax);

@@ -10,6 +10,7 @@ import { statePath } from "../../sdk/client/states.js";
 import { instant, whole } from "../arguments.js";
 import { since, stateText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
+import { importStates } from "../import.js";
 import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
 import { each, list } from "../many.js";
@@ -35,6 +36,7 @@ export function addStates(program: Command): void {
         await shell.out.json(await shell.call("PUT", statePath(id), { body: valueOf(json ?? lines.join("\n")) }));
       }),
     );
+  state.command("import").description("create a state for each JSON line of the input").action(act(importStates));
   state.command("edit <id>").description("change it in $EDITOR").action(act(editState));
   state
     .command("pause <ids...>")

@@ -4,6 +4,7 @@
  * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
  * endpoint is tried at once. When all have failed, a pause follows.
  */
+import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { SlctError } from "./errors.js";
 import { Liveness } from "./liveness.js";
@@ -31,6 +32,8 @@ export interface TransportOptions {
   readonly endpoints: string | readonly string[];
   /** Default: the global `fetch`. */
   readonly fetch?: Fetch;
+  /** Many changes at the same time share requests. Default: true, unless `fetch` is given. */
+  readonly batch?: boolean;
   /** Token of the client, if the service has any. Default: the variable `SLCT_TOKEN`. */
   readonly token?: string;
   /** Keeps the states and channels of this application apart from those of others. Default: none, all names. */
@@ -100,7 +103,8 @@ export class Transport {
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
     this.#random = random;
-    this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
+    const { fetch: single = (input, init) => fetch(input, init), batch = options.fetch === undefined } = options;
+    this.#fetch = batch ? new Batcher(single).fetch : single;
     const { token = variable("SLCT_TOKEN"), headers } = options;
     this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...headers };
     this.#retry = { ...defaults, ...options.retry };

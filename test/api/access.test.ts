@@ -68,6 +68,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /findings": ["/findings?prefix=NAME", readers],
   "GET /waits": ["/waits?prefix=NAME", readers],
   "GET /timers": ["/timers?prefix=NAME", readers],
+  // batch.test.ts tries the requests in it.
+  "POST /batch": ["/batch", everybody, { Requests: [] }],
   "GET /token": ["/token", everybody],
   "POST /channel/:chan/send": ["/channel/NAME/send", writers, { Data: 1 }],
   "POST /channel/:chan/recv": ["/channel/NAME/recv", writers],
@@ -149,7 +151,7 @@ describe("fields", () => {
   const texts = [
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
-    ...["LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
+    ...["BatchItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],
   ];
@@ -161,7 +163,13 @@ describe("fields", () => {
       Object.entries(properties).flatMap(([member, schema]) => (isText(schema as object) ? [`${body}.${member}`] : [])),
     );
     // The prefix is in the table of routes.
-    const known = [...Object.keys(named), ...texts, "BufferBody.Owner", "ResumeAllBody.Prefix"].filter((one) => one !== "Spawn.Selects");
+    const known = [
+      ...Object.keys(named),
+      ...texts,
+      "BufferBody.Owner",
+      "ResumeAllBody.Prefix",
+      "BatchItem.Path",
+    ].filter((one) => one !== "Spawn.Selects");
     expect([...found, "Case.Op"].sort()).toEqual(known.sort());
   });
 

@@ -12,6 +12,7 @@ export function workloads(connections: number, endpoints: readonly string[]): Sl
   return [
     create("create 10 KB", 10 * 1024, connections),
     create("create 256 B", 256, connections),
+    createMany(connections),
     rendezvous(connections),
     steps(connections),
     callbacks(connections),
@@ -32,13 +33,39 @@ export function create(name: string, bytes: number, workers: number): SlctWorklo
     independent: true,
     step: async (connection, worker, round) => {
       const id = `${prefix}-${worker}-${round}`;
-      const body = `{"Data":"${data}","Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"${id}"}]}]}`;
-      const answer = await connection.request("PUT", `/state/${id}`, body);
+      const answer = await connection.request("PUT", `/state/${id}`, waitingState(id, data));
       expectAnswer(answer.status === 201 && answer.body.includes('"Status":"waiting"'), name, answer.body);
       expectAnswer(answer.body.includes(`"ID":"${id}"`), name, answer.body);
       return 1;
     },
   };
+}
+
+const batchSize = 100;
+
+/** The same creates of 256 bytes, many in each request. */
+export function createMany(workers: number): SlctWorkload {
+  const name = `batch of ${batchSize}`;
+  const data = textOf(256);
+  const prefix = freshPrefix("batch");
+  return {
+    name,
+    workers,
+    step: async (connection, worker, round) => {
+      const ids = Array.from({ length: batchSize }, (_, n) => `${prefix}-${worker}-${round}-${n}`);
+      const requests = ids.map((id) => `{"Method":"PUT","Path":"/state/${id}","Body":${waitingState(id, data)}}`);
+      const { body } = await connection.request("POST", "/batch", `{"Requests":[${requests.join()}]}`);
+      const { Answers = [] } = JSON.parse(body.toString()) as { Answers?: { Status: number; Body: { ID: string } }[] };
+      // With many connections, a node has more commands open than it takes.
+      const isRight = (id: string, n: number) => Answers[n]?.Body.ID === id || Answers[n]?.Status === 503;
+      expectAnswer(ids.every(isRight), name, body);
+      return Answers.filter(({ Status }) => Status === 201).length;
+    },
+  };
+}
+
+function waitingState(id: string, data: string): string {
+  return `{"Data":"${data}","Selects":[{"ID":"1","Cases":[{"Op":1,"Chan":"${id}"}]}]}`;
 }
 
 /** Workers 2n and 2n+1 share a channel: one sends, the other receives. */

@@ -121,3 +121,14 @@ test("a process is started, watched, and ends", async () => {
   expect((await slct("cancel", "order/3")).code).toBe(1);
   expect((await slct("events", "--prefix", "order/1")).out).toMatch(/T.*Z +\d+ +state.created +order\/1\n/);
 });
+
+test("an import names a wrong line, and goes on when it is repeated", async () => {
+  const lines = Array.from({ length: 1200 }, (_, n) => `{"ID":"导入/${n}","Data":1.0}`);
+  const importing = (all: string[]) =>
+    piped(`\ufeff${all.join("\r\n")}\r\n\r\n`, "--namespace", "in", "state", "import");
+  const wrong = await importing(lines.with(600, '{"ID":"x","Select":[]}'));
+  expect([wrong.code, wrong.err]).toEqual([65, expect.stringMatching(/Use "Selects"[^]*line 601/)]);
+  expect((await importing(["{}"])).code).toBe(64);
+  expect((await importing(lines)).out).toBe("201 created, 999 existed already\n");
+  expect(await outputOf("state", "get", "in:导入/600")).toContain("data: 1.0");
+});

@@ -119,7 +119,8 @@ test("every route of the running service is covered", async () => {
     Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`),
   );
   expect(served.length).toBeGreaterThan(20);
-  expect(served.filter((route) => !(route in routes))).toEqual([]);
+  // The client makes batches by itself: batcher.test.ts.
+  expect(served.filter((route) => !(route in routes))).toEqual(["POST /batch"]);
 });
 
 test("all of them are methods", () => {

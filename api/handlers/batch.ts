@@ -1,0 +1,128 @@
+/**
+ * `POST /batch`: many changes in one request. Each goes through the handler of its route, with the rights and limits of a single request.
+ *
+ * The next one begins when the one before has submitted its command. So they keep their order, and share frames and synced writes.
+ */
+import { hash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { SlctError } from "../../src/errors.js";
+import type { BodyOf } from "../bodies.js";
+import { chunks, neededBodyOf, reachMinIndex, warnIgnored } from "../exchange.js";
+import type { Exchange, Handler, Reply } from "../exchange.js";
+import { audit, report } from "../log.js";
+import { problemBody, toProblem } from "../problem.js";
+import type { Chunk } from "../wire/json-writer.js";
+import { isNull, rawOf } from "../wire/parts.js";
+import { parseQuery, preconditionsOf } from "../wire/query.js";
+import { refuse } from "../wire/values.js";
+
+type Item = BodyOf<"BatchItem">;
+
+/** A route that changes one state or channel. */
+export interface Change {
+  readonly handler: Handler;
+  readonly parameters: ReadonlySet<string>;
+}
+
+/** By method and path, such as `PUT /state/:id`. */
+type Changes = ReadonlyMap<string, Change>;
+
+const requestsMax = 1000;
+/** Others get a turn after so many requests or bytes: some milliseconds. */
+const requestsPerTurn = 128;
+const bytesPerTurn = 128 * 1024;
+/** Requests whose answers have values of any size. After so many, the batch waits for their answers. */
+const takers = /\/(recv|select|lock)(\?|$)/;
+const takersMax = 32;
+/** With so much in its answer, a batch refuses its remaining requests. */
+const answerBytesMax = 4 * 1024 * 1024;
+
+export async function runBatch(exchange: Exchange, changes: Changes): Promise<Reply> {
+  const { Requests } = await neededBodyOf(exchange, "BatchBody");
+  if (Requests.length > requestsMax) throw new SlctError("too_many", `A batch has at most ${requestsMax} requests.`);
+  await reachMinIndex(exchange);
+  const batch = new Batch(exchange, changes);
+  const answers: Promise<Chunk[]>[] = [];
+  let [taking, turn] = [0, 0];
+  for (const [position, item] of Requests.entries()) {
+    // Nobody would get the values that it receives.
+    if (exchange.res.destroyed) break;
+    await new Promise<void>((next) => answers.push(batch.answer(item, position, next)));
+    if (takers.test(item.Path) && ++taking % takersMax === 0) await Promise.all(answers);
+    turn += Math.max(1 / requestsPerTurn, (rawOf(item.Body)?.length ?? 0) / bytesPerTurn);
+    if (turn >= 1) turn = await nextTurn(0);
+  }
+  const body = ['{"Answers":[', ...(await Promise.all(answers)).flat(), "]}"];
+  return { ...chunks(200, body, exchange.api.node.appliedIndex), changed: false };
+}
+
+class Batch {
+  readonly #whole: Exchange;
+  readonly #changes: Changes;
+  /** Begins the Request-Id of requests that have none of their own. */
+  readonly #name: string | undefined;
+  #answerBytes = 0;
+
+  constructor(whole: Exchange, changes: Changes) {
+    const { requestId } = preconditionsOf(whole.req);
+    this.#whole = whole;
+    this.#changes = changes;
+    this.#name = requestId && hash("sha256", requestId, "base64url").slice(0, 22);
+  }
+
+  /** Never rejects. @param next is called when the next request may begin */
+  async answer(item: Item, position: number, next: () => void): Promise<Chunk[]> {
+    const { api } = this.#whole;
+    let reply: Reply;
+    try {
+      const [handler, exchange] = this.#open(item, position, next);
+      reply = (await handler(exchange)) as Reply;
+      audit(exchange, reply);
+    } catch (error) {
+      report(api, error, { route: "/batch", method: item.Method });
+      const problem = toProblem(error, item.Path.split("?", 1)[0]);
+      reply = { status: problem.status, body: problemBody(error, problem) };
+    }
+    next();
+    this.#answerBytes += reply.body.length;
+    const index = reply.headers?.["Slct-Index"] ?? api.node.appliedIndex;
+    return [`${position === 0 ? "" : ","}{"Status":${reply.status},"Index":${index},"Body":`, reply.body, "}"];
+  }
+
+  #open(item: Item, position: number, onSubmit: () => void): [Handler, Exchange] {
+    const { api, caller, req: whole, res } = this.#whole;
+    if (this.#answerBytes > answerBytesMax)
+      throw new SlctError("overloaded", "The answer of the batch is full; nothing was done. Send this request again.");
+    // The batch itself has counted for the first one.
+    if (caller && position > 0) api.access.callerOf(whole, "names", true);
+    const { Method: method, Path: url, RequestId = null, IfVersion = null } = item;
+    const { pattern, params } = readPath(url);
+    const change = this.#changes.get(`${method} ${pattern}`);
+    if (change === undefined) refuse(`A batch takes only these requests: ${[...this.#changes.keys()].join(", ")}.`);
+    const { query, ignored } = parseQuery(url, change.parameters);
+    if (query.has("wait")) refuse("A request in a batch cannot wait.");
+    warnIgnored(res, ignored);
+    const text = rawOf(item.Body) as Buffer | undefined;
+    const body = text && !isNull(text) ? text : undefined;
+    const headers = {
+      "request-id": RequestId ?? (this.#name && `${this.#name}/${position}`),
+      "if-match": IfVersion === null ? undefined : `"${IfVersion}"`,
+      "slct-worker": whole.headers["slct-worker"],
+      "content-length": String(body?.length ?? 0),
+    };
+    const req = { method, url, headers, socket: whole.socket };
+    return [change.handler, { api, caller, req, res, params, query, inBatch: { body, onSubmit } }];
+  }
+}
+
+function readPath(url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
+  const [path = ""] = url.split("?", 1);
+  const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
+  if (name === undefined) return { pattern: path, params: {} };
+  const param = kind === "state" ? "id" : "chan";
+  try {
+    return { pattern: `/${kind}/:${param}${rest}`, params: { [param]: decodeURIComponent(name) } };
+  } catch {
+    throw new SlctError("bad_id", "The path is not valid percent-encoded UTF-8.");
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Lets the changes of a busy client share requests (`POST /batch`). It stands in for `fetch`, so each change keeps its own
+ * answer, retries and deadline.
+ */
+import type * as web from "./web.js";
+
+type Fetch = (input: string, init: web.RequestInit) => Promise<web.Response>;
+
+interface Waiting {
+  readonly url: string;
+  readonly init: RequestInit;
+  /** Its text in a batch. */
+  readonly item: string;
+  readonly resolve: (response: Response | Promise<Response>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Changes that can go together: they have the same endpoint and headers. */
+interface Group {
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly waiting: Waiting[];
+  length: number;
+}
+
+interface Answers {
+  readonly Answers: readonly { readonly Status: number; readonly Index: number; readonly Body: unknown }[];
+}
+
+/** With so many changes under way, further ones are collected for `collectMs`. */
+const singleMax = 16;
+const collectMs = 1;
+const groupMax = 100;
+/** Characters of one body, and of a group. Proxies often refuse more than 1 MiB. */
+const bodyLengthMax = 32 * 1024;
+const groupLengthMax = 256 * 1024;
+/** Creates, put-backs and sends that do not wait. Their answers have no values of users. */
+const joinable =
+  /^(?:PUT|PATCH) (.+)(\/state\/[^/?]+(?:\?lease=[\d.]+)?)$|^POST (.+)(\/channel\/[^/?]+\/send)(?:\?wait=0)?$/;
+
+export class Batcher {
+  readonly #fetch: Fetch;
+  readonly #groups = new Map<string, Group>();
+  #underWay = 0;
+  /** The service is of release 0.1.0, or a gateway does not know the route. */
+  #isUnknown = false;
+
+  constructor(fetch: Fetch) {
+    this.#fetch = fetch;
+  }
+
+  readonly fetch: Fetch = async (url, init) => {
+    const [, endpoint, path] = joinable.exec(`${init.method} ${url}`)?.filter(Boolean) ?? [];
+    const { body } = init;
+    const { "request-id": id, ...headers } = (init.headers ?? {}) as Record<string, string>;
+    const isPlain = !("if-match" in headers || "slct-lock" in headers);
+    if (this.#isUnknown || path === undefined || !isPlain || typeof body !== "string" || body.length > bodyLengthMax)
+      return this.#fetch(url, init);
+    this.#underWay += 1;
+    try {
+      if (this.#underWay <= singleMax) return await this.#fetch(url, init);
+      const item = `${JSON.stringify({ Method: init.method, Path: path, RequestId: id }).slice(0, -1)},"Body":${body}}`;
+      return await new Promise<Response>((resolve, reject) => {
+        init.signal?.addEventListener("abort", () => reject(init.signal?.reason as Error));
+        this.#collect(`${endpoint}/batch`, headers, { url, init, item, resolve, reject });
+      });
+    } finally {
+      this.#underWay -= 1;
+    }
+  };
+
+  #collect(url: string, headers: Group["headers"], one: Waiting): void {
+    const key = url + JSON.stringify(headers);
+    const group = this.#groups.get(key) ?? { url, headers, waiting: [], length: 0 };
+    const send = () => {
+      if (this.#groups.get(key) !== group) return;
+      this.#groups.delete(key);
+      this.#send(group).catch((error: unknown) => group.waiting.forEach(({ reject }) => reject(error)));
+    };
+    this.#groups.set(key, group);
+    group.length += one.item.length;
+    if (group.waiting.push(one) === 1) setTimeout(send, collectMs);
+    if (group.waiting.length >= groupMax || group.length >= groupLengthMax) send();
+  }
+
+  async #send({ url, headers, waiting: all }: Group): Promise<void> {
+    const waiting = all.filter(({ init }) => init.signal?.aborted !== true);
+    const sendEach = () => waiting.forEach((one) => one.resolve(this.#fetch(one.url, one.init)));
+    if (waiting.length < 2) return sendEach();
+    const unwanted = new AbortController();
+    let wanted = waiting.length;
+    for (const { init } of waiting) init.signal?.addEventListener("abort", () => --wanted === 0 && unwanted.abort());
+    const body = `{"Requests":[${waiting.map(({ item }) => item).join()}]}`;
+    const response = await this.#fetch(url, { method: "POST", headers, body, signal: unwanted.signal });
+    const text = await response.text();
+    if ([403, 404, 405].includes(response.status)) this.#isUnknown = true;
+    // One bad body refuses a whole batch. Each change has a Request-Id, so it can be repeated alone.
+    if (!response.ok) return sendEach();
+    const { Answers } = JSON.parse(text) as Answers;
+    if (Answers.length !== waiting.length) return sendEach();
+    for (const [n, { Status: status, Index, Body }] of Answers.entries()) {
+      const type = status < 400 ? "application/json" : "application/problem+json";
+      const later = [429, 503].includes(status) && { "retry-after": "1" };
+      const own = { "content-type": type, "slct-index": `${Index}`, ...later };
+      waiting[n]?.resolve(new Response(JSON.stringify(Body), { status, headers: own }));
+    }
+  }
+}
