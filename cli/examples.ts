@@ -20,6 +20,7 @@ slct chan make jobs 100 && slct chan get jobs
 slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
 slct start order '{"total":30}' --id 17 && slct result order/17
 slct cancel order/17 --reason 'out of stock'
+slct retry order/17 --from charge
 slct vars order/17 --watch
 slct why order/17 && slct history order/17
 slct findings --older 3600

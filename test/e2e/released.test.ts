@@ -64,8 +64,11 @@ describe.each(cases)("a $kind of $version", ({ version, open }) => {
     (await cluster.call<{ Data?: unknown }>(`${channelOf(chan)}/recv`, { method: "POST" })).body.Data;
 
   test("has every state, complete and waiting", async () => {
-    const { body } = await cluster.call<{ States: State[] }>("/state?limit=1000");
-    expect(body.States.map(({ ID }) => ID).sort()).toEqual([...states.map(({ name }) => name), held].sort());
+    // The second list comes from the search index, which the release did not have.
+    for (const order of ["id", "oldest"]) {
+      const { body } = await cluster.call<{ States: State[] }>(`/state?limit=1000&order=${order}`);
+      expect(body.States.map(({ ID }) => ID).sort()).toEqual([...states.map(({ name }) => name), held].sort());
+    }
     for (const { name, data } of states) {
       const state = await stateOf(name);
       expect(state).toMatchObject({ ID: name, Status: "waiting", Data: data, Results: [] });
