@@ -4,7 +4,7 @@ import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/h
 import type { TokenOut } from "../src/select/inspect/answers.js";
 import { pace, refresh, useLive, type Get } from "./data/live.js";
 import { route } from "./data/route.js";
-import { logIndex, rights, signIn } from "./data/session.js";
+import { client, logIndex, rights, scopes, signIn } from "./data/session.js";
 import { Summary, useNewSummary, useSummary } from "./data/summary.js";
 import { menu, onKey, showKeys } from "./keys.js";
 import { Overlay, question } from "./parts/dialog.js";
@@ -33,11 +33,11 @@ const views = new Map<string, ComponentType<{ name: string }>>([
   ["playground", Playground],
 ]);
 
-/** A node that is cut off from the others still answers stale reads, but is not ready. */
+/** Reads the rights. After that it makes a linearizable read, since a node without a leader still answers stale ones. */
 async function contact(get: Get): Promise<number> {
-  const isFirst = !rights.get();
-  rights.set(await get<TokenOut>("/token"));
-  if (!isFirst) await get("/readyz");
+  const [prefix] = scopes();
+  if (prefix === undefined) rights.set(await get<TokenOut>("/token"));
+  else await client.listChannels({ prefix, limit: 1, retry: false });
   return Date.now();
 }
 

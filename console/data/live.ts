@@ -11,9 +11,12 @@ export type Get = { <T>(path: string, query?: Call["query"]): Promise<T>; restMs
 /** After an error, `data` is the last answer. `round` counts the calls of {@link refresh}. */
 export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly round?: number };
 
-/** The shortest pauses between two reads, ms. */
-export const pace = { quick: 1000, steady: 3000, slow: 10_000, off: 0 };
-const bytesPerMsMax = 10;
+/** The usual pauses between two reads, ms. */
+export const pace = { quick: 2000, steady: 5000, slow: 15_000, off: 0 };
+/** The effects of an action come soon, so the pauses begin short and double. */
+const firstPauseMs = 500;
+const limitMax = 1000;
+const bytesPerMsMax = 5;
 const scanRestMs = 20_000;
 const restMsMax = 600_000;
 
@@ -27,7 +30,7 @@ export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...i
   useLayoutEffect(() => {
     const ended = new AbortController();
     const options = { stale: true, retry: false, minIndex: logIndex.get(), signal: ended.signal };
-    async function read() {
+    async function read(soonMs: number) {
       if (ended.signal.aborted || document.hidden || pauseMs === pace.off) return;
       const get: Get = async (path, query) => {
         // Slow reads are the costly ones: the node may repeat an earlier answer to them.
@@ -36,7 +39,7 @@ export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...i
         get.restMs += text.length / bytesPerMsMax;
         return readJson(text);
       };
-      get.restMs = pauseMs;
+      get.restMs = Math.min(pauseMs, soonMs);
       const next: Live<T> = await load(get).then(
         (data) => ({ data, round: round.get() }),
         (error: SlctError) => ({ error }),
@@ -45,9 +48,9 @@ export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...i
       // The node may come back with a shorter log, as after a restore.
       if (next.error && (next.error.status ?? 500) >= 500) logIndex.set((options.minIndex = 0));
       setLive((last) => (next.error && next.error.code !== "not_found" ? { ...last, ...next } : next));
-      setTimeout(() => void read(), Math.min(get.restMs, restMsMax));
+      setTimeout(() => void read(2 * soonMs), Math.min(get.restMs, restMsMax));
     }
-    void read();
+    void read(pauseMs < pace.slow ? firstPauseMs : pauseMs);
     return () => ended.abort();
   }, [round.use(), pauseMs, JSON.stringify(inputs)]);
   return live;
@@ -60,9 +63,10 @@ export const startAt = (prefix?: string): Places => scopes(prefix).map((prefix) 
 
 /** Reads up to `pagesMax` pages of a list, until it has `limit` items. */
 export async function readList<T>(get: Get, { path, member, query, from, limit = 100 }: Source, pagesMax = 3) {
+  const filter = { ...query, ...(path === "/state" && { data: false }), limit: Math.min(limit, limitMax) };
   const list = { items: [] as T[], rest: from ?? startAt() };
   for (let page = 0; page < pagesMax && list.items.length < limit; page++) {
-    const asked = list.rest.map((place) => get<Record<string, unknown>>(path, { ...query, ...place, limit }));
+    const asked = list.rest.map((place) => get<Record<string, unknown>>(path, { ...filter, ...place }));
     const answers = await Promise.all(asked);
     list.items.push(...answers.flatMap((answer) => answer[member] as T[]));
     const next = list.rest.map(({ prefix }, n) => ({ prefix, cursor: answers[n]?.["Cursor"] as string }));

@@ -9,7 +9,9 @@ import { scopes, settings } from "./session.js";
 export const statuses = ["waiting", "pending", "running", "paused", "failed", "done"] as const;
 
 export async function readCounts(get: Get, { prefix, label }: { prefix?: string; label?: string } = {}) {
-  const asked = scopes(prefix).map((prefix) => get<CountsOut>("/state", { prefix, label, counts: true, limit: 1 }));
+  const asked = scopes(prefix).map((prefix) =>
+    get<CountsOut>("/state", { prefix, label, counts: true, limit: 1, data: false }),
+  );
   const parts = await Promise.all(asked);
   const sum = (some: readonly Status[]) =>
     parts.flatMap(({ Counts }) => some.map((one) => Counts[one])).reduce((a, b) => a + b, 0);
@@ -34,7 +36,7 @@ function fold(findings: FindingOut[]): FindingOut[] {
 
 export function useNewSummary() {
   const [pages, setPages] = useState(2);
-  const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 500 * pages };
+  const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 1000 * pages };
   const findings = useLive((get) => readList<FindingOut>(get, source, pages), pace.slow, pages);
   const counts = useLive(readCounts, pace.steady);
   return { counts, findings, things: fold(findings.data?.items ?? []), pages, lookFurther: () => setPages(4 * pages) };

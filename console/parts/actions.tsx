@@ -11,6 +11,8 @@ import { count } from "./time.js";
 /** It is paused, and no person has asked for that. */
 export const gaveUp = ({ PausedReason: reason = "" }: StateOut) =>
   reason === "attempts" || reason === "callback" || reason.startsWith(bugReason);
+/** Lists have no data. There only the ID tells a process of the SDK. */
+const mayBeProcess = ({ ID, Data }: StateOut) => (Data === undefined ? ID.includes("/") : isProcessData(Data));
 const isCancellable = ({ ID, Selects }: StateOut) =>
   Selects.some(({ Cases, Result }) => !Result && Cases[0]?.Chan === cancelChannel(ID));
 
@@ -19,7 +21,7 @@ type Action = { effect: string; asks?: true; fits(state: StateOut): boolean; run
 const actions: Record<string, Action> = {
   Retry: {
     effect: "Work goes on where it failed.",
-    fits: (state) => gaveUp(state) || (state.Status === "failed" && isProcessData(state.Data)),
+    fits: (state) => gaveUp(state) || (state.Status === "failed" && mayBeProcess(state)),
     run({ ID, Status }) {
       const local = inNamespace(ID);
       return Status === "paused" ? client.resumeState(ID) : local.client.retry(local.id);
@@ -56,7 +58,9 @@ export function Actions({ states, onEach }: { states: StateOut[]; onEach?: (stat
     const title = `${verb} ${onEach ? count(left.length, "process", "processes") : left[0]?.ID}`;
     async function run() {
       for (; left[0]; left.shift()) {
-        if ((await action.run(left[0])) === false) throw new Error(`${verb} has no effect on ${left[0].ID}.`);
+        // Among many, a parent may have retried or cancelled its child already.
+        if ((await action.run(left[0])) === false && !onEach)
+          throw new Error(`${verb} has no effect on ${left[0].ID}.`);
         onEach?.(left[0]);
       }
     }

@@ -102,7 +102,7 @@ function finding(one: FindingOut) {
           <span class="bad">
             <Icon of={one.Kind} />
           </span>{" "}
-          <b>{text}</b> {one.Error}
+          <b>{text}</b> <code>{one.Error}</code>
         </p>
         <WaitLine parts={line} />
       </div>
