@@ -49,7 +49,8 @@ export type {
   StateFilter,
   StateOptions,
 } from "./client/states.js";
-export type { Completion, JournalEntry, LoopFrame, ProcessHeaders, ProcessRef } from "./client/process-data.js";
+export type { Completion, ProcessHeaders, ProcessRef } from "./client/process-data.js";
+export type { FailedIteration, JournalEntry, LoopFrame } from "./client/process-data.js";
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
 export type { TellOptions, Topic } from "./client/inboxes.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";

@@ -11,6 +11,7 @@ import { Failure, unless } from "./client/errors.js";
 import { toJson } from "./client/json.js";
 import { processId } from "./client/names.js";
 import type { ProcessRef } from "./client/process-data.js";
+import type { ProcessContext } from "./process/context.js";
 import { process } from "./process/definition.js";
 import { unlessClosed } from "./process/effects.js";
 import type { OwnContext } from "./process/host.js";
@@ -96,6 +97,8 @@ const graceMs = 60_000;
 const everyMinMs = 1000;
 /** How long a call waits for a worker. */
 const answerWait = "30s";
+/** How often a queued run checks that the run before it has not been deleted. */
+const lookEvery = "10m";
 
 const schedule: ObjectDefinition<Handlers> = object<State, Handlers>(
   objectName,
@@ -142,7 +145,10 @@ const queued = process(
   `${objectName}.queued`,
   { version: 1 },
   async (p, { before, run, input, id }: { before: string; run: Target; input: Json; id: string }) => {
-    await p.select({ over: p.result(before) });
+    await p.loop(null, async (_, p) => {
+      const { tag } = await p.select({ over: p.result(before), look: p.after(lookEvery) });
+      return tag === "look" && (await runs(p, before)) ? null : p.done();
+    });
     return p.call<Json, unknown>({ ...run, bound: true }, input, { id });
   },
 );
@@ -195,14 +201,14 @@ async function begin(o: Schedule, id: string): Promise<string | undefined> {
   return child.id;
 }
 
-async function runs(o: Schedule, id: string): Promise<boolean> {
+async function runs(o: ProcessContext, id: string): Promise<boolean> {
   if ((await o.select({ over: o.result(id), runs: otherwise() })).tag === "over") return false;
   // A run that was deleted never has a result.
   return o.step("look", () => programOf(o).hasState?.(id) ?? true).catch(() => true);
 }
 
-function programOf(o: Schedule) {
-  return (o as Schedule & OwnContext).program;
+function programOf(o: ProcessContext) {
+  return (o as OwnContext).program;
 }
 
 /** @throws TypeError */

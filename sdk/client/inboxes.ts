@@ -3,7 +3,7 @@
  */
 import type { Json } from "../../api/answers.js";
 import type { Access } from "./access.js";
-import { recv, send } from "./cases.js";
+import { recv, send, type Cases } from "./cases.js";
 import { nameOf, validate, type Channel } from "./channel.js";
 import { encode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
@@ -36,7 +36,7 @@ export function topicName(topic: Topic<never, unknown>): string {
   return nameOf(topic) ?? "";
 }
 
-/** In this order, so that a process that has ended takes no message. */
+/** The cases that send a message. `ended` is the first, so that a process that has ended gets none. */
 export function delivery(id: string, chan: string, letter: object) {
   return { ended: recv(resultChannel(id)), sent: send(chan, letter) };
 }
@@ -52,19 +52,28 @@ export function inboxCalls({ calls, codecs, interceptors }: Access) {
      * @throws SlctError `ended`, `not_found`, `invalid_value`; `too_many` if the inbox is full
      */
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
+      const { requestId, ...others } = options;
       const headers = { ...options.headers };
       const chan = inboxChannel(id, topicName(name));
-      // The service keeps one set of request IDs for all selects.
-      const once = options.requestId && { requestId: longFingerprint(`${chan}\n${options.requestId}`) };
       await intercept(interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const json = toJson(value, "a message");
         await validate(name, json);
         const cases = delivery(id, chan, await encode(codecs, { value: json, ...storedHeaders(headers) }));
-        const offer = () => calls.select(cases, { ...options, ...once, choice: "order" }).catch(unless("not_ready"));
+        const ask = (some: Cases, requestId?: string) =>
+          calls
+            .select(some, { ...others, ...(requestId && { requestId }), choice: "order" })
+            .catch(unless("not_ready"));
+        const offer = async (round = 0): Promise<{ readonly tag: unknown } | undefined> => {
+          // The service keeps one set of request IDs for all selects.
+          const answer = await ask(cases, requestId && longFingerprint(`${chan}\n${round}\n${requestId}`));
+          // It also remembers the answer `ended`, but the process may have been retried since.
+          const isStale = requestId && answer?.tag === "ended" && !(await ask({ ended: cases.ended }));
+          return isStale ? offer(round + 1) : answer;
+        };
         let answer = await offer();
         if (answer === undefined) {
-          await calls.getState(id, { ...options, journal: false });
-          await calls.makeChannel(chan, lettersMax, { ...options, owner: id });
+          await calls.getState(id, { ...others, journal: false });
+          await calls.makeChannel(chan, lettersMax, { ...others, owner: id });
           answer = await offer();
         }
         if (answer === undefined) throw new SlctError("too_many", `${chan} has ${lettersMax} unread messages`);

@@ -47,7 +47,7 @@ export function streamChannel(id: string, name: string, offset: number): string 
   return `${id}/~out/${partOf(name)}/${offset}`;
 }
 
-/** A closed channel that shows a limit that this run of the process still exists. */
+/** This channel is closed as long as this run of the process exists. A limit reads it to notice a deleted run. */
 export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "seed" | "retried">): string {
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
@@ -80,6 +80,10 @@ export function cancelChannel(id: string): string {
 /** The channels that every process has. They belong to its state, and go with it. */
 export function ownChannels(id: string): readonly string[] {
   return [cancelChannel(id), resultChannel(id)];
+}
+
+export function isInboxOf(id: string, chan: string): boolean {
+  return chan.startsWith(`${id}/~in/`);
 }
 
 export function isPromiseOf(id: string, chan: string): boolean {

@@ -9,8 +9,8 @@ import type { Stored } from "./json.js";
 
 /**
  * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
- * of the journal is `keyed`, or the process has a time limit or was retried. SDKs of release 0.1.0 know only the first, and
- * leave such a process to others.
+ * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
+ * release 0.1.0 know only the first, and leave such a process to others.
  */
 export const layouts = { whole: 1, apart: 2, extended: 3 } as const;
 
@@ -19,6 +19,8 @@ export const startSelect = "start";
 export const cancelSelect = "cancel";
 /** With this select, a process that waits for a limit tells its priority. */
 export const prioritySelect = "priority";
+/** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */
+export const repairSelect = "repair";
 
 /** Entries of the journal: the process has failed, and it begins to undo. */
 export const marks = { failed: "failed", undo: "undo" } as const;
@@ -57,8 +59,7 @@ export type JournalEntry =
       readonly is: string;
       readonly error: WrittenError;
       readonly told?: true;
-      /** The iteration in which a loop failed, for a retry. */
-      readonly last?: { readonly frame: LoopFrame; readonly journal: readonly JournalEntry[] };
+      readonly last?: FailedIteration;
     }
   /** The code made or closed a channel, or started a process. `did` is an error if the service refused it. */
   | {
@@ -71,7 +72,18 @@ export type JournalEntry =
       readonly keyed?: true;
       /** The process was started after so many retries of this one. That is part of its ID. */
       readonly round?: number;
+      /** Of the mark `failed`: the processes whose results the code still waited for. */
+      readonly calls?: readonly string[];
     };
+
+/** The iteration in which a loop failed, for a retry. */
+export interface FailedIteration {
+  readonly frame: LoopFrame;
+  readonly journal: readonly JournalEntry[];
+  /** The loops that still ran in its threads, and the processes whose results it still waited for. */
+  readonly loops?: { readonly [op: string]: LoopFrame };
+  readonly calls?: readonly string[];
+}
 
 /** Where a loop is. */
 export interface LoopFrame {
@@ -125,15 +137,20 @@ export interface RunningData {
   readonly retries?: { readonly [op: string]: StepRetry };
   /** Steps that have ended, but whose results led to an error that paused the process. They do not run again. */
   readonly ended?: readonly JournalEntry[];
-  /** Values that came for the code of an earlier version, and that the new code has not asked for yet. */
+  /** Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them. */
   readonly received?: readonly ResultOut[];
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number;
   /** How many values each stream has. */
   readonly streams?: { readonly [name: string]: number };
-  /** The number of retries, the last one that asked for new idempotency keys, and the time of the last one. */
-  readonly retried?: { readonly round: number; readonly keys: number; readonly at: number };
+  /** The highest attempt in its streams. */
+  readonly lastAttempt?: number;
+  /**
+   * `round`: the number of retries. `keys`: the last one that asked for new idempotency keys. `at` and `attempts`: the time and
+   * the `lastAttempt` at the last one.
+   */
+  readonly retried?: { readonly round: number; readonly keys: number; readonly at: number; readonly attempts?: number };
   /**
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
    * says of called processes that had failed whether they go on.

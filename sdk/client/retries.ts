@@ -7,7 +7,7 @@ import { decode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
 import { intercept } from "./intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "./names.js";
-import { isProcessData, layouts, type DoneData, type RunningData } from "./process-data.js";
+import { isProcessData, layouts, repairSelect, type DoneData, type RunningData } from "./process-data.js";
 import type { CallOptions } from "./request.js";
 import { rollBack } from "./rollback.js";
 import { interruption, startNow } from "./start.js";
@@ -59,7 +59,8 @@ export function retryCalls(access: Access) {
 /** Deletes a process if it has ended. Returns whether its ID is free. */
 export async function forget(access: Access, id: string, options: CallOptions): Promise<boolean> {
   const remove = async (state: StateOut) => {
-    await access.calls.deleteState(id, { ...options, lock: await reopen(access, state, [], options) });
+    const { Lock } = await reopen(access, state, [], options);
+    await access.calls.deleteState(id, { ...options, lock: Lock });
     return true;
   };
   return (await whenEnded(access, id, options, remove).catch(unless("not_found"))) ?? true;
@@ -87,10 +88,14 @@ async function endOf({ codecs }: Access, { Data }: StateOut): Promise<DoneData |
 
 /** Locks a process that has ended, and deletes its closed channels, so that others can wait there again. */
 async function reopen({ calls }: Access, { ID, Version }: StateOut, more: readonly string[], options: CallOptions) {
-  const { Lock = "" } = await calls.takeLock(ID, { ...options, ifVersion: Version, for: holdMs });
+  const { Lock = "", Selects } = await calls.takeLock(ID, { ...options, ifVersion: Version, for: holdMs });
+  // If this client dies, the timer fires, and a worker closes the result again.
+  const timer = { ID: `${repairSelect} ${Version}`, Cases: [{ Op: 3 as const, After: 2 * holdMs }] };
+  const earlier = Selects.filter(({ Result }) => Result === undefined).map((select) => select.ID);
+  await calls.patchState(ID, { Lock, Hold: true, Add: [timer], Cancel: earlier }, options);
   for (const chan of [...more, ...ownChannels(ID)])
     await calls.deleteChannel(chan, options).catch(unless("not_found", "busy"));
-  return Lock;
+  return { Lock, Cancel: [timer.ID] };
 }
 
 async function revive(access: Access, state: StateOut, { failed, run, result }: DoneData, given: RetryRunOptions) {
@@ -102,12 +107,13 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     throw new SlctError("bad_request", `process ${id} has kept no journal: start it again`, { status: 400 });
   const { undone, ...stored } = run;
   const old = await withJournal(stored, codecs, async () => (await calls.getJournal(state, options)) ?? []);
-  const { at, awaited, journal, loops } = rollBack(old, result.error, from ?? undone);
+  const { at, awaited, journal, loops, calls: others } = rollBack(old, result.error, from ?? undone);
   const children: Record<string, boolean> = {};
   for (const chan of (from ?? undone) ? [] : awaited) {
     const child = ownerOf(chan);
     if (child !== undefined && chan === resultChannel(child)) children[child] = await goesOn(access, child, options);
   }
+  for (const child of (from ?? undone) ? [] : others) await goesOn(access, child, options);
   const { round = 0, keys = 0 } = old.retried ?? {};
   const data: RunningData = {
     ...old,
@@ -116,13 +122,18 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     // A replay would not check the input again.
     journal: old.raw && result.error.code === "invalid_value" ? [] : journal,
     loops,
-    retried: { round: round + 1, keys: from === undefined ? keys : round + 1, at: clock.now() },
+    retried: {
+      round: round + 1,
+      keys: from === undefined ? keys : round + 1,
+      at: clock.now(),
+      attempts: old.lastAttempt ?? 0,
+    },
     gaps: { at, children },
   };
   const patch = { ...(await rewritten(data, old.journal, codecs)), Add: [startNow, interruption({ id, data })] };
   const promises = awaited.filter((chan) => isPromiseOf(id, chan));
-  const Lock = await reopen(access, state, [permitChannel(id, old), ...promises], options);
-  await calls.patchState(id, { ...patch, Lock, Own: ownChannels(id) }, options);
+  const held = await reopen(access, state, [permitChannel(id, old), ...promises], options);
+  await calls.patchState(id, { ...patch, ...held, Own: ownChannels(id) }, options);
   return true;
 }
 

@@ -11,6 +11,8 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   readonly at: number;
   /** Results and promises that the code waits for again. */
   readonly awaited: readonly string[];
+  /** Called processes that the code still waited for. They may have failed too. */
+  readonly calls: readonly string[];
 }
 
 /**
@@ -21,18 +23,23 @@ export function rollBack(data: RunningData, error: WrittenError, from: string | 
   const loops: Record<string, LoopFrame> = { ...data.loops };
   let entries = before(data.journal, marks.undo);
   const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
-  // The process goes back into the loops that the error has ended.
-  while (from !== true) {
-    const at = culprit(entries, error);
+  const calls = entries.flatMap((entry) => ("calls" in entry ? entry.calls : []));
+  /** If this entry is a loop that failed, puts its last iteration in its place. */
+  const reenter = (at: number): boolean => {
     const entry = entries[at];
-    if (entry === undefined || !("last" in entry)) break;
-    loops[entry.op] = entry.last.frame;
+    if (entry === undefined || !("last" in entry)) return false;
+    Object.assign(loops, { [entry.op]: entry.last.frame }, entry.last.loops);
+    calls.push(...(entry.last.calls ?? []));
     entries = [...entries.slice(0, at), ...entry.last.journal, ...entries.slice(at + 1)];
-  }
-  for (const [op, { cancelled, ...frame }] of Object.entries(loops)) if (cancelled) loops[op] = frame;
+    return true;
+  };
+  while (from !== true && reenter(culprit(entries, error)));
   const late = entries.findIndex(({ op }) => op === cancelSelect);
   const at =
     from !== undefined ? first(entries, from) : isLate ? late : (timer(entries, error) ?? culprit(entries, error));
+  // Loops of other threads may have failed after it.
+  for (let n = at; from === undefined && n < entries.length;) if (!reenter(n)) n += 1;
+  for (const [op, { cancelled, ...frame }] of Object.entries(loops)) if (cancelled) loops[op] = frame;
   const stays = (entry: JournalEntry, n: number) =>
     entry.op !== marks.failed &&
     entry.op !== cancelSelect &&
@@ -43,6 +50,7 @@ export function rollBack(data: RunningData, error: WrittenError, from: string | 
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
     awaited: awaited.map((label) => label.replace(/^recv /, "")),
+    calls: calls.filter((id) => entries.some(({ is }) => is === `spawn ${id.split("/")[0]}`)),
   };
 }
 

@@ -101,8 +101,8 @@ export class Code {
   async #settle(): Promise<void> {
     const { program } = this;
     for (let thrown = program.takeError(); thrown && !program.isOver; thrown = program.takeError()) {
-      const { error } = thrown;
-      await this.#driver.run(() => void this.#fail(error));
+      const { error, handle } = thrown;
+      await this.#driver.run(() => (handle ? handle(error) : void this.#fail(error)));
     }
     const isStopping = program.phase === "stopping" && !program.isOver;
     if (isStopping && !this.program.isReplay && this.operations.open.size === 0) await this.#undo();
@@ -125,7 +125,7 @@ export class Code {
     let written = writeError(error);
     if (program.isReplay && operations.records.journal.get(marks.failed) === undefined) program.phase = "undoingBeside";
     else {
-      this.#mark(marks.failed);
+      this.#mark(marks.failed, program.callsOf(operations.open));
       program.phase = "stopping";
       operations.stop(new Failure(`the process has failed: ${written.message}`, { code: "cancelled" }));
       await new Promise<void>((resolve) => (this.#beginUndo = resolve));
@@ -154,8 +154,8 @@ export class Code {
     await this.#driver.run(() => this.#beginUndo());
   }
 
-  #mark(op: string): void {
-    if (!this.program.isReplay) this.operations.records.journal.push({ op, is: op, did: true });
+  #mark(op: string, notes = {}): void {
+    if (!this.program.isReplay) this.operations.records.journal.push({ op, is: op, did: true, ...notes });
   }
 
   #launch(): void {

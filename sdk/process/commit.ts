@@ -106,7 +106,7 @@ function runningData(parts: Parts): RunningData {
     ...(none && { none }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
-    ...(outgoing.streams && { streams: outgoing.streams }),
+    ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),
     ...storedHeaders(program.headers),
     turn: parts.turns + 1,
     ...records.snapshot(),

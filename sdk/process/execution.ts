@@ -6,6 +6,7 @@
  */
 import type { ResultOut } from "../../api/answers.js";
 import type { WrittenError } from "../client/errors.js";
+import { isInboxOf } from "../client/names.js";
 import { cancelSelect, prioritySelect, startSelect } from "../client/process-data.js";
 import type { JournalEntry, RunningData } from "../client/process-data.js";
 import { Code } from "./code.js";
@@ -32,6 +33,8 @@ export class Execution {
   /** Delivered since the process was last stored. */
   #results: ResultOut[] = [];
   #ended = new Map<string, JournalEntry>();
+  /** Withdrawn selects whose results this run, or an earlier one, has dealt with. */
+  #handled = new Set<string>();
   #stored: Pick<ExecutionOptions, "data" | "registered" | "vars">;
 
   private constructor(options: ExecutionOptions) {
@@ -56,6 +59,7 @@ export class Execution {
   static async #replay(options: ExecutionOptions): Promise<Execution> {
     const execution = new Execution(options);
     await execution.#code.replay(options.data.journal);
+    execution.#handled = new Set(execution.#records.cancels);
     return execution;
   }
 
@@ -82,7 +86,10 @@ export class Execution {
     // A cancellation comes last, so that the code still gets what was received before it.
     const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
     for (const result of [...results].sort((one, other) => isLast(one) - isLast(other))) {
-      if (this.program.isOver) this.#records.registered.delete(result.Select);
+      if (this.#isStranded(result)) {
+        this.#handled.add(result.Select);
+        if (result.Op === 1) this.#records.takeover.keep(result);
+      } else if (this.program.isOver) this.#records.registered.delete(result.Select);
       else await this.#deliverOne(result);
       await this.#deliverLeft();
     }
@@ -143,6 +150,7 @@ export class Execution {
     this.#records.stored(journal);
     this.#options.log.stored();
     this.#operations.interrupted.clear();
+    this.#handled.clear();
     this.#turns += 1;
     this.#results = [];
     this.#ended = new Map();
@@ -150,9 +158,15 @@ export class Execution {
     this.#stored = { data, registered: new Map(registered), vars: vars ?? this.#stored.vars };
   }
 
-  /** Whether this select was interrupted since the last put-back. A value that it has received must not be lost. */
-  wasInterrupted(select: string): boolean {
-    return this.#operations.interrupted.has(select);
+  /** Whether the process must run again with this result, of a select that it has withdrawn since the last put-back. */
+  needs(result: ResultOut): boolean {
+    return this.#operations.interrupted.has(result.Select) || this.#isStranded(result);
+  }
+
+  /** A value was handed over for a thread that has stopped, and it matters: it is from an inbox, or a retry may follow. */
+  #isStranded({ Select, Ok, Op, Chan }: ResultOut): boolean {
+    if (!this.#records.cancels.has(Select) || this.#handled.has(Select) || !Ok || Op > 2) return false;
+    return (this.program.phase !== "running" && !this.program.isCancelled) || isInboxOf(this.#options.id, String(Chan));
   }
 
   /**

@@ -2,8 +2,8 @@
  * The process that enforces one limit for one key.
  *
  * A run waits in a send to the gate, on one channel for each priority. The gate lets it pass by receiving. So the service keeps
- * the queue, and a run that is cancelled or deleted leaves it. A run gives nothing back, so it cannot fail to: the gate waits
- * for its result, and checks from time to time that it has not been deleted.
+ * the queue, and a run that is cancelled or deleted leaves it. A run does not release its place, because a crash could
+ * prevent that. The gate waits for its result instead, and checks from time to time that it has not been deleted.
  */
 import { otherwise, recv, type Case } from "../client/cases.js";
 import { resultChannel } from "../client/names.js";
@@ -61,7 +61,7 @@ async function next(now: Gate, p: ProcessContext): Promise<Gate> {
   const served = holders.length < count ? [...priorities, 0].sort((a, b) => b - a) : [];
   Object.assign(p.vars, { running: holders.length, idle: checkAt === null });
   const cases: Record<string, Case<object>> = {};
-  // In a busy gate, other cases are always ready.
+  // In a busy gate other cases are always ready, so the timer of the check would never win.
   if (checkAt !== null && checkAt <= now.at) return check(now, p);
   if (priorities.length < prioritiesMax) cases["priority"] = recv(priorityChannel(p.info.id));
   for (const [n, { id }] of holders.entries()) cases[`end ${n}`] = recv(resultChannel(id));

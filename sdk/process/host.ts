@@ -7,8 +7,8 @@ import type { ProcessLog } from "./log.js";
 import type { Operations } from "./operations.js";
 import type { Program } from "./program.js";
 
-/** `p` as it is made. An object also needs the program. */
-export type OwnContext = LoopContext & { readonly program: Program };
+/** `p` as it is made. An object also needs the program, and must answer a message whose handler is still in a loop. */
+export type OwnContext = LoopContext & { readonly program: Program; readonly leaveLoop: () => void };
 
 export interface Host {
   /** ID of the process' state. */

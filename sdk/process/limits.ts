@@ -46,7 +46,8 @@ export function limitsOf(name: string, { concurrency, rate }: Limits<never>): Li
       return { ...rule, key: [kind, ...parts].map(partOf).join("/") };
     };
   });
-  return limits.length === 0 ? undefined : (input) => limits.map((of) => of(input));
+  // With Infinity the worker still runs the gates, at which runs may wait from the time of a lower limit.
+  return (concurrency ?? rate) === undefined ? undefined : (input) => limits.map((of) => of(input));
 }
 
 function concurrencyOf(count: number): Rule {

@@ -2,7 +2,7 @@
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
 import { restore, store } from "../client/json.js";
-import type { JournalEntry, LoopFrame } from "../client/process-data.js";
+import type { FailedIteration, JournalEntry, LoopFrame } from "../client/process-data.js";
 import { readLoopError, writeLoopError } from "./bug.js";
 import type { LoopDone } from "./context.js";
 import type { Host } from "./host.js";
@@ -50,9 +50,8 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
       next = await body(structuredClone(restore({ value: carry, none })) as C, iteration);
     } catch (thrown) {
       const error = writeLoopError(thrown);
-      const own = journal.entries.filter((entry) => entry.op.startsWith(`${iteration.path}.`));
-      const last = { frame: loops.get(op) as LoopFrame, journal: JSON.stringify(own).length > lastMax ? [] : own };
-      end(iteration, { op, is: label, error, ...(error.code !== "cancelled" && { last }) });
+      const last = !program.isCancelled && { last: failedIteration(op, iteration, host) };
+      end(iteration, { op, is: label, error, ...last });
       throw readLoopError(error, thrown);
     }
     if (isLoopDone<R>(next)) {
@@ -63,6 +62,15 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
     operations.drop(iteration, next);
     keep(n + 1, next);
   }
+}
+
+function failedIteration(loop: string, { path }: Scope, { operations, program }: Host): FailedIteration {
+  const { journal, loops } = operations.records;
+  const [frame, inside] = [loops.get(loop) as LoopFrame, `${path}.`];
+  const own = journal.entries.filter(({ op }) => op.startsWith(inside));
+  if (JSON.stringify(own).length > lastMax) return { frame, journal: [] };
+  const inner = Object.fromEntries([...loops].filter(([op]) => op.startsWith(inside)));
+  return { frame, journal: own, loops: inner, ...program.callsOf(operations.open, inside) };
 }
 
 function frameOf(n: number, next: unknown, { thread }: Scope, { program }: Host): LoopFrame {

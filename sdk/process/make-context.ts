@@ -39,6 +39,7 @@ export function makeContext(scope: Scope, host: Host): OwnContext {
     info: infoOf(host),
     log: host.log.lines,
     program,
+    leaveLoop: () => void (scope.loop = undefined),
   };
 }
 

@@ -70,6 +70,11 @@ export class Takeover {
     return true;
   }
 
+  /** Keeps a value that came for a thread that has stopped. */
+  keep(result: ResultOut): void {
+    this.#events = [...this.#events, result];
+  }
+
   /** The next event that one of these new selects waits for, as its result. */
   next(selects: readonly SelectBody[]): ResultOut | undefined {
     for (const event of this.#events) {

@@ -14,7 +14,7 @@ import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/pro
 import { newData, storedHeaders, type Recipient } from "../client/start.js";
 import { checkInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
 import { isOutcome } from "./bug.js";
-import type { LoopContext, ProcessContext, Running } from "./context.js";
+import type { LoopContext, ProcessContext } from "./context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
 import { promiseId, secret, unlessClosed } from "./effects.js";
 import { extended, type OwnContext } from "./host.js";
@@ -163,9 +163,13 @@ async function receive<State>(
   state: State,
   handlers: { readonly [name: string]: ObjectHandler<State> },
 ): Promise<State> {
-  const threads = new Threads(p);
-  const { program } = p as OwnContext;
-  program.refuse = (error) => threads.fail(readError(error));
+  const { program, leaveLoop } = p as OwnContext;
+  // An error of a thread that nobody awaits fails the message, not the object. So does a refusal by the service.
+  const failure = new Promise<never>((_, reject) => {
+    program.onThreadError = reject;
+    program.refuse = (error) => reject(readError(error));
+  });
+  failure.catch(() => undefined);
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
@@ -177,22 +181,23 @@ async function receive<State>(
   if (handler === undefined && version !== p.info.version) {
     throw new SlctError("unknown_process", `${p.info.id} in version ${p.info.version} has no handler ${name}`);
   }
-  const own = { go: threads.go, key: p.info.key, state: structuredClone(state) };
+  const own = { key: p.info.key, state: structuredClone(state) };
   const o: ObjectContext<State> = extended(p, own);
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
     if (raw && handler.accepts && !program.isReplay) await checkInput(handler.accepts, input);
     // It may have failed already.
-    await Promise.race([threads.failure, Promise.resolve()]);
+    await Promise.race([failure, Promise.resolve()]);
     const { headers, isReplay, interceptors } = program;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
     const handled = intercept(interceptors, "process", call, () => handler(o, input as never));
-    const value = await Promise.race([threads.failure, handled]);
+    const value = await Promise.race([failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
     const next = toJson(o.state, `the state of ${p.info.id}`, "not_durable") as State;
     unlessClosed(() => p.resolve(reply, value));
     return next;
   } catch (error) {
+    leaveLoop();
     unlessClosed(() => p.reject(reply, error instanceof Error ? error : new Failure(String(error))));
     if (p.signal.aborted) throw error;
     return state;
@@ -202,27 +207,4 @@ async function receive<State>(
 function isDelivered(message: unknown): message is Delivered {
   const { handler, reply, callers = [] } = (message ?? {}) as { readonly [member: string]: unknown };
   return typeof handler === "string" && typeof reply === "string" && Array.isArray(callers);
-}
-
-/** The threads of a handler. An error that its code does not await fails the message, not the object. */
-class Threads {
-  /** Rejects with the first such error. */
-  readonly failure: Promise<never>;
-  fail: (error: unknown) => void = () => undefined;
-  readonly go: ProcessContext["go"];
-
-  constructor(p: ProcessContext) {
-    this.failure = new Promise((_, reject) => (this.fail = reject));
-    this.failure.catch(() => undefined);
-    this.go = <T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T> => {
-      let isAwaited = false;
-      const thread = p.go(run);
-      thread.then(undefined, (error: unknown) => void (isAwaited || this.fail(error)));
-      const then: typeof thread.then = (onValue, onError) => {
-        isAwaited = true;
-        return thread.then(onValue, onError);
-      };
-      return Object.assign({}, thread, { then });
-    };
-  }
 }

@@ -8,7 +8,7 @@ import type { RunningData } from "../client/process-data.js";
 import { batchMax, type Batch } from "../client/streams.js";
 
 /** For one put-back: the batches by their channels, and the lengths of the streams with them. */
-export interface Outgoing extends Pick<RunningData, "streams"> {
+export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
   readonly published: ReadonlyMap<string, Batch>;
 }
 
@@ -28,8 +28,13 @@ export class Outbox {
   readonly #names: Set<string>;
   readonly #unsent: Unsent[] = [];
   #length = 0;
+  #lastAttempt: number;
+  /** After a retry a step counts its attempts from 1 again. Readers must see them go up. */
+  readonly #attemptsBefore: number;
 
-  constructor(streams: RunningData["streams"]) {
+  constructor({ streams, lastAttempt = 0, retried }: Pick<RunningData, "streams" | "lastAttempt" | "retried">) {
+    this.#lastAttempt = lastAttempt;
+    this.#attemptsBefore = retried?.attempts ?? 0;
     this.#streams = streams;
     this.#names = new Set(Object.keys(streams ?? {}));
   }
@@ -39,7 +44,7 @@ export class Outbox {
   }
 
   /** @throws SlctError `too_large` */
-  add(stream: string, value: Json, attempt: number): Promise<void> {
+  add(stream: string, value: Json, stepAttempt: number): Promise<void> {
     const { length } = JSON.stringify(value);
     if (!this.#names.has(stream) && this.#names.size >= streamsMax)
       throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
@@ -49,6 +54,8 @@ export class Outbox {
     }
     this.#names.add(stream);
     this.#length += length;
+    const attempt = this.#attemptsBefore + stepAttempt;
+    this.#lastAttempt = Math.max(this.#lastAttempt, attempt);
     return new Promise((resolve) => this.#unsent.push({ stream, item: [value, attempt], length, resolve }));
   }
 
@@ -63,7 +70,7 @@ export class Outbox {
       published.set(chan, [...(published.get(chan) ?? []), item]);
       counts.set(stream, offset + 1);
     }
-    return { published, streams: Object.fromEntries(counts) };
+    return { published, streams: Object.fromEntries(counts), lastAttempt: this.#lastAttempt };
   }
 
   /** To be called when the service has stored them. */

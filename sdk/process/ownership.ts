@@ -3,7 +3,7 @@
  * that it made, its inboxes and streams, and the closed inbox of an object.
  */
 import type { PatchBody } from "../../api/requests.js";
-import { inboxChannel, isPromiseOf, ownChannels } from "../client/names.js";
+import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../client/names.js";
 import type { Commit } from "./commit.js";
 
 /** The service takes so many at once. Others stay until `client.collect`. */
@@ -18,7 +18,7 @@ export function ownership(
   const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
   const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close.Chan] : []));
   const own = new Set([
-    ...awaited.filter((chan) => typeof chan === "string" && (isPromiseOf(id, chan) || chan.startsWith(`${id}/~in/`))),
+    ...awaited.filter((chan) => typeof chan === "string" && (isPromiseOf(id, chan) || isInboxOf(id, chan))),
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
     ...closed.filter((chan) => chan === inboxChannel(id)),

@@ -15,6 +15,12 @@ export const endsWithout = "the process ends without it";
 /** The most unused sends that are remembered. */
 const unusedMax = 100;
 
+interface ThreadError {
+  readonly error: unknown;
+  readonly isAwaited: () => boolean;
+  readonly handle: Program["onThreadError"];
+}
+
 export class Program {
   readonly vars: Record<string, Json> = {};
   readonly headers: ProcessHeaders = {};
@@ -24,7 +30,9 @@ export class Program {
   readonly cancellation = new Cancellation();
   /** What `p.defer` has registered. */
   readonly undos: (() => PromiseLike<unknown>)[] = [];
-  #threadErrors: { readonly error: unknown; readonly isAwaited: () => boolean }[] = [];
+  #threadErrors: ThreadError[] = [];
+  /** Gets the errors that nobody awaits, of threads that start from now on. Without it they end the process. */
+  onThreadError: ((error: unknown) => void) | undefined;
   /** Steps that the code has asked for in this turn. */
   readonly newSteps: string[] = [];
   /** Sends that are neither awaited nor selected yet, with their labels. */
@@ -59,13 +67,25 @@ export class Program {
 
   /** It ended with an error, and nobody had cancelled it. */
   get hasFailed(): boolean {
-    return this.outcome !== undefined && "error" in this.outcome && codeOf(this.signal.reason) !== "cancelled";
+    return this.outcome !== undefined && "error" in this.outcome && !this.isCancelled;
+  }
+
+  get isCancelled(): boolean {
+    return codeOf(this.signal.reason) === "cancelled";
   }
 
   /** The process `id` is cancelled when the operation ends. Without one it goes on. */
   bind(id: string, op: string | undefined): void {
     if (op === undefined) this.bound.delete(id);
     else this.bound.set(id, op);
+  }
+
+  /** IDs of the processes whose results these operations await, if those go on without their caller. */
+  callsOf(open: ReadonlyMap<string, { readonly label: string }>, prefix = ""): { readonly calls?: string[] } {
+    const labels = [...open].filter(([op, { label }]) => op.startsWith(prefix) && !label.includes(" | "));
+    const ids = labels.flatMap(([, { label }]) => /^recv (.+)\/result$/.exec(label)?.[1] ?? []);
+    const calls = ids.filter((id) => !this.bound.has(id));
+    return calls.length > 0 ? { calls } : {};
   }
 
   setHeaders(headers: ProcessHeaders = {}): void {
@@ -83,9 +103,10 @@ export class Program {
    */
   go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
     let isAwaited = false;
+    const handle = this.onThreadError;
     const thread = (async () => run())();
     thread.catch((error: unknown) => {
-      if (!isCancelled()) this.#threadErrors.push({ error, isAwaited: () => isAwaited });
+      if (!isCancelled()) this.#threadErrors.push({ error, isAwaited: () => isAwaited, handle });
     });
     return {
       then: (onValue, onError) => {
@@ -96,7 +117,7 @@ export class Program {
   }
 
   /** Takes the first error of a thread that nobody awaits. The others are dropped. */
-  takeError(): { readonly error: unknown } | undefined {
+  takeError(): ThreadError | undefined {
     const [first] = this.#threadErrors.filter(({ isAwaited }) => !isAwaited());
     this.#threadErrors = [];
     return first;

@@ -21,8 +21,8 @@ import { runAttempt, type StepEnd } from "./attempt.js";
 import { Retake, type Holder, type Patch } from "./holder.js";
 import { Inbox } from "./inbox.js";
 import { subjectOf } from "./logger.js";
-import { mended, open } from "./opening.js";
-import { patchOf } from "./patch.js";
+import { endedAgain, mended, open } from "./opening.js";
+import { batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
 /**
@@ -33,8 +33,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
   holder.subject = subjectOf(state.ID, data.version);
-  // The process has ended, and nobody needs the results that came since.
-  if ("result" in data) return holder.putBack({ Cancel: unresolved(state).map(({ ID }) => ID), Failed: data.failed });
+  if ("result" in data) return holder.putBack(await endedAgain(state, data, holder, runtime));
   const first = await (data.gaps ? mended(state, data, holder, runtime) : admission(state, data, runtime));
   return first ? holder.putBack(first) : new Activation(state, data, holder, runtime).run(data);
 }
@@ -63,7 +62,7 @@ class Activation {
   #listening: AbortController | undefined;
 
   constructor(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime) {
-    this.#outbox = new Outbox(data.streams);
+    this.#outbox = new Outbox(data);
     this.#life = `${state.CreatedAt} ${data.seed}`;
     this.#state = state;
     this.#holder = holder;
@@ -109,7 +108,11 @@ class Activation {
 
   /** Before a process is left, stores the results of steps that have ended, so that these do not run again. */
   async #rescue({ rescued }: Execution, error: Error): Promise<Error> {
-    if (rescued) await this.#holder.checkpoint({ Data: await encode(this.#runtime.codecs, storedData(rescued)) });
+    if (rescued === undefined) return error;
+    const { codecs } = this.#runtime;
+    const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
+    const batches = published.size > 0 && { Close: await batchesOf(published, codecs), Own: [...published.keys()] };
+    await this.#holder.checkpoint({ Data: await encode(codecs, storedData({ ...rescued, ...streams })), ...batches });
     return error;
   }
 
@@ -199,8 +202,9 @@ class Activation {
           this.#refused = true;
           return execution.rewind(() => false, writeError(why));
         } else if (isSlctError(error, "already_resolved")) {
-          const select = (error.details["Result"] as ResultOut).Select;
-          if (execution.wasInterrupted(select)) throw await this.#rescue(execution, new Retake(select));
+          const result = error.details["Result"] as ResultOut;
+          const select = result.Select;
+          if (execution.needs(result)) throw await this.#rescue(execution, new Retake(select));
           // The code no longer waits for this result. It stays in the state, and the next run drops it.
           patch = { ...patch, Cancel: (patch.Cancel ?? []).filter((one) => one !== select) };
         } else if (isSlctError(error, "closed", "exists")) {
@@ -262,10 +266,6 @@ const advice =
 function tooLarge(id: string, size: string, cause: SlctError): SlctError {
   const { status = 413, details } = cause;
   return new SlctError("too_large", `process ${id} cannot be put back: ${size}; ${advice}`, { status, details, cause });
-}
-
-function unresolved(state: StateOut) {
-  return state.Selects.filter(({ Result }) => Result === undefined);
 }
 
 function effectChan(effect: Effect): string | undefined {

@@ -8,7 +8,7 @@ import type { StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
 import { encode } from "../client/codec.js";
 import { permitChannel, processId } from "../client/names.js";
-import { prioritySelect, startSelect, type StoredData } from "../client/process-data.js";
+import { layouts, prioritySelect, startSelect, type StoredData } from "../client/process-data.js";
 import { newData, newStates } from "../client/start.js";
 import { bugOf } from "../process/bug.js";
 import { secret } from "../process/effects.js";
@@ -33,9 +33,11 @@ export async function admission(state: StateOut, data: StoredData, runtime: Runt
   const isTelling = Selects.some(({ ID, Result }) => ID === prioritySelect && Result === undefined);
   const priority = isTelling ? 0 : Priority;
   const spawn = { id: to, data: newData(gate, secret(data.seed, "gate", key), null) };
+  // A worker of release 0.1.0 would pause the process when it gets the result of the select for the priority.
+  const slct = priority !== 0 && data.slct === layouts.whole ? layouts.extended : data.slct;
   return {
     // With the same data and the same select, a worker would take the next hand-out for this one.
-    Data: await encode(runtime.codecs, { ...data, turn: data.turn + 1 }),
+    Data: await encode(runtime.codecs, { ...data, slct, turn: data.turn + 1 }),
     Add: [
       ...(priority === 0 ? [] : [send(prioritySelect, priorityChannel(to), priority)]),
       send(startSelect, queueChannel(to, priority), { ...rule, id, permit }),

@@ -3,8 +3,10 @@
  */
 import type { StateOut } from "../../api/answers.js";
 import { labelOfBodies } from "../client/cases.js";
-import { SlctError } from "../client/errors.js";
-import { cancelSelect, type StoredData } from "../client/process-data.js";
+import { encode } from "../client/codec.js";
+import { SlctError, unless } from "../client/errors.js";
+import { ownChannels, resultChannel } from "../client/names.js";
+import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../client/process-data.js";
 import { startNow } from "../client/start.js";
 import { rewritten, withJournal } from "../client/stored.js";
 import { Execution } from "../process/execution.js";
@@ -34,6 +36,16 @@ export async function mended(state: StateOut, data: StoredData, holder: Holder, 
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
   const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
   return { ...(await rewritten(await closeGaps(options), options.data.journal, runtime.codecs)), Add };
+}
+
+/** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
+export async function endedAgain(state: StateOut, data: DoneData, { client }: Holder, { codecs }: Runtime) {
+  const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
+  if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
+  const Chan = resultChannel(state.ID);
+  const isOpen = client && !(await client.getChannel(Chan).catch(unless("not_found")))?.Closed;
+  const Close = isOpen ? [{ Chan, Value: await encode(codecs, data.result) }] : [];
+  return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 
 async function optionsOf(

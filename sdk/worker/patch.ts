@@ -13,11 +13,16 @@ import type { Patch } from "./holder.js";
 /** The service creates at most 1,024 states at once. If there are more messages, they create their objects themselves. */
 const sentMax = 512;
 
+/** Each batch of a stream is the value with which a channel is closed. */
+export function batchesOf(published: Commit["published"], codecs: Codecs) {
+  return Promise.all([...published].map(async ([Chan, batch]) => ({ Chan, Value: await encode(codecs, batch) })));
+}
+
 export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs: Codecs): Promise<Patch> {
   const { data, journal, vars, add, cancel, bound, effects } = commit;
   const make = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const close = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
-  for (const [Chan, batch] of commit.published) close.push({ Chan, Value: await encode(codecs, batch) });
+  if (commit.published.size > 0) close.push(...(await batchesOf(commit.published, codecs)));
   if ("result" in data) close.push({ Chan: resultChannel(ID), Value: await encode(codecs, data.result) });
   close.push(...bound.map((id) => ({ Chan: cancelChannel(id), Value: "who called it has ended" })));
   const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [effect.spawn] : []));
