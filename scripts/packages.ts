@@ -12,9 +12,9 @@ interface Manifest extends Readonly<Record<string, unknown>> {
   readonly typesVersions: { readonly "*": Readonly<Record<string, unknown>> };
 }
 
-/** Of each build, `dist` and `commonjs`. `api` has the types of what travels over HTTP. */
+/** Of each build, `dist` and `commonjs`. The files `answers` and `requests` have the types of what travels over HTTP. */
 const parts =
-  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel)\..*)?|src(\/(duration|errors)\..*)?|api(\/(answers|requests)\..*)?)?$/;
+  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel)\..*)?|src(\/(duration|errors)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
 
 const readme = `# slct-sdk
 

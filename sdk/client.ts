@@ -99,6 +99,26 @@ export type {
   StatesOut,
   Status,
 } from "../api/answers.js";
+export type {
+  ChangeKind,
+  ChangeOut,
+  FindingOut,
+  FindingsOut,
+  GroupOut,
+  GroupsOut,
+  HistoryOut,
+  LinkOut,
+  PartnerOut,
+  PartyOut,
+  TimerOut,
+  TimersOut,
+  TokenOut,
+  TrafficOut,
+  ValuesOut,
+  WaitOut,
+  WaitersOut,
+  WhyOut,
+} from "../src/select/inspect/answers.js";
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {

@@ -16,7 +16,7 @@ const builtin = /^node:/;
 const errors = /^src\/(errors|invariant)\.ts$/;
 const duration = /^src\/duration\.ts$/;
 /** What travels over HTTP. */
-const wire = /^api\/(answers|requests)\.ts$/;
+const wire = /^(api\/(answers|requests)|src\/select\/inspect\/answers)\.ts$/;
 /** What the parts of a node promise each other, each with a production and a simulated side. */
 const seams = /^cluster\/(node|host|links|storage|environment|config|failpoint)\.ts$/;
 
@@ -109,7 +109,7 @@ export const matrix: readonly Row[] = [
   {
     from: /^console\//,
     may: [/^console\//, /^sdk\/(?!testing)/, duration, /^(preact|uplot|@dagrejs|@fontsource-variable|lossless-json)\b/],
-    mayTypes: [wire, /^src\/select\/inspect\/answers\.ts$/],
+    mayTypes: [wire],
   },
   // The command is a client. What it does to files and processes of this machine, it shares with the node.
   { from: /^cli\//, may: [anything] },

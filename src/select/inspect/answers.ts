@@ -1,9 +1,10 @@
 /**
  * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
  *
- * This file needs nothing of Node.js, so a browser program can import it. The schemas: api/openapi/inspection.ts.
+ * This file imports nothing, so the SDK and the console can use it. The schemas: api/openapi/inspection.ts.
  */
-import type { Status } from "../types.js";
+
+type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
 
 /** A state, a plain request, or a state that the token may not read. */
 export interface PartyOut {
