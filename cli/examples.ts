@@ -16,7 +16,7 @@ slct state put cart-1 '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"til
 slct state pause order/17 --reason 'wrong price' && slct state edit order/17
 slct state import < states.jsonl
 slct state rm cart-1
-slct chan make jobs 100 && slct chan get jobs
+slct chan make jobs 100 && slct chan get jobs && slct chan traffic jobs
 slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
 slct start order '{"total":30}' --id 17 && slct result order/17
 slct cancel order/17 --reason 'out of stock'

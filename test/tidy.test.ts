@@ -10,7 +10,7 @@ import { errorCodes } from "../src/errors.js";
 import { cycles, violations } from "./tidy/matrix.js";
 import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "./tidy/sources.js";
 
-const sources = listFiles("*.ts").map(readSource);
+const sources = listFiles("*.ts", "*.tsx").map(readSource);
 const fileLinesMax = 300;
 const functionLinesMax = 70;
 /** A literal pause from here on is a sleep. Files that may: bounded polling of real processes. */

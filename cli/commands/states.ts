@@ -118,6 +118,10 @@ export function addChannels(program: Command): void {
     .option("-w, --watch", "show changes")
     .action(act((shell, name, { watch }) => show(shell, watch, () => readChannel(shell, name))));
   chan
+    .command("traffic <chan>")
+    .description("show who has sent and received so far, as JSON")
+    .action(act(async ({ client, out }, name) => out.json(await client.getTraffic(name))));
+  chan
     .command("make <chan>")
     .description("make a channel with a buffer")
     .argument("[buffer]", "how many values it holds", whole(0), 0)

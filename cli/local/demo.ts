@@ -40,7 +40,7 @@ export async function demo(endpoints: readonly string[], slct: string, ended: Pr
   try {
     const { id } = await client.start(shop, null, { id: "demo" });
     await client.getState(id, { after: 2, wait: "10s" });
-    const page = `${endpoints[0]}/console#/process/${encodeURIComponent(stuck)}`;
+    const page = `${endpoints[0]}/console?older=0#/process/${encodeURIComponent(stuck)}`;
     process.stdout.write(`${stuck} is stuck. See why, and send what is missing: ${page}
 Or in another terminal:
 

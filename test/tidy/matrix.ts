@@ -108,7 +108,7 @@ export const matrix: readonly Row[] = [
   // It runs in a browser, and is bundled with its libraries.
   {
     from: /^console\//,
-    may: [/^console\//, /^sdk\/(?!testing)/, duration, /^(preact|uplot|@dagrejs|@fontsource-variable|lossless-json)\b/],
+    may: [/^console\//, /^sdk\/(?!testing)/, duration, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/],
     mayTypes: [wire],
   },
   // The command is a client. What it does to files and processes of this machine, it shares with the node.

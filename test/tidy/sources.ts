@@ -80,5 +80,6 @@ function isTypeOnly(clause: ts.ImportClause | undefined): boolean {
 
 function resolve(from: string, specifier: string): string {
   if (!specifier.startsWith(".")) return specifier;
-  return posix.join(posix.dirname(from), specifier).replace(/\.js$/, ".ts");
+  const path = posix.join(posix.dirname(from), specifier).replace(/\.js$/, ".ts");
+  return existsSync(join(root, `${path}x`)) ? `${path}x` : path;
 }

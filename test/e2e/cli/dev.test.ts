@@ -75,7 +75,7 @@ test("--demo opens the order that is stuck, and its lines finish that order", as
   onTestFinished(async () => void (await interrupt(dev)));
   await prints(dev, "result order/1042");
   await waitFor("the browser", () => existsSync(opened));
-  expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console#/process/order%2F1042\n`);
+  expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console?older=0#/process/order%2F1042\n`);
   await prints(slct("why", "order/1042", "--watch"), "receive from approval-1042");
   expect((await runAll(dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [], dir, env))[2]).toContain("parcel 1042");
   expect(await interrupt(dev)).toBe(0);

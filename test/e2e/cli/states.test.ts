@@ -132,3 +132,13 @@ test("an import names a wrong line, and goes on when it is repeated", async () =
   expect((await importing(lines)).out).toBe("201 created, 999 existed already\n");
   expect(await outputOf("state", "get", "in:导入/600")).toContain("data: 1.0");
 });
+
+test("the traffic of a channel names its sender", async () => {
+  await slct(
+    "state",
+    "put",
+    "发送者",
+    '{"Make":[{"Chan":"t","Buffer":1}],"Selects":[{"ID":"1","Cases":[{"Op":2,"Chan":"t"}]}]}',
+  );
+  expect(await outputOf("chan", "traffic", "t")).toMatch(/"Senders":\[[^\]]*发送者/);
+});
