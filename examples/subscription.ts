@@ -59,7 +59,7 @@ export async function* demo(client: Client): AsyncGenerator<string> {
     const { cycle, amount, overdue, paid } = (Vars ?? {}) as { readonly [name: string]: number };
     if (cycle !== shown) yield `cycle ${cycle}: ${amount} asked, ${overdue} overdue, ${paid} paid`;
     [shown, after] = [cycle, Version];
-    if (Status === "done") break;
+    if (Status === "done" || Status === "failed") break;
   }
   yield await client.result<string>(id);
 }

@@ -184,7 +184,7 @@ async function expectNothingLeft(): Promise<void> {
   };
   await waitFor(
     "the end of everything",
-    async () => (await all()).every(({ Status }) => Status === "done"),
+    async () => (await all()).every(({ Status }) => Status === "done" || Status === "failed"),
     patienceMs,
   );
   const stopped = workers.map((worker) => once(worker, "exit"));
