@@ -101,8 +101,8 @@ describe("gRPC", () => {
     await expect(connection.call("/a.B/C", Buffer.alloc(3))).rejects.toThrow("without a message");
   });
 
-  test("a message that needs more than one frame is refused", async () => {
+  test("a message that may not fit the window is refused", async () => {
     const connection = await grpc((stream) => stream.close());
-    expect(() => connection.call("/a.B/C", Buffer.alloc(16_384))).toThrow("more than one frame");
+    expect(() => connection.call("/a.B/C", Buffer.alloc(32_768))).toThrow("may not fit");
   });
 });

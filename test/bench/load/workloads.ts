@@ -41,7 +41,7 @@ export function create(name: string, bytes: number, workers: number): SlctWorklo
   };
 }
 
-const batchSize = 100;
+export const batchSize = 100;
 
 /** The same creates of 256 bytes, many in each request. */
 export function createMany(workers: number): SlctWorkload {

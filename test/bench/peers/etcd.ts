@@ -18,6 +18,7 @@ const size = 3;
 const quotaBytes = 8 * 2 ** 30;
 
 const put = "/etcdserverpb.KV/Put";
+const txn = "/etcdserverpb.KV/Txn";
 const range = "/etcdserverpb.KV/Range";
 
 /** @throws Error that says how to install etcd */
@@ -89,6 +90,25 @@ export function etcdPut(name: string, bytes: number, workers: number): Workload<
       // A PutResponse begins with field 1, the header with the revision.
       expectAnswer(answer[0] === 0x0a && answer.length > 10, name, answer);
       return 1;
+    },
+  };
+}
+
+/** Each request is a transaction that puts `count` new keys with 256 bytes. */
+export function etcdPutMany(count: number, workers: number): Workload<GrpcConnection> {
+  const name = `transaction of ${count}`;
+  const value = field(2, Buffer.from(textOf(256)));
+  const prefix = freshPrefix("txn");
+  return {
+    name,
+    workers,
+    step: async (connection, worker, round) => {
+      const keys = Array.from({ length: count }, (_, n) => field(1, Buffer.from(`${prefix}-${worker}-${round}-${n}`)));
+      // Field 2 of a transaction is an operation, and field 2 of that is a put.
+      const puts = keys.map((key) => field(2, field(2, Buffer.concat([key, value]))));
+      const answer = await connection.call(txn, Buffer.concat(puts));
+      expectAnswer(answer[0] === 0x0a && answer.length > 6 * count, name, answer);
+      return count;
     },
   };
 }

@@ -54,12 +54,12 @@ export class GrpcConnection {
 
   /**
    * @param path `/package.Service/Method`
-   * @param message as Protocol Buffers, less than 16 KB
+   * @param message as Protocol Buffers, less than 32 KB
    * @returns the answer's message
    */
   call(path: string, message: Buffer): Promise<Buffer> {
     const prefixed = Buffer.alloc(5 + message.length);
-    if (prefixed.length > frameMax) throw new Error(`a message of ${message.length} bytes needs more than one frame`);
+    if (prefixed.length > 2 * frameMax) throw new Error(`a message of ${message.length} bytes may not fit the window`);
     prefixed.writeUInt32BE(message.length, 1);
     message.copy(prefixed, 5);
     this.#stream += 2;
@@ -80,7 +80,10 @@ export class GrpcConnection {
   #sendHeld(): void {
     if (this.#held === undefined || this.#held.length > this.#sendWindow) return;
     this.#sendWindow -= this.#held.length;
-    this.#socket.write(frame(type.data, flag.endStream, this.#stream, this.#held));
+    for (let at = 0; at < this.#held.length; at += frameMax) {
+      const flags = at + frameMax >= this.#held.length ? flag.endStream : 0;
+      this.#socket.write(frame(type.data, flags, this.#stream, this.#held.subarray(at, at + frameMax)));
+    }
     this.#held = undefined;
   }
 

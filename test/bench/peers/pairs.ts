@@ -1,12 +1,12 @@
 /** The pairs of operations, one of slct and one of a peer, that are compared. */
-import { etcdGet, etcdPut, openEtcd } from "./etcd.js";
+import { etcdGet, etcdPut, etcdPutMany, openEtcd } from "./etcd.js";
 import type { Found } from "../figures.js";
 import { measure } from "../measure.js";
 import { isChosen, type BenchOptions } from "../options.js";
 import type { SlctCluster } from "../slct.js";
 import { openRestate, restatePairs, restateSteps, restateTimers } from "./restate.js";
 import { measureInTurns, type Pair } from "../turns.js";
-import { create, reads, rendezvous, steps, timers } from "../load/workloads.js";
+import { batchSize, create, createMany, reads, rendezvous, steps, timers } from "../load/workloads.js";
 
 interface NamedPair extends Pair {
   readonly name: string;
@@ -58,7 +58,12 @@ async function compareEtcd(cluster: SlctCluster, dir: string, options: BenchOpti
       ours: () => measure(cluster, reads(`get ${size}`, bytes, connections), options),
       peers: () => measure(etcd, etcdGet(`get ${size}`, bytes, connections), options),
     }));
-    return [...puts, ...gets];
+    const many: NamedPair = {
+      name: `batch of ${batchSize}, c=${connections}`,
+      ours: () => measure(cluster, createMany(connections), options),
+      peers: () => measure(etcd, etcdPutMany(batchSize, connections), options),
+    };
+    return [...puts, ...gets, many];
   });
   return { pairs, stop: () => etcd.stop() };
 }
