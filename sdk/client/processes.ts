@@ -236,7 +236,9 @@ async function ended(
       wait: Math.min(leftMs, lookMs),
     });
     if (state.Status === "done") return state;
-    if (leftMs <= lookMs || state.PausedReason?.startsWith(bugReason)) throw notReady(state);
+    // A worker that has lost its lock takes the state for a moment, also just after its end.
+    const isHeld = state.Selects.length === 0 && clock.now() < end;
+    if ((leftMs <= lookMs && !isHeld) || state.PausedReason?.startsWith(bugReason)) throw notReady(state);
   }
 }
 

@@ -133,6 +133,7 @@ class Activation {
       this.#holder.subject = event.report(await execution.endStep(event.op, event.result), execution);
     } else {
       await execution.deliver(await this.#decoded(event));
+      this.#holder.delivered?.(event);
     }
   }
 

@@ -31,6 +31,8 @@ export interface Holder {
    * @param oldest when the longest running step began, by the clock of the worker. Undefined: no step runs
    */
   news?(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]>;
+  /** To be called when the code has got these results of {@link news}. */
+  delivered?(results: readonly ResultOut[]): void;
 }
 
 /** The state must be taken again, because it has a result that this program did not get. */

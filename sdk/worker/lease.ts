@@ -49,8 +49,10 @@ export class Lease implements Holder, Trial {
   #data: unknown;
   #lock: string;
   #recovery: Promise<boolean> | undefined;
-  /** Selects whose results the process already has. */
+  /** Selects whose results were passed on to the process. Its code may not have them yet. */
   #told: ReadonlySet<string>;
+  /** Those that its code has. A put-back under a new lock would remove the others unseen. */
+  readonly #delivered: Set<string>;
   #version: number;
   /** The state has changed by something else than a checkpoint, perhaps by a result. */
   #isChanged = false;
@@ -74,6 +76,7 @@ export class Lease implements Holder, Trial {
     this.#lock = state.Lock ?? "";
     this.#version = state.Version;
     this.#told = new Set(state.Results.map(({ Select }) => Select));
+    this.#delivered = new Set(this.#told);
     this.#endsAt = this.#endOf(state);
   }
 
@@ -97,7 +100,7 @@ export class Lease implements Holder, Trial {
   adopt(state: StateOut): boolean {
     const { CreatedAt, Data, Lock = "", Results } = state;
     const isSame = CreatedAt === this.#createdAt && JSON.stringify(Data) === JSON.stringify(this.#data);
-    if (!isSame || this.signal.aborted || Results.some(({ Select }) => !this.#told.has(Select))) return false;
+    if (!isSame || this.signal.aborted || Results.some(({ Select }) => !this.#delivered.has(Select))) return false;
     this.#lock = Lock;
     this.#endsAt = this.#endOf(state);
     return true;
@@ -153,6 +156,10 @@ export class Lease implements Holder, Trial {
         if (isSlctError(error, "not_found")) throw error;
       }
     }
+  }
+
+  delivered(results: readonly ResultOut[]): void {
+    for (const { Select } of results) this.#delivered.add(Select);
   }
 
   /** To be called often. Extends the lock when two thirds of its time are left, and stops the work when it is lost. */

@@ -233,3 +233,32 @@ describe("heartbeats", () => {
     expect(warnings).toEqual([expect.stringContaining("heartbeat of step slow has the integer")]);
   });
 });
+
+test("a value that the worker has seen, but the code has not, survives a lock that runs out", async () => {
+  const { time } = cluster;
+  const finish: (() => void)[] = [];
+  const both = process("both", { version: 1 }, async (p) => {
+    const step = (name: string) => p.step(name, () => new Promise<void>((resolve) => finish.push(resolve)));
+    const word = p.go((p) => p.recv<string>("word"));
+    await Promise.all([step("a"), step("b")]);
+    return word;
+  });
+  cluster.worker({ processes: [both], lease: "5s", warn: () => undefined });
+  const started = await cluster.client.start(both);
+  await until(() => finish.length === 2);
+  await pass(2000);
+  // During the checkpoint of the first step, the second one ends and then the value comes.
+  let patches = 0;
+  cluster.onRequest = async ({ method }) => {
+    // The poll of the worker gets the state with a new lock before the worker can ask for one.
+    if (method === "POST") await pass(0);
+    if (method !== "PATCH") return;
+    if (++patches === 1) await cluster.client.send("word", "kept").then(() => pass(0));
+    else if (patches === 2) time.step(time.now() + 6000);
+  };
+  for (const one of finish) one();
+  await until(() => patches >= 2);
+  await pass(5000);
+  for (const one of finish) one();
+  expect(await cluster.complete(cluster.client.result(started))).toBe("kept");
+});
