@@ -133,7 +133,7 @@ function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {
   now.failingSinceMs = undefined;
 }
 
-/** Each put-back says anew how the state ends, if it has no selects then. */
+/** Each put-back decides again how the state ends, if it has no selects then. */
 function noteEnd(txn: Txn, { now }: Draft, { failed }: PutBack): void {
   now.failed = txn.version > 1 && failed === true ? true : undefined;
 }

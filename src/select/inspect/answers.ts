@@ -51,6 +51,7 @@ export interface LinkOut {
   readonly Because: PartnerOut["Because"];
 }
 
+/** Something that needs a person: a circle, a wait without a partner, a full buffer or a failure. */
 export interface FindingOut {
   readonly Kind: "circle" | "orphan" | "full" | "failed";
   readonly Since: number;
@@ -63,6 +64,7 @@ export interface FindingOut {
   readonly Error?: string;
 }
 
+/** What a state waits for, and who could serve it. */
 export interface WhyOut {
   readonly ID: string;
   readonly Status: Status;
@@ -85,10 +87,12 @@ export interface WhyOut {
   readonly Complete: boolean;
 }
 
+/** What has happened to a state. */
 export type ChangeKind =
   | ("created" | "spawned" | "sent" | "received" | "closed" | "time" | "default" | "handed_out")
   | ("put_back" | "changed" | "released" | "error" | "paused" | "resumed" | "done" | "failed");
 
+/** One row of a history. */
 export interface ChangeOut {
   readonly Kind: ChangeKind;
   readonly At: number;
@@ -100,6 +104,7 @@ export interface ChangeOut {
   readonly Reason?: string;
 }
 
+/** The last changes of a state, the newest first. */
 export interface HistoryOut {
   readonly ID: string;
   /** The newest first. */
@@ -109,6 +114,7 @@ export interface HistoryOut {
   readonly Cursor: string | null;
 }
 
+/** Who has used a channel, as far as this node remembers. */
 export interface TrafficOut {
   readonly Chan: string;
   readonly Senders: readonly PartnerOut[];
@@ -124,17 +130,20 @@ export interface TrafficOut {
   readonly KnownSince: number;
 }
 
+/** A page of the queues of a channel: senders, then receivers. */
 export interface WaitersOut {
   readonly Waiters: readonly { readonly Op: "recv" | "send"; readonly Who: PartyOut; readonly Since: number }[];
   readonly Cursor: string | null;
 }
 
+/** A page of the values in a buffer. */
 export interface ValuesOut {
   /** `Text`: the beginning of the JSON text, which has `Bytes` in all. */
   readonly Values: readonly { readonly Text: string; readonly Bytes: number; readonly From?: PartyOut }[];
   readonly Cursor: string | null;
 }
 
+/** A page of findings. */
 export interface FindingsOut {
   readonly Findings: readonly FindingOut[];
   readonly KnownSince: number;
@@ -156,12 +165,14 @@ export interface GroupOut {
   readonly Partners: readonly PartnerOut[];
 }
 
+/** The groups of one page of waiting states. Add up all pages for the totals. */
 export interface GroupsOut {
   readonly Groups: readonly GroupOut[];
   readonly Complete: boolean;
   readonly Cursor: string | null;
 }
 
+/** A time at which something happens to a state. */
 export interface TimerOut {
   readonly At: number;
   readonly Kind: "time" | "notBefore" | "lease" | "delay";
@@ -169,11 +180,13 @@ export interface TimerOut {
   readonly Select?: string;
 }
 
+/** A page of timers, the next first. */
 export interface TimersOut {
   readonly Timers: readonly TimerOut[];
   readonly Cursor: string | null;
 }
 
+/** The name and the rights of the token that asks. */
 export interface TokenOut {
   /** Null: the node needs no tokens. */
   readonly Name: string | null;
