@@ -15,7 +15,7 @@ const titles = {
   process: "One process with many steps of 4 KiB",
   budget: "CPU of each step of a PUT",
   ingress: "Ingress workers",
-  security: "Alternately with an open cluster (the peer)",
+  security: "At the same time as an open cluster",
   guard: "Regression guard",
 };
 export type Kind = keyof typeof titles;

@@ -17,7 +17,7 @@ what, one of
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --budget         the CPU that each step of a PUT needs
   --workers N,N    clusters with these numbers of ingress workers per node, alternately, with three nodes and with one
-  --security       a cluster with tokens and one with encrypted links, alternately with an open one
+  --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
   --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
   --report         measures nothing: prints the targets from all figures so far, and updates docs/performance.md
 
@@ -81,7 +81,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   if (flags.length > 1) throw new Error("only one thing can be measured at a time: see --help");
   const [flag] = flags;
   const mode = flag === undefined ? "load" : modes[flag];
-  const inRounds = mode === "peer" || mode === "ingress" || mode === "security";
+  const inRounds = mode === "peer" || mode === "ingress";
   const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process;
   return {
     mode,
