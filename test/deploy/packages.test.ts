@@ -39,7 +39,9 @@ test("slct has the manual and the production files, and no tests or leftovers of
 
 test("slct-sdk has no service and no dependencies", () => {
   expect(readdirSync(join(dir, "slct-sdk/node_modules"))).toEqual([".package-lock.json", "slct-sdk"]);
-  expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
+  // The types of the answers of inspections have no code.
+  const files = installed("slct-sdk").filter((file) => !/\/select\/inspect(\/answers\.d\.ts)?$/.test(file));
+  expect(files.filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
 });
 
 test.each(names)("import and require find the same modules of %s", async (name) => {
