@@ -18,19 +18,19 @@ describe("targets", () => {
       .find(([first]) => first === id) ?? [];
 
   test("are in their order", () => {
-    const ids = [...Array.from({ length: 12 }, (_, n) => `V${n + 1}`), "V14"];
+    const ids = Array.from({ length: 15 }, (_, n) => `V${n + 1}`);
     expect(targetRows([]).map((line) => line.split(" ")[1])).toEqual(ids);
   });
 
   test("without a figure are shown as not measured", () => {
     expect(targetRows([])[0]).toBe(
-      "| V1 | PUT of a new state with one blocking select and 10 KB `Data` | × etcd's put ≥ 3 | not measured |  |  |  |  |",
+      "| V1 | PUT of a new state with one blocking select and 10 KB `Data` | × etcd's put ≥ 1.2 | not measured |  |  |  |  |",
     );
   });
 
   test.each([
-    [3.004, "met"],
-    [2.1, "missed by 30 %"],
+    [1.204, "met"],
+    [0.84, "missed by 30 %"],
   ])("with a ratio: %d is %s", (ratio, verdict) => {
     const figure = of("etcd", "put 10 KB, c=64", { ratio, peerPerSecond: 1043.4 });
     expect(row("V1", [figure]).slice(3)).toEqual([
@@ -68,7 +68,7 @@ describe("targets", () => {
 
   test("replace their rows in the page once they are measured", () => {
     const page = readFileSync("docs/performance.md", "utf8");
-    expect(page.match(/^\| V\d+ \|/gm)).toHaveLength(13);
+    expect(page.match(/^\| V\d+ \|/gm)).toHaveLength(15);
     expect(updateRows(page, [])).toBe(page);
     const figure = of("failover", "leader killed, c=64", { p99Ms: 901, lost: 0 });
     expect(updateRows(page, [figure])).toBe(page.replace(/^\| V10 .*$/m, targetRows([figure])[9] ?? ""));

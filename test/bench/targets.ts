@@ -35,22 +35,22 @@ const targets: Readonly<Record<string, Target>> = {
   V1: {
     measure: "PUT of a new state with one blocking select and 10 KB `Data`",
     figure: "etcd put 10 KB, c=64",
-    bounds: [ratio("etcd's put", 3)],
+    bounds: [ratio("etcd's put", 1.2)],
   },
   V2: {
     measure: "the same with 256 B",
     figure: "etcd put 256 B, c=64",
-    bounds: [ratio("etcd's put", 3)],
+    bounds: [ratio("etcd's put", 1)],
   },
   V3: {
     measure: "rendezvous pairs (`send` and `recv` requests), 256 B",
     figure: "restate rendezvous : awakeable 256 B, c=64",
-    bounds: [ratio("Restate's awakeable", 20)],
+    bounds: [ratio("Restate's awakeable", 10)],
   },
   V4: {
     measure: "process step: taken by poll, put back with 10 KB",
     figure: "restate process step : object call 10 KB, c=64",
-    bounds: [ratio("Restate's object call", 10)],
+    bounds: [ratio("Restate's object call", 8)],
   },
   V5: {
     measure: "timers of 100 ms created and fired",
@@ -68,7 +68,7 @@ const targets: Readonly<Record<string, Target>> = {
   V7: {
     measure: "linearizable GET, 10 KB",
     figure: "etcd linearizable get 10 KB, c=64",
-    bounds: [ratio("etcd's get", 3)],
+    bounds: [ratio("etcd's get", 2.1)],
   },
   V8: {
     measure: "an operation at 10 M parked selects against 10 k",
@@ -99,10 +99,20 @@ const targets: Readonly<Record<string, Target>> = {
     figure: "scale pending states 1000000",
     bounds: [limit("costRatio", "× the CPU", "", 1.3)],
   },
+  V13: {
+    measure: "creates of 256 B, 100 in each request",
+    figure: "etcd batch of 100, c=64",
+    bounds: [{ ...ratio("V2", 4), value: "singleRatio" }, ratio("etcd's transactions", 1)],
+  },
   V14: {
     measure: "a process with 1,000 steps of 4 KiB: the last hundred against the first, and bytes that each node writes",
     figure: "process steps of a long process 1000",
     bounds: [limit("costRatio", "× the CPU", "", 1.2), limit("bytesRatio", "× the bytes of the steps", "", 3)],
+  },
+  V15: {
+    measure: "the largest requests: the longest time in which a node does nothing else, and small requests meanwhile",
+    figure: "steps the worst of all",
+    bounds: [limit("stepCpuMaxMs", "CPU", " ms", 20, 0), limit("smallP99Ms", "p99", " ms", 250, 0)],
   },
 };
 

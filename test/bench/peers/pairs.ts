@@ -10,6 +10,8 @@ import { batchSize, create, createMany, reads, rendezvous, steps, timers } from 
 
 interface NamedPair extends Pair {
   readonly name: string;
+  /** An earlier pair that does the same work with one request for each operation. */
+  readonly single?: string;
 }
 
 interface Comparison {
@@ -25,8 +27,12 @@ export async function comparePeer(
 ): Promise<void> {
   const { pairs, stop } = await open(cluster, dir, options);
   try {
-    for (const pair of pairs) {
-      if (isChosen(pair.name, options.only)) found(pair.name, await measureInTurns(pair, options.rounds));
+    const rates = new Map<string, number>();
+    for (const pair of pairs.filter(({ name }) => isChosen(name, options.only))) {
+      const values = await measureInTurns(pair, options.rounds);
+      const [rate, single] = [Number(values.perSecond), rates.get(pair.single ?? "")];
+      rates.set(pair.name, rate);
+      found(pair.name, single === undefined ? values : { ...values, singleRatio: rate / single });
     }
   } finally {
     await stop();
@@ -60,6 +66,7 @@ async function compareEtcd(cluster: SlctCluster, dir: string, options: BenchOpti
     }));
     const many: NamedPair = {
       name: `batch of ${batchSize}, c=${connections}`,
+      single: `put 256 B, c=${connections}`,
       ours: () => measure(cluster, createMany(connections), options),
       peers: () => measure(etcd, etcdPutMany(batchSize, connections), options),
     };

@@ -38,7 +38,7 @@ function api(): Server {
   let index = 0;
   const submit = (command: Command): Promise<Committed> => {
     const id = "id" in command ? String(command.id) : "";
-    return Promise.resolve({ index: ++index, outcome: { ok: true, answer: { ...answer, id } } });
+    return Promise.resolve({ index: ++index, outcome: { ok: true, answer: { id, ...answer } } });
   };
   // A PUT uses only these members of a node.
   const node = { id: "n1", appliedIndex: 1, submit } as Partial<Node> as Node;

@@ -97,7 +97,7 @@ async function ingress(kind: "bare" | "api", body: string): Promise<number> {
     left = count;
     return Promise.all(all.map(loader));
   };
-  await work(requests / 4);
+  await work(requests);
   const before = await cpuMicros();
   await work(requests);
   const micros = ((await cpuMicros()) - before) / requests;

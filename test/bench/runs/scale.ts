@@ -25,6 +25,8 @@ const quietSecondsMax = 600;
 const calmSeconds = 60;
 /** This time is long, because one garbage collection needs up to half a second of CPU. */
 const idleSeconds = 60;
+/** Idling takes minutes to measure, so it is done once: at this size, or at the largest one below it. */
+const idleSize = 1_000_000;
 const restartMsMax = 600_000;
 
 /** Opens a cluster for `use`. @param nodes default 3 */
@@ -77,7 +79,7 @@ async function grow({ small, growing, scenario, options, found }: Growth): Promi
       rssMiB: memory.map((one) => one.rssMiB),
       ownMiB: memory.map((one) => one.ownMiB),
       diskGb: Math.max(...growing.disk()) / 1e9,
-      ...(await idle(growing)),
+      ...(size === Math.min(idleSize, larger.at(-1) ?? first) && (await idle(growing))),
       ...(await longest()),
       restartSeconds: await restart(growing),
     });

@@ -76,9 +76,15 @@ function waiting(id: string, from: number, to: number): string {
 
 /** @param cluster must be opened with `watchSteps` */
 export async function steps(cluster: SlctCluster, options: BenchOptions, found: Found): Promise<void> {
-  for (const large of requests) {
-    if (isChosen(large.name, options.only)) found(large.name, await ofRequest(cluster, large, options));
+  const all: Values[] = [];
+  for (const large of requests.filter(({ name }) => isChosen(name, options.only))) {
+    const values = await ofRequest(cluster, large, options);
+    found(large.name, values);
+    all.push(values);
   }
+  const worst = (name: string) => Math.max(...all.flatMap((values) => values[name] ?? NaN));
+  if (all.length === requests.length)
+    found("the worst of all", { stepCpuMaxMs: worst("stepCpuMaxMs"), smallP99Ms: worst("smallP99Ms") });
 }
 
 async function prepared(cluster: SlctCluster, id: string, prepare: Large["prepare"]): Promise<void> {
