@@ -106,22 +106,15 @@ function newServer(options: ServerOptions, onRequest: RequestListener, secure: T
 
 /**
  * Express changes the prototype of every request and response, which is slow in V8. Objects that are created with
- * the right prototype make that step do nothing.
+ * the right prototype make that step do nothing. They need real subclasses: V8 reserves no room for what a plain
+ * function inherits, and keeps each response as a hash table.
  */
 function presetClasses(app: Express): Pick<ServerOptions, "IncomingMessage" | "ServerResponse"> {
-  function ApiRequest(this: IncomingMessage, socket: Socket): void {
-    (IncomingMessage as unknown as (this: IncomingMessage, socket: Socket) => void).call(this, socket);
-  }
-  function ApiResponse(this: ServerResponse, req: IncomingMessage, options: unknown): void {
-    type Construct = (this: ServerResponse, req: IncomingMessage, options: unknown) => void;
-    (ServerResponse as unknown as Construct).call(this, req, options);
-  }
-  ApiRequest.prototype = app.request;
-  ApiResponse.prototype = app.response;
-  return {
-    IncomingMessage: ApiRequest as unknown as typeof IncomingMessage,
-    ServerResponse: ApiResponse as unknown as typeof ServerResponse,
-  };
+  class ApiRequest extends IncomingMessage {}
+  class ApiResponse<R extends IncomingMessage> extends ServerResponse<R> {}
+  app.request = Object.setPrototypeOf(ApiRequest.prototype, app.request) as Express["request"];
+  app.response = Object.setPrototypeOf(ApiResponse.prototype, app.response) as Express["response"];
+  return { IncomingMessage: ApiRequest, ServerResponse: ApiResponse };
 }
 
 /** Refuses forms that HTTP allows somewhere, but that clients of this server only send by mistake or as an attack. */

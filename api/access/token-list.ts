@@ -9,6 +9,8 @@ import { hashOf, type Token } from "./tokens.js";
 
 export class TokenList {
   #byHash: ReadonlyMap<string, Token> | undefined;
+  /** Valid tokens that clients have sent, which need not be hashed again. */
+  readonly #byText = new Map<string, Token>();
 
   get isGiven(): boolean {
     return this.#byHash !== undefined;
@@ -16,6 +18,7 @@ export class TokenList {
 
   /** To be called again when the list has changed. A token that is gone is refused from then on. */
   use(tokens: readonly Token[]): void {
+    this.#byText.clear();
     const before = this.#byHash;
     const isSame = (one: Token, other?: Token) => JSON.stringify(one) === JSON.stringify(other);
     this.#byHash = new Map(
@@ -28,7 +31,11 @@ export class TokenList {
 
   /** @param text what a client has sent */
   find(text: string): Token | undefined {
-    return this.#byHash?.get(hashOf(text));
+    const known = this.#byText.get(text);
+    if (known) return known;
+    const token = this.#byHash?.get(hashOf(text));
+    if (token) this.#byText.set(text, token);
+    return token;
   }
 
   /**

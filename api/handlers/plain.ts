@@ -66,7 +66,10 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
   const committed =
     waitMs === 0
       ? await submit(exchange, command)
-      : await api.node.submitAndWait((ref) => ({ ...command, wait: { ref } }), { waitMs, signal: signalOf(exchange) });
+      : await api.node.submitAndWait((ref) => Object.assign({}, command, { wait: { ref } }), {
+          waitMs,
+          signal: signalOf(exchange),
+        });
   const { answer } = accepted(committed);
   if (answer.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
   return chunks(200, resultChunks(answer.result), committed.index);

@@ -37,7 +37,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   await giveWay(exchange);
   const worker = workerOf(exchange.req);
   const committed = query.has("wait")
-    ? await api.node.submitAndWait((ref) => ({ ...command, worker, wait: { ref, leaseMs } }), {
+    ? await api.node.submitAndWait((ref) => Object.assign({}, command, { worker, wait: { ref, leaseMs } }), {
         waitMs,
         signal: signalOf(exchange),
       })

@@ -38,7 +38,7 @@ export interface Target {
 export function putCommand(body: PutBody, { id, given, rules }: Target): PutCommand {
   checkSameId(body.ID, id);
   const selects = parseSelects(body.Selects, "Selects", rules);
-  const content = { ...parseContent(body, rules), selects, ...parseExtras(body, selects, rules) };
+  const content = Object.assign(parseContent(body, rules), { selects }, parseExtras(body, selects, rules));
   const lock = lockOf(body.Lock, given.lock);
   const digest = lock === undefined ? "" : digestOf(content);
   return present({ kind: "put", id, ...mutation(given, { creates: lock === undefined }), ...content, lock, digest });

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Place } from "./value-reader.js";
-import { compareKeys } from "../../src/select/keys.js";
+import { compareKeys, keys } from "../../src/select/keys.js";
 import type { Changes } from "../../src/select/view.js";
 
 /** In place of the checksum of a record that does not exist. */
@@ -40,7 +40,9 @@ const missing: Slot = Object.freeze({ value: undefined, ...nothingStored, bytes:
 
 /** The slot of a record that was read from the disk. */
 export function cleanSlot(found: (Stored & { readonly value: unknown }) | undefined): Slot {
-  return found === undefined ? missing : { ...found, bytes: estimateBytes(found.value), base: undefined };
+  if (found === undefined) return missing;
+  const { value, sum, place } = found;
+  return { value, bytes: estimateBytes(value), base: undefined, sum, place };
 }
 
 /** The record of a slot on disk, without the value, which can then be freed. */
@@ -117,7 +119,8 @@ export class Overlay {
   }
 
   #place(key: string, value: unknown, isNew: boolean): void {
-    const bytes = key.length + estimateBytes(value);
+    // Every entry replaces the meta record, which is small.
+    const bytes = key === keys.meta ? slotBytes : key.length + estimateBytes(value);
     const slot = this.slots.get(key);
     if (slot !== undefined) {
       this.bytes += bytes - slot.bytes;
@@ -134,11 +137,11 @@ export class Overlay {
   /** Changes in key order, with deletions as undefined, until there are `limit` records that are not deleted. */
   page(gte: string, lt: string, limit: number): [string, unknown][] {
     this.#settle(Infinity);
-    const keys = this.#order();
+    const sorted = this.#order();
     const page: [string, unknown][] = [];
     let live = 0;
-    for (let at = lowerBound(keys, gte, this.#compare); at < keys.length && live < limit; at++) {
-      const key = keys[at] ?? "";
+    for (let at = lowerBound(sorted, gte, this.#compare); at < sorted.length && live < limit; at++) {
+      const key = sorted[at] ?? "";
       if (this.#compare(key, lt) >= 0) break;
       const value = this.slots.get(key)?.value;
       if (value !== undefined) live++;
@@ -179,12 +182,12 @@ function merge(a: readonly string[], b: readonly string[], compare: Compare): st
   return merged;
 }
 
-function lowerBound(keys: readonly string[], wanted: string, compare: Compare, from = 0): number {
+function lowerBound(sorted: readonly string[], wanted: string, compare: Compare, from = 0): number {
   let low = from;
-  let high = keys.length;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compare(keys[middle] ?? "", wanted) < 0) low = middle + 1;
+    if (compare(sorted[middle] ?? "", wanted) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -208,13 +211,15 @@ function sizeOf(value: unknown): number {
   let bytes = 0;
   let seen = 0;
   let all = 0;
-  // Also for arrays: faster than to create a list of the members.
-  for (const key in value) {
-    all++;
-    if (sampleLeft <= 0) continue;
-    sampleLeft--;
-    seen++;
-    bytes += 8 + sizeOf((value as Record<string, unknown>)[key]);
+  if (Array.isArray(value)) {
+    for (all = value.length; seen < all && sampleLeft-- > 0; seen++) bytes += 8 + sizeOf(value[seen]);
+  } else {
+    for (const key in value) {
+      all++;
+      if (sampleLeft-- <= 0) continue;
+      seen++;
+      bytes += 8 + sizeOf((value as Record<string, unknown>)[key]);
+    }
   }
   return 32 + (seen === all ? bytes : (bytes / Math.max(seen, 1)) * all);
 }

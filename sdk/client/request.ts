@@ -63,8 +63,9 @@ export class Requester {
     const { query, body, waitMs } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
     return this.transport.send({
-      ...{ method, path, body, waitMs, signal, timeoutMs, retry, onRetry },
-      query: { ...query, wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined },
+      method,
+      ...{ path, body, waitMs, signal, timeoutMs, retry, onRetry },
+      query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
         "request-id": requestId,
         "slct-min-index": minIndex?.toString(),

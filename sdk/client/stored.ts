@@ -27,7 +27,7 @@ export async function withJournal(
 
 /** What `Data` has of a process that goes on. */
 export function storedData({ journal, ...rest }: RunningData): StoredData {
-  return rest.slct === layouts.apart ? rest : { ...rest, journal };
+  return rest.slct === layouts.apart ? rest : Object.assign(rest, { journal });
 }
 
 /** Stores a process whose journal was `before`. */

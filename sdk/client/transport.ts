@@ -182,7 +182,7 @@ export class Transport {
     let kept = false;
     try {
       const url = `${endpoint}${call.path}${queryText(call.query)}`;
-      const response = await this.#fetch(url, { ...call.init, signal: controller.signal });
+      const response = await this.#fetch(url, Object.assign({}, call.init, { signal: controller.signal }));
       this.#see(response);
       const answer = await read(response, endpoint);
       kept = answer === response;

@@ -79,8 +79,8 @@ export function composeCommit(parts: Parts): Commit {
   }
   const retries = [...records.timers].map(([ID, one]): SelectBody => ({ ID, Cases: [one] }));
   return {
-    ...common,
     data: runningData(parts),
+    ...common,
     ...(journal && { journal }),
     add: [...retries, ...selects],
     cancel: [...records.cancels],

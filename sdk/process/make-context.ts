@@ -16,13 +16,13 @@ import { running, waiting } from "./waiting.js";
 export function makeContext(scope: Scope, host: Host): OwnContext {
   const { program } = host;
   return {
+    now: () => host.now(),
     ...waiting(scope, host),
     ...processes(scope, host),
     ...channels(scope, host),
     ...inboxes(scope, host),
     ...work(scope, host),
     ...chance(scope, host),
-    now: () => host.now(),
     done: <R>(value?: R) => loopDone(value as R),
     vars: program.vars,
     get signal() {
@@ -107,6 +107,6 @@ function chance(scope: Scope, host: Host): Pick<ProcessContext, "random" | "uuid
 }
 
 function infoOf({ id, process: { name, version }, startedAt, program }: Host): ProcessInfo {
-  const info = { id, name, key: id.slice(name.length + 1), version, startedAt };
-  return Object.defineProperty({ ...info, attempt: 1 }, "attempt", { get: () => program.attempt, enumerable: true });
+  const info = { id, name, key: id.slice(name.length + 1), version, startedAt, attempt: 1 };
+  return Object.defineProperty(info, "attempt", { get: () => program.attempt, enumerable: true });
 }

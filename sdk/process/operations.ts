@@ -111,7 +111,7 @@ export class Operations {
     this.tell(scope.thread);
     const state = this.records.isSleeping(op) ? "sleeping" : "due";
     const step = { kind: "step", op, label, run, options, state, aborted: undefined } as const;
-    return outcomeOf(await this.wait(op, scope, (asked) => ({ ...step, ...asked })));
+    return outcomeOf(await this.wait(op, scope, (asked) => Object.assign(step, asked)));
   }
 
   /**

@@ -172,7 +172,7 @@ class Activation {
     };
     const common = { attempt, publish, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
     this.#steps.set(step.op, { step, controller, begunMs: this.#runtime.clock.now() });
-    void runAttempt(step, { ...common, report, lastDetails: left ?? lastDetails }).then((end) => this.#inbox.push(end));
+    void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => this.#inbox.push(end));
   }
 
   /** Stores the process. If the service refuses an effect, returns a new execution, whose code knows of the refusal. */

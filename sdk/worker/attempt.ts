@@ -38,7 +38,7 @@ export interface Attempt {
 /** Never rejects. */
 export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEnd> {
   const { process, attempt, runtime } = given;
-  const subject = { ...process, step: step.label.replace(/^step /, ""), attempt };
+  const subject = Object.assign({}, process, { step: step.label.replace(/^step /, ""), attempt });
   const begunMs = runtime.clock.now();
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;

@@ -227,7 +227,11 @@ export class Lease implements Holder, Trial {
     const signal = wait ? eitherOf(this.signal, wait.signal) : this.signal;
     const options = { lease: this.#options.leaseMs, signal, ...(wait && { wait: wait.waitMs }) };
     return this.#locked((Lock) =>
-      this.#options.client.patchState(this.id, { ...patch, Lock, ...(hold && { Hold: true }) }, options),
+      this.#options.client.patchState(
+        this.id,
+        Object.assign({}, patch, hold ? { Lock, Hold: true } : { Lock }),
+        options,
+      ),
     );
   }
 

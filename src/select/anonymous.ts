@@ -27,6 +27,6 @@ export function runAnonymous(txn: Txn, { cases, choice, wait }: CommandOf<"selec
   if (result) return accept(() => ({ kind: "result", result }));
   if (!wait) return refuse("not_ready", "no case is ready");
   const demand = { seq, kind: "select", match: id, slots: 1, leaseMs: 0, holders: [wait.ref] } as const;
-  parkDemand(txn, txn.requestKey === undefined ? demand : { ...demand, requestKey: txn.requestKey });
+  parkDemand(txn, txn.requestKey === undefined ? demand : Object.assign(demand, { requestKey: txn.requestKey }));
   return accept(() => ({ kind: "parked" }));
 }

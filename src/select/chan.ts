@@ -153,11 +153,11 @@ export function enqueue(txn: ChanTxn, key: string, place: Pick<Waiter, "chan" | 
     queue.head = key;
     queue.sole = waiter;
   } else {
-    const next = { ...waiterAt(txn, chan, place.side, last), next: key };
+    const next = Object.assign({}, waiterAt(txn, chan, place.side, last), { next: key });
     if (queue.sole) txn.create(last, next);
     else txn.put(last, next);
     queue.sole = undefined;
-    txn.create(key, { ...waiter, ...place, prev: last });
+    txn.create(key, Object.assign({}, waiter, place, { prev: last }));
   }
   queue.tail = key;
   queue.count += 1;
@@ -194,7 +194,7 @@ export function waiterAt(txn: ChanTxn, chan: ChanDraft, side: Side, key: string)
 
 function findWaiter(txn: ChanTxn, chan: ChanDraft, side: Side, key: string): Waiter | undefined {
   const queue = queueOf(chan, side);
-  if (queue.sole) return queue.head === key ? { ...queue.sole, chan: chan.id, side } : undefined;
+  if (queue.sole) return queue.head === key ? Object.assign({}, queue.sole, { chan: chan.id, side }) : undefined;
   return queue.count > 0 ? txn.get<Waiter>(key) : undefined;
 }
 
@@ -258,8 +258,8 @@ export function chanRecord(chan: ChanDraft): Chan {
   const { id, explicit, buffer, first, count, closed, owners, ownedKey } = chan;
   const record = { id, explicit, buffer, first, count, sendq: sealQueue(chan.sendq), recvq: sealQueue(chan.recvq) };
   if (chan.last) Object.assign(record, { last: chan.last });
-  const end = closed ? { ...record, closed } : record;
-  return ownedKey === undefined ? end : { ...end, owners, ownedKey };
+  if (closed) Object.assign(record, { closed });
+  return ownedKey === undefined ? record : Object.assign(record, { owners, ownedKey });
 }
 
 function openQueue(queue: WaitQueue | undefined): Queue {
@@ -276,9 +276,6 @@ function sealQueue({ head, tail, count, sole }: Queue): WaitQueue {
 function linked(waiter: Waiter, link: { prev?: string | undefined; next?: string | undefined }): Waiter {
   const { prev, next, ...rest } = waiter;
   const links = { prev, next, ...link };
-  return {
-    ...rest,
-    ...(links.prev !== undefined && { prev: links.prev }),
-    ...(links.next !== undefined && { next: links.next }),
-  };
+  if (links.prev !== undefined) Object.assign(rest, { prev: links.prev });
+  return links.next === undefined ? rest : Object.assign(rest, { next: links.next });
 }

@@ -42,12 +42,10 @@ export function openState(txn: DraftTxn, id: StateId): Draft | undefined {
   if (known) return known.removed ? undefined : known;
   const before = txn.get<State>(keys.state(id));
   if (before === undefined) return undefined;
-  const draft = draftOf(id, before, {
-    ...blank(id, before.createdAtMs),
-    ...before,
-    data: before.data,
-    selects: [...before.selects],
-  });
+  const now: OpenState = Object.assign(blank(id, before.createdAtMs), before);
+  now.data = before.data;
+  now.selects = [...before.selects];
+  const draft = draftOf(id, before, now);
   txn.states.set(id, draft);
   return draft;
 }

@@ -72,11 +72,8 @@ export function serveOwnWait(txn: Txn, own: OwnWait): void {
     return;
   }
   const demand = { seq: txn.nextSeq(), kind: "state", match: draft.id, slots: 1, leaseMs: wait.leaseMs } as const;
-  const holders = [wait.ref];
-  parkDemand(
-    txn,
-    txn.requestKey === undefined ? { ...demand, holders } : { ...demand, holders, requestKey: txn.requestKey },
-  );
+  const { requestKey } = txn;
+  parkDemand(txn, Object.assign(demand, { holders: [wait.ref] }, requestKey === undefined ? {} : { requestKey }));
 }
 
 export function settleState(txn: Txn, draft: Draft): void {

@@ -114,7 +114,7 @@ export interface HistoryOut {
   readonly Cursor: string | null;
 }
 
-/** Who has used a channel, as far as this node remembers. */
+/** The users of a channel, as far as this node remembers. */
 export interface TrafficOut {
   readonly Chan: string;
   readonly Senders: readonly PartnerOut[];

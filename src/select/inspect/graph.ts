@@ -1,5 +1,5 @@
 /**
- * Who waits for whom: the waiting cases of a state, the states that they lead to, and circles among them.
+ * The wait-for graph: the waiting cases of a state, the states that they lead to, and circles among them.
  *
  * Any one case wakes a state. So a cycle counts only if no known partner that can be reached from it is able to act (a
  * knot, in the OR model of deadlocks).

@@ -64,7 +64,7 @@ interface User {
   readonly count?: number;
 }
 
-/** Who has used this side of the channel, the latest first. */
+/** The users of this side of the channel, the latest first. */
 export function usersOf(reader: Reader, { chan, side }: Place, more: readonly User[] = []): PartnerOut[] {
   const last = reader.chan(chan)?.last?.[side];
   const remembered = reader.traffic.chans.get(chan)?.[side].users.toReversed() ?? [];
@@ -74,7 +74,7 @@ export function usersOf(reader: Reader, { chan, side }: Place, more: readonly Us
   return [...users.values()].map((user) => userOut(reader, user, "earlier"));
 }
 
-/** Who has served channels with similar names, the most frequent first. */
+/** States that have served channels with similar names, the most frequent first. */
 export function usualPartners(reader: Reader, { chan, side }: Place): PartnerOut[] {
   const users = reader.similar(chan, opposite[side])?.users.filter(({ count }) => count > 1) ?? [];
   return users.sort((a, b) => b.count - a.count).map((user) => userOut(reader, user, "similar"));
