@@ -144,14 +144,17 @@ export class Transport {
     const init = this.#init(call);
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
     let pauseMs = this.#retry.pauseMs;
-    for (let tries = 1; ; tries++) {
+    for (let tries = 1, at = this.#current; ; tries++) {
       call.signal?.throwIfAborted();
-      const endpoint = this.#endpoints[this.#current] as string;
+      const endpoint = this.#endpoints[at] as string;
       const outcome = await this.#attempt(endpoint, { ...call, init, leftMs: end - clock.now() }, read);
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
       if (call.retry === false) throw outcome.error;
-      this.#current = (this.#current + 1) % this.#endpoints.length;
+      const next = (at + 1) % this.#endpoints.length;
+      // Of requests that fail together only the first moves on for all, or they would come round to the bad node again.
+      if (this.#current === at) this.#current = next;
+      at = next;
       if (tries % this.#endpoints.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
       if (clock.now() + pause >= end) throw outcome.error;
