@@ -191,6 +191,7 @@ export const bodySchemas = {
   BatchItem,
   BatchBody: Type.Object({
     Requests: Type.Unsafe<readonly Static<typeof BatchItem>[]>({ type: "array", items: ref("BatchItem") }),
+    ShareIndex: maybe(["boolean"], { description: "Small requests share log entries, and so their Index." }),
   }),
   PlainSelectBody: Type.Object({
     Cases: Type.Unsafe<readonly CaseBody[]>({ type: "array", items: ref("Case") }),

@@ -50,7 +50,7 @@ export interface Exchange {
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
   /** Of one request in a batch. `res` is then the response of the whole batch. */
-  readonly inBatch?: { readonly body: Buffer | undefined; readonly onSubmit: () => void };
+  readonly inBatch?: { readonly body: Buffer | undefined; readonly mayShare: boolean; readonly onSubmit: () => void };
 }
 
 export interface Reply {
@@ -210,7 +210,7 @@ export async function reachMinIndex({ api, req }: Exchange): Promise<void> {
 
 /** Replicates the one command of a request. */
 export function submit<C extends Command>({ api, inBatch }: Exchange, command: C): Promise<Committed<AnswerOf<C>>> {
-  const committed = api.node.submit(command);
+  const committed = api.node.submit(command, inBatch?.mayShare);
   inBatch?.onSubmit();
   return committed;
 }

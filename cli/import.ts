@@ -47,7 +47,8 @@ async function* batchesOf(texts: AsyncIterable<string>): AsyncGenerator<Line[]> 
 /** Lines without a result are sent again alone, which retries them or tells what is wrong. */
 async function createAll({ requester, patient }: Shell, lines: readonly Line[]) {
   const bodies = lines.map(({ state }) => requester.transport.namespace.global(state));
-  const body = writeJson({ Requests: bodies.map((Body) => ({ Method: "PUT", Path: statePath(Body.ID), Body })) });
+  const Requests = bodies.map((Body) => ({ Method: "PUT", Path: statePath(Body.ID), Body }));
+  const body = writeJson({ Requests, ShareIndex: true });
   try {
     const { text } = await requester.send("POST", "/batch", await patient(), { body });
     const { Answers } = JSON.parse(text) as { Answers: { Status: number; Body: { reason?: string } }[] };

@@ -7,7 +7,7 @@
 import { decodeEntry, type Origin } from "../src/codec.js";
 import { invariant } from "../src/invariant.js";
 import type { Machine } from "../src/select/machine.js";
-import type { Command } from "../src/select/command.js";
+import { countOf, type Command } from "../src/select/command.js";
 import type { Applied } from "../src/select/outcome.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Entry, Index, Message, NodeId, ReadState, Ready } from "../raft/types.js";
@@ -262,7 +262,7 @@ export class Driver {
     const applied = yield* this.#machine.steps({ index, nowMs: this.#nowMs, command });
     const forgotten = this.#removed.has(origin.node) ? this.#forget([origin.node], index) : [];
     failpoint("driver.after-apply");
-    this.#store.advance(index, term);
+    this.#store.advance(index, term, countOf(command));
     this.#host.onApplied({ index, term, nowMs: this.#nowMs, origin, command, applied });
     for (const one of forgotten) this.#host.onApplied({ index, term, nowMs: this.#nowMs, ...one });
   }

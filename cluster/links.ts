@@ -92,7 +92,8 @@ export interface Limit {
 export type FinalReason = Exclude<Refused["reason"], "not_leader">;
 
 /** Refused are: `growth`: commands that add a state, a channel or a value; `most`: all that do not end something; `all`: all of clients. */
-export type Restriction = "growth" | "most" | "all";
+export const restrictions = ["growth", "most", "all"] as const;
+export type Restriction = (typeof restrictions)[number];
 
 /**
  * Tells apart clusters that people gave the same name. A part is empty until the node knows it; nodes of 0.1.0 do not send

@@ -15,9 +15,10 @@ export interface Node {
   readonly appliedIndex: Index;
   /**
    * Replicates `command` and waits until this node has applied it.
+   * @param mayShare the command is small, and may have the same entry and index as others
    * @throws SlctError `no_leader` or `overloaded`: nothing happened; `timeout`: it may still be applied
    */
-  submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>>;
+  submit<C extends Command>(command: C, mayShare?: boolean): Promise<Committed<AnswerOf<C>>>;
   /**
    * As {@link submit} for a command that may park: waits up to `waitMs` more for what it parked for, then withdraws it.
    * The answer `parked` means that nothing came. When `signal` aborts, what was parked is withdrawn, and a hand-out that

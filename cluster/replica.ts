@@ -87,8 +87,8 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     return this.#peers?.queuedBytes() ?? 0;
   }
 
-  submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    return this.requests.proposals.submit(command, this.leadership());
+  submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+    return this.requests.groups.submit(command, mayShare);
   }
 
   wake(): void {

@@ -54,8 +54,8 @@ export class RestartingNode implements Node {
     return this.#replica?.store.appliedIndex ?? this.#appliedIndex;
   }
 
-  async submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    return this.#serving().submit(this.#inVersion(command));
+  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+    return this.#serving().submit(this.#inVersion(command), mayShare && this.#version > 1);
   }
 
   async submitAndWait<C extends Waitable>(
@@ -167,9 +167,12 @@ export class RestartingNode implements Node {
 
   /** Commands of cluster version 1 do not name the worker. */
   #inVersion<C extends Command>(command: C): C {
-    if (!("worker" in command) || versionOf(this.#replica?.store.get(keys.meta) as Meta | undefined) > 1)
-      return command;
+    if (!("worker" in command) || this.#version > 1) return command;
     return Object.fromEntries(Object.entries(command).filter(([member]) => member !== "worker")) as C;
+  }
+
+  get #version(): number {
+    return versionOf(this.#replica?.store.get(keys.meta) as Meta | undefined);
   }
 
   #present(): Replica {

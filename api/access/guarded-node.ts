@@ -41,7 +41,7 @@ export class GuardedNode implements Node {
     return this.#node.appliedIndex;
   }
 
-  async submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
+  async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
     checkCommand(this.#token, command);
     if (this.#lastAdmission || this.#needsAdmission(command)) {
       const admit = () => this.#admit(command);
@@ -52,7 +52,7 @@ export class GuardedNode implements Node {
         if (this.#lastAdmission === own) this.#lastAdmission = undefined;
       }
     }
-    return await this.#node.submit(signCallbacks(command, this.#token));
+    return await this.#node.submit(signCallbacks(command, this.#token), mayShare);
   }
 
   async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<AnswerOf<C>>> {

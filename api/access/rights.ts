@@ -65,6 +65,7 @@ export function namesIn(command: Command): readonly string[] {
     case "claim":
     case "hold":
       return command.ids;
+    case "group":
     case "configure":
     case "withdraw":
     case "forget":

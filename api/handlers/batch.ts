@@ -1,7 +1,7 @@
 /**
  * `POST /batch`: many changes in one request. Each goes through the handler of its route, with the rights and limits of a single request.
  *
- * The next one begins when the one before has submitted its command. So they keep their order, and share frames and synced writes.
+ * The next one begins when the one before has submitted its command. So they keep their order, and share synced writes.
  */
 import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -31,6 +31,8 @@ const requestsMax = 1000;
 /** Others get a turn after so many requests or bytes: some milliseconds. */
 const requestsPerTurn = 128;
 const bytesPerTurn = 128 * 1024;
+/** A larger body gets a log entry of its own, so that a shared one is decoded within milliseconds. */
+const sharedBytesMax = 2048;
 /** Requests whose answers have values of any size. After so many, the batch waits for their answers. */
 const takers = /\/(recv|select|lock)(\?|$)/;
 const takersMax = 32;
@@ -38,10 +40,10 @@ const takersMax = 32;
 const answerBytesMax = 4 * 1024 * 1024;
 
 export async function runBatch(exchange: Exchange, changes: Changes): Promise<Reply> {
-  const { Requests } = await neededBodyOf(exchange, "BatchBody");
+  const { Requests, ShareIndex } = await neededBodyOf(exchange, "BatchBody");
   if (Requests.length > requestsMax) throw new SlctError("too_many", `A batch has at most ${requestsMax} requests.`);
   await reachMinIndex(exchange);
-  const batch = new Batch(exchange, changes);
+  const batch = new Batch(exchange, changes, ShareIndex === true);
   const answers: Promise<Chunk[]>[] = [];
   let [taking, turn] = [0, 0];
   for (const [position, item] of Requests.entries()) {
@@ -59,14 +61,16 @@ export async function runBatch(exchange: Exchange, changes: Changes): Promise<Re
 class Batch {
   readonly #whole: Exchange;
   readonly #changes: Changes;
+  readonly #shares: boolean;
   /** Begins the Request-Id of requests that have none of their own. */
   readonly #name: string | undefined;
   #answerBytes = 0;
 
-  constructor(whole: Exchange, changes: Changes) {
+  constructor(whole: Exchange, changes: Changes, shares: boolean) {
     const { requestId } = preconditionsOf(whole.req);
     this.#whole = whole;
     this.#changes = changes;
+    this.#shares = shares;
     this.#name = requestId && hash("sha256", requestId, "base64url").slice(0, 22);
   }
 
@@ -111,7 +115,8 @@ class Batch {
       "content-length": String(body?.length ?? 0),
     };
     const req = { method, url, headers, socket: whole.socket };
-    return [change.handler, { api, caller, req, res, params, query, inBatch: { body, onSubmit } }];
+    const mayShare = this.#shares && (body?.length ?? 0) <= sharedBytesMax;
+    return [change.handler, { api, caller, req, res, params, query, inBatch: { body, mayShare, onSubmit } }];
   }
 }
 

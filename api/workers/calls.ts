@@ -24,7 +24,7 @@ export interface OpenBackup {
 
 /** Calls to the node: the methods of {@link Node}. The connection carries the abort signal. */
 export type NodeCalls = {
-  submit: (command: Command) => WithIndex<Committed>;
+  submit: (command: Command, mayShare: boolean) => WithIndex<Committed>;
   /** The node replaces the ref in the command. */
   submitAndWait: (command: Waitable, waitMs: number) => WithIndex<Committed>;
   fresh: (...args: Parameters<Node["fresh"]>) => WithIndex<void>;

@@ -30,8 +30,8 @@ export class RemoteNode implements Node {
     return this.#appliedIndex;
   }
 
-  submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {
-    return this.#ask("submit", [command]) as Promise<Committed<AnswerOf<C>>>;
+  submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
+    return this.#ask("submit", [command, mayShare]) as Promise<Committed<AnswerOf<C>>>;
   }
 
   async submitAndWait<C extends Waitable>(

@@ -23,7 +23,7 @@ export function serveNode(node: Node): ServedNode {
   };
   const backups = new WorkerBackups();
   const handlers: CallHandlers<NodeCalls> = {
-    submit: (_, command) => told(node.submit(command)),
+    submit: (_, command, mayShare) => told(node.submit(command, mayShare)),
     submitAndWait: ({ signal }, command, waitMs) =>
       told(node.submitAndWait((ref) => withRef(command, ref), { waitMs, signal })),
     fresh: (_, freshness) => told(node.fresh(freshness)),

@@ -6,11 +6,16 @@
  */
 import { unreachable } from "../../src/invariant.js";
 import type { Command } from "../../src/select/command.js";
-import type { Restriction } from "../links.js";
+import { restrictions, type Restriction } from "../links.js";
 
 /** Commands that nodes propose by themselves. */
 export function isHousekeeping({ kind }: Pick<Command, "kind">): boolean {
   return kind === "configure" || kind === "withdraw" || kind === "forget" || kind === "expire";
+}
+
+/** No alarm bars one of them and admits the other. */
+export function areAdmittedAlike(one: Command, other: Command): boolean {
+  return restrictions.every((restriction) => admits(one, restriction) === admits(other, restriction));
 }
 
 export function admits(command: Command, restriction: Restriction): boolean {
@@ -40,6 +45,8 @@ export function admits(command: Command, restriction: Restriction): boolean {
       return restriction === "growth" && command.cases.every(({ op }) => op !== "send");
     case "make":
       return false;
+    case "group":
+      return command.commands.every((one) => admits(one, restriction));
     default:
       return unreachable(command);
   }

@@ -8,7 +8,7 @@
  */
 import { encodeEntry } from "../../src/codec.js";
 import { SlctError } from "../../src/errors.js";
-import type { Command } from "../../src/select/command.js";
+import { countOf, type Command } from "../../src/select/command.js";
 import type { AnswerOf, Outcome } from "../../src/select/outcome.js";
 import type { NodeId, Term } from "../../raft/types.js";
 import { isHousekeeping } from "./admission.js";
@@ -18,6 +18,7 @@ import type { Committed } from "../node.js";
 import type { Forward, Refused } from "../links.js";
 
 interface Proposal extends Forward {
+  readonly commands: number;
   readonly startedMs: number;
   readonly resolve: (committed: Committed) => void;
   readonly reject: (error: SlctError) => void;
@@ -75,6 +76,7 @@ export class Proposals {
   #target: { readonly leader: NodeId; readonly term: Term } = { leader: "", term: 0 };
   /** The leader of this term has lost its office: nothing is sent under it. */
   #refusedTerm: Term = 0;
+  #commands = 0;
   #bytes = 0;
   #seq = 0;
   #closed = false;
@@ -85,7 +87,7 @@ export class Proposals {
   }
 
   get count(): number {
-    return this.#open.size;
+    return this.#commands;
   }
 
   /** Number of the last proposal. */
@@ -105,7 +107,7 @@ export class Proposals {
     const { node, epoch, proposalsMax, proposalBytesMax } = this.#options;
     if (this.#closed) return Promise.reject(new SlctError("no_leader", "this node is shutting down"));
     if (leadership.leader === null && leadership.hopeless) return Promise.reject(noLeader());
-    const full = this.#open.size >= proposalsMax || this.#bytes >= proposalBytesMax;
+    const full = this.#commands >= proposalsMax || this.#bytes >= proposalBytesMax;
     if (full && !isHousekeeping(command)) {
       return Promise.reject(new SlctError("overloaded", "too many requests wait to be committed; nothing was done"));
     }
@@ -116,9 +118,21 @@ export class Proposals {
       const startedMs = this.#time.nowMs();
       // The engine answers each command with its own kind (AnswerOf).
       const resolve = answer as (committed: Committed) => void;
-      const proposal: Proposal = { seq, data, startedMs, resolve, reject, fence, sentTerm: 0, copies: 0, queued: true };
+      const proposal: Proposal = {
+        seq,
+        data,
+        commands: countOf(command),
+        startedMs,
+        resolve,
+        reject,
+        fence,
+        sentTerm: 0,
+        copies: 0,
+        queued: true,
+      };
       this.#open.set(seq, proposal);
       this.#unsent.push(proposal);
+      this.#commands += proposal.commands;
       this.#bytes += data.length;
       this.#options.wake();
     });
@@ -235,6 +249,7 @@ export class Proposals {
 
   #close(proposal: Proposal): void {
     this.#open.delete(proposal.seq);
+    this.#commands -= proposal.commands;
     this.#bytes -= proposal.data.length;
     if (proposal.sentTerm > 0) this.#undecided--;
   }

@@ -14,6 +14,7 @@ import type { Forward, Limit } from "../links.js";
 import type { LogStore, Store } from "../storage.js";
 import { Wakings } from "./wakings.js";
 import { Feed, type EventsPart } from "./feed.js";
+import { Groups } from "./groups.js";
 import { Inspector } from "./inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
@@ -54,6 +55,7 @@ interface Own {
 const forgetRetryMs = 500;
 
 export class Requests {
+  readonly groups: Groups;
   readonly proposals: Proposals;
   /** The leader's side: proposals of all members arrive here. */
   readonly intake: Intake;
@@ -85,6 +87,7 @@ export class Requests {
       send: (leader, term, batch) => this.#sendToLeader(leader, term, batch),
       observe: (seconds) => metrics.commitSeconds.observe(seconds),
     });
+    this.groups = new Groups({ propose: (command) => this.proposals.submit(command, options.leadership()), wake });
     this.intake = new Intake({
       raft,
       clock,
@@ -138,6 +141,7 @@ export class Requests {
   /** Called in every turn of the driver: sends what has come together since the last one. */
   pump(): void {
     const leadership = this.#options.leadership();
+    this.groups.flush();
     this.proposals.pump(leadership);
     this.reads.pump(leadership);
   }
@@ -145,6 +149,7 @@ export class Requests {
   /** Called with every tick: ends what ran out of time. */
   sweep(): void {
     const leadership = this.#options.leadership();
+    this.groups.flush();
     this.proposals.sweep(leadership);
     this.reads.sweep(leadership);
   }
@@ -199,6 +204,7 @@ export class Requests {
     this.timers.stop();
     this.#wakings.close();
     this.proposals.close();
+    this.groups.close();
     this.reads.close();
   }
 

@@ -36,8 +36,8 @@ export interface LevelStoreOptions extends FileSizes {
   readonly onError: (error: unknown) => void;
 }
 
-/** Changes are flushed after this many entries at the latest, so that a restart does not replay more. */
-const flushEntriesMax = 50_000;
+/** Changes are flushed after this many commands at the latest, so that a restart does not replay more. */
+const flushCommandsMax = 50_000;
 /** The part of the time that the check in the background may take. */
 const backgroundShare = 0.25;
 
@@ -61,8 +61,8 @@ export class LevelStore implements Store {
   #flushed: AppliedMark;
   /** Applied index of the overlay that is being flushed. */
   #frozenIndex: Index | undefined;
-  /** Entries since the last flush began. */
-  #entriesSince = 0;
+  /** Commands since the last flush began. */
+  #commandsSince = 0;
   /** An entry has made changes, but is not complete: the overlay must not be flushed. */
   #isWithinEntry = false;
   #flushing: Promise<void> | undefined;
@@ -136,12 +136,12 @@ export class LevelStore implements Store {
     void overlay.settle();
   }
 
-  advance(index: Index, term: Term): void {
+  advance(index: Index, term: Term, commands = 1): void {
     invariant(index >= this.#appliedIndex, `applied ${index} after ${this.#appliedIndex}`);
     this.#appliedIndex = index;
     this.#appliedTerm = term;
     this.#isWithinEntry = false;
-    this.#entriesSince++;
+    this.#commandsSince += commands;
     this.#flushIfDue();
   }
 
@@ -244,7 +244,7 @@ export class LevelStore implements Store {
 
   #flushIfDue(): void {
     if (this.#flushing !== undefined || this.#isWithinEntry || this.#failure !== undefined) return;
-    if (this.#active.bytes > this.#overlayBytesMax || this.#entriesSince >= flushEntriesMax) this.#startFlush(false);
+    if (this.#active.bytes > this.#overlayBytesMax || this.#commandsSince >= flushCommandsMax) this.#startFlush(false);
   }
 
   #startFlush(closed: boolean): void {
@@ -255,7 +255,7 @@ export class LevelStore implements Store {
     this.#frozen = overlay;
     this.#frozenIndex = at.index;
     this.#active = new Overlay(this.#onDisk);
-    this.#entriesSince = 0;
+    this.#commandsSince = 0;
     this.#flushing = this.#write(overlay, { ...this.#flushed, ...at, closed });
     this.#flushing.catch(() => undefined);
   }

@@ -163,6 +163,8 @@ export type Command =
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
   /** The receiver of these pending states cannot be reached, so they wait. From cluster version 2 on. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
+  /** Commands that share an entry (group.ts). From cluster version 2 on. */
+  | { readonly kind: "group"; readonly commands: readonly Command[] }
   /** A callback failed. `pause`: it was answered with 410. */
   | {
       readonly kind: "callbackFailed";
@@ -175,6 +177,11 @@ export type Command =
 
 /** A command of one kind. */
 export type CommandOf<K extends Command["kind"]> = Extract<Command, { readonly kind: K }>;
+
+/** For limits: how many commands an entry has. */
+export function countOf(command: Command): number {
+  return command.kind === "group" ? command.commands.length : 1;
+}
 
 /** One committed entry of the log. */
 export interface Entry {

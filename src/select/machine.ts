@@ -2,7 +2,7 @@
  * The select engine: applies the committed entries, one after the other. Start reading here, then select.ts.
  *
  * It is pure and synchronous: its answers depend on the log alone. No command makes it throw, only a broken invariant
- * does. Each entry is one transaction (txn.ts). A refusal drops the transaction, and only log time moves on. Records
+ * does. Each command is one transaction (txn.ts). A refusal drops the transaction, and only log time moves on. Records
  * are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
  */
 
@@ -12,6 +12,7 @@ import { sealChan } from "./chan.js";
 import { closeChan, dropChan, makeChan } from "./channels.js";
 import { Demands } from "./demand.js";
 import { expireDeadlines } from "./expire.js";
+import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./holder.js";
 import { keys } from "./keys.js";
 import { joinDemand, withdrawRef } from "./park.js";
@@ -87,28 +88,34 @@ export class Machine {
    * As {@link apply}. An entry that asks for much takes several steps. In between the records can be read, and are as
    * before the entry, but no other entry may be applied.
    */
-  *steps(entry: Entry): Steps<Applied> {
+  steps(entry: Entry): Steps<Applied> {
+    const { index, nowMs, command: whole } = entry;
+    if (whole.kind !== "group") return this.#transact(this.#view, entry);
+    return applyGroup(this.#view, whole.commands, (view, command) => this.#transact(view, { index, nowMs, command }));
+  }
+
+  *#transact(view: View, entry: Entry): Steps<Applied> {
     const { command } = entry;
-    const meta = this.#view.get(keys.meta) as Meta | undefined;
-    if (command.kind === "configure") return this.#configure(meta, entry.nowMs, command);
+    const meta = view.get(keys.meta) as Meta | undefined;
+    if (command.kind === "configure") return this.#configure(view, meta, entry.nowMs, command);
     if (meta === undefined) return { outcome: refuse("no_leader", "cluster not configured"), effects: [] };
     const indexes = { pending: this.#pending, demands: this.#demands };
-    const txn = new Txn(this.#view, { meta, entry, indexes, requestKey: requestKeyOf(command) });
+    const txn = new Txn(view, { meta, entry, indexes, requestKey: requestKeyOf(command) });
     const outcome = yield* run(txn, command);
     if (outcome.ok) txn.commit();
-    else this.#view.put(keys.meta, { ...meta, nowMs: txn.nowMs });
+    else view.put(keys.meta, { ...meta, nowMs: txn.nowMs });
     return { outcome, effects: outcome.ok ? txn.effects : [] };
   }
 
   /** The first one starts the cluster and sets its seed. The cluster version never falls. */
-  #configure(meta: Meta | undefined, nowMs: number, command: CommandOf<"configure">): Applied {
+  #configure(view: View, meta: Meta | undefined, nowMs: number, command: CommandOf<"configure">): Applied {
     const { seed, settings } = command;
     const counts = { waiting: 0, pending: 0, running: 0, done: 0, paused: 0 };
     const values = { sent: 0, received: 0, buffered: 0 };
     const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };
     const version = Math.max(versionOf(begun), versionOf(command));
     const agreed = version > 1 ? { ...settings, version } : settings;
-    this.#view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
+    view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
     return { outcome: { ok: true, answer: { kind: "done" } }, effects: [] };
   }
 }
@@ -187,6 +194,8 @@ function dispatch(txn: Txn, command: Command): Handled {
       return failCallback(txn, command);
     case "configure":
       return done;
+    case "group":
+      return refuse("bad_request", "a group cannot contain a group");
     default:
       return unreachable(command);
   }

@@ -30,6 +30,7 @@ export type Answer =
   | { readonly kind: "state"; readonly id: StateId; readonly status: Status; readonly version: number }
   /** `oldestWaiterMs`: of a channel that got a buffer while somebody waited there. */
   | { readonly kind: "chan"; readonly chan: Chan; readonly created: boolean; readonly oldestWaiterMs?: number }
+  | { readonly kind: "group"; readonly outcomes: readonly Outcome[] }
   | { readonly kind: "done" };
 
 type Of<K extends Answer["kind"]> = Extract<Answer, { kind: K }>;
@@ -53,6 +54,7 @@ interface Answers {
   /** `done`: a callback dispatcher has used all its slots. */
   demand: Of<"handOuts" | "parked" | "done">;
   claim: Of<"handOuts">;
+  group: Of<"group">;
   hold: Of<"done">;
   withdraw: Of<"done">;
   forget: Of<"done">;

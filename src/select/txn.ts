@@ -157,9 +157,7 @@ export class Txn implements DraftTxn, ChanTxn {
 
   /** Writes everything to the view, the meta record last. */
   commit(): void {
-    const changes = { writes: this.#writes, created: this.#created };
-    if (this.#writes.size > stepRecords && this.#view.take !== undefined) this.#view.take(changes);
-    else writeEach(this.#view, changes);
+    writeChanges(this.#view, { writes: this.#writes, created: this.#created });
     this.#view.put(keys.meta, this.#meta());
   }
 
@@ -172,7 +170,8 @@ export class Txn implements DraftTxn, ChanTxn {
   }
 }
 
-function writeEach(view: View, { writes, created }: Changes): void {
+export function writeChanges(view: View, { writes, created }: Changes): void {
+  if (writes.size > stepRecords && view.take !== undefined) return view.take({ writes, created });
   for (const [key, value] of writes) {
     if (value === undefined) view.del(key);
     else view.put(key, value, created.has(key));

@@ -131,6 +131,8 @@ function printPut(put: PutAnswer, now: State | undefined, namer: Namer): readonl
 /** @param look reads a state as it is after the entry */
 function printAnswer(answer: Answer, look: (id: string) => State | undefined, namer: Namer): readonly string[] {
   switch (answer.kind) {
+    case "group":
+      throw new Error("transcripts have no groups");
     case "put":
       return printPut(answer, look(answer.id), namer);
     case "handOuts": {

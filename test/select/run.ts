@@ -198,15 +198,25 @@ function winnerOf(applied: Applied, after: Records, state: ModelState, select: M
   return outcome.ok && outcome.answer.kind === "result" ? outcome.answer.result.case : undefined;
 }
 
+function play(run: Run, steps: readonly number[]): void {
+  const [first = 0] = steps;
+  const version = 1 + (first % 2);
+  run.apply({ kind: "configure", seed: new Uint8Array(16).fill(first), settings: { ...settings, version } });
+  for (const step of steps) run.step(step);
+  run.finish();
+}
+
+export function logOf(steps: readonly number[]): readonly Entry[] {
+  const run = new Run();
+  play(run, steps);
+  return run.log;
+}
+
 /** @returns undefined when everything held */
 export function runSteps(steps: readonly number[]): Failure | undefined {
   const run = new Run();
   try {
-    const [first = 0] = steps;
-    const version = 1 + (first % 2);
-    run.apply({ kind: "configure", seed: new Uint8Array(16).fill(first), settings: { ...settings, version } });
-    for (const step of steps) run.step(step);
-    run.finish();
+    play(run, steps);
     return undefined;
   } catch (error) {
     const problem = error instanceof Error ? `${error.name}: ${error.message}\n${error.stack ?? ""}` : String(error);

@@ -54,7 +54,11 @@ export function createMany(workers: number): SlctWorkload {
     step: async (connection, worker, round) => {
       const ids = Array.from({ length: batchSize }, (_, n) => `${prefix}-${worker}-${round}-${n}`);
       const requests = ids.map((id) => `{"Method":"PUT","Path":"/state/${id}","Body":${waitingState(id, data)}}`);
-      const { body } = await connection.request("POST", "/batch", `{"Requests":[${requests.join()}]}`);
+      const { body } = await connection.request(
+        "POST",
+        "/batch",
+        `{"ShareIndex":true,"Requests":[${requests.join()}]}`,
+      );
       const { Answers = [] } = JSON.parse(body.toString()) as { Answers?: { Status: number; Body: { ID: string } }[] };
       // With many connections, a node has more commands open than it takes.
       const isRight = (id: string, n: number) => Answers[n]?.Body.ID === id || Answers[n]?.Status === 503;

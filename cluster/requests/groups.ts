@@ -1,0 +1,69 @@
+/**
+ * Puts small commands that arrive in one turn into one log entry, if they allow it (docs/decisions/035-shared-entries.md).
+ * Each keeps its own answer, and all keep their order.
+ */
+import type { Command } from "../../src/select/command.js";
+import type { AnswerOf, Outcome } from "../../src/select/outcome.js";
+import type { Committed } from "../node.js";
+import { areAdmittedAlike } from "./admission.js";
+
+interface Member {
+  readonly command: Command;
+  readonly resolve: (committed: Committed) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export interface GroupsOptions {
+  readonly propose: (command: Command) => Promise<Committed>;
+  /** Calls {@link Groups.flush} soon. */
+  readonly wake: () => void;
+}
+
+export const groupMax = 100;
+
+export class Groups {
+  readonly #options: GroupsOptions;
+  #members: Member[] = [];
+  #isClosed = false;
+
+  constructor(options: GroupsOptions) {
+    this.#options = options;
+  }
+
+  submit<C extends Command>(command: C, mayShare: boolean): Promise<Committed<AnswerOf<C>>> {
+    const shares = mayShare && !this.#isClosed;
+    const [first] = this.#members;
+    // The leader takes or refuses a whole entry.
+    if (first && !(shares && areAdmittedAlike(first.command, command))) this.flush();
+    return (shares ? this.#join(command) : this.#options.propose(command)) as Promise<Committed<AnswerOf<C>>>;
+  }
+
+  flush(): void {
+    const members = this.#members;
+    const [first, second] = members;
+    if (first === undefined) return;
+    this.#members = [];
+    const commands = members.map(({ command }) => command);
+    this.#options.propose(second ? { kind: "group", commands } : first.command).then(
+      ({ index, outcome }) => members.forEach(({ resolve }, at) => resolve({ index, outcome: partOf(outcome, at) })),
+      (error: unknown) => members.forEach(({ reject }) => reject(error)),
+    );
+  }
+
+  /** No turn follows, so nothing may wait for one. */
+  close(): void {
+    this.#isClosed = true;
+    this.flush();
+  }
+
+  #join(command: Command): Promise<Committed> {
+    return new Promise((resolve, reject) => {
+      if (this.#members.push({ command, resolve, reject }) >= groupMax) this.flush();
+      else this.#options.wake();
+    });
+  }
+}
+
+function partOf(whole: Outcome, at: number): Outcome {
+  return whole.ok && whole.answer.kind === "group" ? (whole.answer.outcomes[at] as Outcome) : whole;
+}

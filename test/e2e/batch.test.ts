@@ -1,0 +1,62 @@
+/** Batches whose requests share log entries, on real nodes. */
+import { expect, onTestFinished, test } from "vitest";
+import { TestCluster, waitFor } from "./harness.js";
+import { agreedHash } from "./replicas.js";
+
+interface Answer {
+  readonly Status: number;
+  readonly Index: number;
+  readonly Body: { readonly Data?: number };
+}
+
+const numbers = Array.from({ length: 300 }, (_, n) => n);
+const sends = (chan: string) => [
+  { Method: "PUT", Path: `/channel/${chan}`, Body: { Buffer: 1000 } },
+  ...numbers.map((Data) => ({ Method: "POST", Path: `/channel/${chan}/send`, Body: { Data } })),
+];
+const entriesOf = (answers: readonly Answer[]) => new Set(answers.map(({ Index }) => Index)).size;
+
+async function open(size: number, flags: readonly string[] = []) {
+  const cluster = await TestCluster.open(size, flags);
+  onTestFinished(() => cluster.close());
+  const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
+    waitFor("all answers", async () => {
+      const call = { method: "POST", headers: { "request-id": id }, body: { Requests, ShareIndex } };
+      const { Answers } = (await cluster.call<{ Answers: Answer[] }>("/batch", call)).body;
+      return Answers.every(({ Status }) => Status < 500) && Answers;
+    });
+  return { cluster, batch };
+}
+
+test("each value is there once after a killed leader, a restart of all nodes and a repetition", async () => {
+  const { cluster, batch } = await open(3);
+  let tries = 0;
+  await waitFor("shared entries", async () => entriesOf(await batch(`${++tries}`, sends(`${tries}`))) < 30);
+  const chans = [..."abcdef"];
+  const leader = await cluster.leader();
+  const sending = chans.map((chan) => batch(chan, sends(chan)));
+  await Promise.race(sending);
+  await cluster.kill(leader, "SIGKILL");
+  await Promise.all(sending);
+  for (const id of cluster.ids) if (id !== leader) await cluster.kill(id, "SIGKILL");
+  await cluster.startAll();
+  for (const chan of chans) {
+    await batch(chan, sends(chan));
+    const recv = { Method: "POST", Path: `/channel/${chan}/recv` };
+    const answers = await batch(`from-${chan}`, Array<object>(numbers.length + 1).fill(recv));
+    expect(answers.pop()?.Status).toBe(409);
+    expect(new Set(answers.map(({ Body }) => Body.Data))).toEqual(new Set(numbers));
+  }
+  await agreedHash(cluster);
+});
+
+test("entries are shared only on request, also through ingress workers", async () => {
+  const { batch } = await open(1, ["--ingress-workers", "1"]);
+  expect(entriesOf(await batch("a", sends("a"), false))).toBe(301);
+  expect(entriesOf(await batch("b", sends("b")))).toBeLessThan(150);
+});
+
+test("no entry is shared while a member may be of release 0.1.0", async () => {
+  const { batch } = await open(1, ["--cluster-version-max", "1"]);
+  expect(entriesOf(await batch("a", sends("a")))).toBe(301);
+});
