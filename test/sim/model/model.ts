@@ -96,9 +96,8 @@ export class Model {
   }
 
   #run(command: Command): Verdict {
+    demand(command.kind !== "group", "the model takes one command at a time");
     switch (command.kind) {
-      case "group":
-        throw new Error("the model takes one command at a time");
       case "configure":
         this.world.settings = { version: this.world.version, ...command.settings };
         return accept();
