@@ -32,7 +32,15 @@ const bytesMax = 8 * 1024 * 1024;
  * than 8 MiB is answered with 413.
  */
 export function nodeHandler(handler: Handler): (req: NodeRequest, res: NodeResponse) => void {
+  let isWarned = false;
   return (req, res) => {
+    if (req.readableDidRead === true) {
+      // The service shows only the status of a failed call.
+      if (!isWarned) console.error(`slct: ${readBefore}`);
+      isWarned = true;
+      res.writeHead(500, { "content-type": "text/plain" });
+      return void res.end(readBefore);
+    }
     answer(handler, req, res).catch(() => {
       res.writeHead(500, {});
       res.end();
@@ -42,10 +50,6 @@ export function nodeHandler(handler: Handler): (req: NodeRequest, res: NodeRespo
 
 async function answer(handler: Handler, req: NodeRequest, res: NodeResponse): Promise<void> {
   const { method = "GET", url = "/", headers } = req;
-  if (req.readableDidRead === true) {
-    res.writeHead(500, { "content-type": "text/plain" });
-    return void res.end(readBefore);
-  }
   const decoder = new TextDecoder();
   let body = "";
   let bytes = 0;
