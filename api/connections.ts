@@ -1,6 +1,6 @@
 /**
  * How many connections the server has, and what it answers on those beyond the limit: probes as always, all else 503 `overloaded`. A
- * monitor that is cut off would take a busy node for a dead one, and have it restarted.
+ * monitor that is cut off would take a busy node for a dead one, and have it restarted. Likewise, the node would take a worker for dead.
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
@@ -14,7 +14,7 @@ export interface ConnectionLimits {
   readonly spareConnectionsMax: number;
 }
 
-const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz", "/metrics"]);
+const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz", "/metrics", "/pulse"]);
 
 /** How often room is made, at most. */
 const sweepMs = 1000;

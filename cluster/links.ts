@@ -63,6 +63,8 @@ export type Frame =
   | ({ readonly kind: "snapshot" } & SnapshotNotice)
   /** Status of a node for `GET /cluster`. */
   | { readonly kind: "status"; readonly status: NodeStatus }
+  /** These workers send their pulses to this node now. From cluster version 2 on. */
+  | { readonly kind: "pulses"; readonly workers: readonly string[] }
   /** To the leader: add or remove a member, or transfer the leadership. `number` comes back with the answer. */
   | { readonly kind: "ask"; readonly number: number; readonly request: MembershipRequest }
   | { readonly kind: "told"; readonly number: number; readonly answer: MembershipAnswer };

@@ -59,6 +59,11 @@ export interface Node {
     readonly limit: number;
     readonly signal: AbortSignal;
   }): Promise<readonly Event[]>;
+  /**
+   * A worker is alive. When its pulses stop, it loses the leases of states that begin with one of `prefixes`.
+   * @throws SlctError `overloaded`, `no_leader`
+   */
+  pulse(worker: string, prefixes: readonly string[]): void | Promise<void>;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */

@@ -185,10 +185,9 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
         this.members.leadership.onMessage(frame.message);
         return this.wake();
       case "forward":
-        this.requests.intake.accept(from, frame.epoch, frame.term, frame.proposals);
-        return this.wake();
       case "refused":
-        return this.requests.proposals.refused(frame);
+      case "pulses":
+        return this.requests.onFrame(from, frame);
       case "status":
         return this.members.onStatus(from, frame.status);
       case "snapshot":

@@ -119,6 +119,10 @@ export class RestartingNode implements Node {
     return this.#serving().snapshots.backups.open();
   }
 
+  pulse(worker: string, prefixes: readonly string[]): void {
+    this.#serving().requests.pulses.hear(worker, prefixes);
+  }
+
   /** It knows a leader, has applied what is committed, and the cluster has its settings. */
   ready(): boolean {
     if (this.#closing || this.#replica === undefined || this.#replica.needsSnapshot) return false;

@@ -10,6 +10,7 @@ import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
+import { withTarget } from "./client/target.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
 
 export { after, at, otherwise, recv, send } from "./client/cases.js";
@@ -156,7 +157,7 @@ export function createClient(options: ClientOptions | string): Client {
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
   const calls = { ...stateCalls(requester), ...channelCalls(requester) };
-  return {
+  return withTarget<Client>(transport.target, {
     get index() {
       return transport.index;
     },
@@ -166,5 +167,5 @@ export function createClient(options: ClientOptions | string): Client {
     ...eventCalls(requester),
     ...operationCalls(requester),
     ...processCalls({ calls, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),
-  };
+  });
 }

@@ -76,4 +76,5 @@ export type { Runnable } from "./worker/registry.js";
 export { serve } from "./worker/serve.js";
 export type { Handler, ServeOptions } from "./worker/serve.js";
 export { worker } from "./worker/worker.js";
-export type { Worker, WorkerOptions } from "./worker/worker.js";
+export type { WorkerOptions } from "./worker/options.js";
+export type { Worker } from "./worker/worker.js";

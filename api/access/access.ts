@@ -12,9 +12,9 @@ import type { Rights, Token } from "./tokens.js";
 
 /**
  * What a route needs. `open`: no token. `token`: any. `names`: the names that it uses are checked where it uses them
- * (guarded-node.ts).
+ * (guarded-node.ts). `pulse`: likewise, and outside the rate of the token, or a busy worker would seem dead.
  */
-export type Right = "open" | "token" | "names" | "metrics" | "admin";
+export type Right = "open" | "token" | "names" | "pulse" | "metrics" | "admin";
 
 export interface Caller {
   /** Of the token. */
@@ -55,7 +55,7 @@ export class Access {
     }
     const { name, rights } = token;
     const { budget, reading, changing } = this.#use(token);
-    budget.request();
+    if (right !== "pulse") budget.request();
     if (!rights.admin && (right === "admin" || (right === "metrics" && !rights.metrics)))
       throw new SlctError("forbidden", `The token ${name} has no right ${right}.`);
     return { name, rights, node: changes ? changing : reading };

@@ -108,6 +108,12 @@ export class GuardedNode implements Node {
     return this.#budget.wait(query.waitMs, () => this.#node.events(query));
   }
 
+  pulse(worker: string, prefixes: readonly string[]): ReturnType<Node["pulse"]> {
+    const { admin, write } = this.#token.rights;
+    checkRead(this.#token, true, write[0] ?? "");
+    return this.#node.pulse(worker, admin ? prefixes : write);
+  }
+
   // The routes of the following need a right of their own. Handlers also ask for the cluster version.
 
   cluster(): ReturnType<Node["cluster"]> {

@@ -1,6 +1,7 @@
 /**
- * Requests of workers: poll for states, take and extend a lease, give it back, pause a state.
+ * Requests of workers: poll for states, take and extend a lease, give it back, send a pulse, pause a state.
  */
+import { SlctError } from "../../src/errors.js";
 import type { Command } from "../../src/select/command.js";
 import {
   accepted,
@@ -60,6 +61,12 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
   const [handOut] = answer.handOuts;
   return chunks(200, handOutChunks(handOut), committed.index, etag(handOut.state.version));
+}
+
+export async function takePulse({ api, req }: Exchange): Promise<Reply> {
+  if (!req.headers["slct-worker"]) throw new SlctError("bad_request", "A pulse needs the header Slct-Worker.");
+  await api.node.pulse(workerOf(req), [""]);
+  return { ...json(200, { Alive: true }, api.node.appliedIndex), changed: false };
 }
 
 export async function unlockState(exchange: Exchange): Promise<Reply> {

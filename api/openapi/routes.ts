@@ -90,6 +90,11 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "StateAnswer" },
     errors: [...body, ...held],
   },
+  "POST /pulse": {
+    summary: "The worker is alive. Repeat it every second: after 3.5 s without, its leases end.",
+    parameters: ["SlctWorker"],
+    answers: { 200: "Alive" },
+  },
   "GET /state": {
     summary: "List and count states by prefix, type, status, label, time, or the channel they wait on.",
     parameters: [...page, "type", "status", "label", "since", "changedBefore", "chanFilter", "order", "counts", "data"],

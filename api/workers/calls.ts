@@ -38,6 +38,7 @@ export type NodeCalls = {
   events: (query: Options<"events">) => WithIndex<Value<"events">>;
   cluster: () => WithIndex<Value<"cluster">>;
   change: (...args: Parameters<Node["change"]>) => WithIndex<Value<"change">>;
+  pulse: (...args: Parameters<Node["pulse"]>) => WithIndex<void>;
   ready: () => WithIndex<boolean>;
   metrics: () => WithIndex<string>;
   backup: () => WithIndex<OpenBackup>;

@@ -88,6 +88,10 @@ export class RemoteNode implements Node {
     return this.#ask("change", [request]);
   }
 
+  pulse(worker: string, prefixes: readonly string[]): Promise<void> {
+    return this.#ask("pulse", [worker, prefixes]);
+  }
+
   ready(): Promise<boolean> {
     return this.#ask("ready", []);
   }

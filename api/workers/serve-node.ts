@@ -37,6 +37,7 @@ export function serveNode(node: Node): ServedNode {
     events: ({ signal }, query) => told(node.events({ ...query, signal })),
     cluster: () => told(node.cluster()),
     change: (_, request) => told(node.change(request)),
+    pulse: async (_, worker, prefixes) => told(node.pulse(worker, prefixes)),
     ready: () => told(node.ready()),
     metrics: () => told(node.metrics()),
     backup: () => told(backups.add(node.backup())),

@@ -242,6 +242,7 @@ export class Acceptor {
         return;
       case "refused":
       case "snapshot":
+      case "pulses":
       case "ask":
       case "told":
         return;

@@ -38,7 +38,7 @@ export function decodeFrame(bytes: Buffer): Frame {
   return frame;
 }
 
-const fieldCounts = { raft: 0, forward: 5, refused: 5, status: 19, ask: 6, told: 5, snapshot: 6 } as const;
+const fieldCounts = { raft: 0, forward: 5, refused: 5, status: 19, ask: 6, told: 5, snapshot: 6, pulses: 2 } as const;
 const messageFieldCounts = {
   RequestVote: 9,
   RequestVoteResponse: 7,
@@ -94,6 +94,8 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
     }
     case "status":
       return { kind, status: decodeStatus(reader) };
+    case "pulses":
+      return { kind, workers: Array.from({ length: reader.array(frameItemsMax) }, () => reader.string(idBytesMax)) };
     case "ask":
       return { kind, number: reader.uint(), request: decodeRequest(reader) };
     case "told":

@@ -55,6 +55,7 @@ export const kinds = [
   "ask",
   "told",
   "snapshot",
+  "pulses",
 ] as const satisfies readonly Frame["kind"][];
 export const requestKinds = [
   "add",
@@ -143,6 +144,9 @@ function encodeFields(frame: Frame, fields: Field[]): readonly Blob[] {
       return [];
     case "status":
       encodeStatus(frame.status, fields);
+      return [];
+    case "pulses":
+      fields.push(frame.workers);
       return [];
     case "ask": {
       const { number, request } = frame;

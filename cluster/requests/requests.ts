@@ -10,7 +10,7 @@ import type { NodeId, Term } from "../../raft/types.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { Host } from "../host.js";
-import type { Forward, Limit } from "../links.js";
+import type { Forward, Frame, Limit } from "../links.js";
 import type { LogStore, Store } from "../storage.js";
 import { Wakings } from "./wakings.js";
 import { Feed, type EventsPart } from "./feed.js";
@@ -18,6 +18,7 @@ import { Groups } from "./groups.js";
 import { Inspector } from "./inspector.js";
 import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
+import { Pulses } from "./pulses.js";
 import { Reads } from "./reads.js";
 import { Timers } from "./timers.js";
 import { Waits } from "./waits.js";
@@ -62,6 +63,7 @@ export class Requests {
   readonly reads: Reads;
   readonly waits: Waits;
   readonly timers: Timers;
+  readonly pulses: Pulses;
   readonly feed: Feed;
   readonly inspector: Inspector;
   readonly #wakings: Wakings;
@@ -120,6 +122,14 @@ export class Requests {
       observeLateness: (seconds) => metrics.timerLagSeconds.observe(seconds),
       onError: (error) => host.onFatal(error),
     });
+    this.pulses = new Pulses({
+      store,
+      time,
+      tell: (workers) => this.#sendToOthers({ kind: "pulses", workers }),
+      fresh: () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership()),
+      submit: (command) => host.submit(command),
+      onError: (message, error) => host.onError(message, error),
+    });
     this.inspector = new Inspector(store, time);
     this.#wakings = new Wakings(time);
     this.feed = new Feed(config.eventsMax, options.events ?? { floor: store.appliedIndex, events: [] }, waitsMax, time);
@@ -152,6 +162,14 @@ export class Requests {
     this.groups.flush();
     this.proposals.sweep(leadership);
     this.reads.sweep(leadership);
+    this.pulses.sweep();
+  }
+
+  onFrame(from: NodeId, frame: Extract<Frame, { kind: "forward" | "refused" | "pulses" }>): void {
+    if (frame.kind === "refused") return this.proposals.refused(frame);
+    if (frame.kind === "pulses") return this.pulses.onHeardElsewhere(frame.workers);
+    this.intake.accept(from, frame.epoch, frame.term, frame.proposals);
+    this.#options.host.wake();
   }
 
   /** This node applied its command `seq`. Its effects were passed on before. */
@@ -196,6 +214,7 @@ export class Requests {
   drain(): void {
     this.#isDrained = true;
     this.waits.close();
+    this.pulses.close();
     this.feed.close();
   }
 
@@ -206,6 +225,11 @@ export class Requests {
     this.proposals.close();
     this.groups.close();
     this.reads.close();
+  }
+
+  #sendToOthers(frame: Frame): void {
+    const { host, config, raft } = this.#options;
+    for (const { id } of raft.configuration.members) if (id !== config.id) host.links.send(id, frame);
   }
 
   #sendToLeader(leader: NodeId, term: Term, proposals: readonly Forward[]): void {

@@ -45,6 +45,11 @@ export function operationCalls(requester: Requester) {
       await requester.send("GET", "/readyz", options);
     },
 
+    /** Says that `worker` is alive. Repeat it every second: after 3.5 s without, all leases of that name end. */
+    async pulse(worker: string, options: CallOptions = {}): Promise<void> {
+      await requester.send("POST", "/pulse", { ...options, worker });
+    },
+
     /** Reads the metrics of the node that gets the request, as Prometheus text. */
     metrics: async (options: CallOptions = {}) => (await requester.send("GET", "/metrics", options)).text,
 

@@ -17,6 +17,8 @@ export interface CallOptions {
   readonly retry?: boolean;
   /** The node must have applied this log index before it answers. */
   readonly minIndex?: number;
+  /** The name under which the caller holds the states that it gets, at most 128 bytes. Default: its address. */
+  readonly worker?: string | undefined;
   /** Called with the last error each time that all endpoints have failed and the call goes on. */
   readonly onRetry?: (error: SlctError) => void;
 }
@@ -59,7 +61,7 @@ export class Requester {
 
   /** Each change has a `Request-Id`. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<Answer> {
-    const { signal, timeoutMs, retry, onRetry, minIndex, stale, ifVersion, lock } = options;
+    const { signal, timeoutMs, retry, onRetry, minIndex, stale, ifVersion, lock, worker } = options;
     const { query, body, waitMs } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
     return this.transport.send({
@@ -70,6 +72,7 @@ export class Requester {
         "request-id": requestId,
         "slct-min-index": minIndex?.toString(),
         "slct-lock": lock,
+        "slct-worker": worker && workerHeader(worker),
         "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       },
     });
@@ -86,6 +89,11 @@ export class Requester {
   async call<T>(...request: Parameters<Requester["send"]>): Promise<T> {
     return this.transport.namespace.local(JSON.parse((await this.send(...request)).text) as T);
   }
+}
+
+/** A header has one character for each byte of UTF-8. */
+export function workerHeader(name: string): string {
+  return /^[ -~]*$/.test(name) ? name : String.fromCharCode(...new TextEncoder().encode(name));
 }
 
 export function randomHex(bytes: number): string {

@@ -10,6 +10,7 @@ import { SlctError } from "./errors.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
+import type { Target } from "./target.js";
 import type * as web from "./web.js";
 
 /** The part of the global `fetch` that a client needs. */
@@ -89,6 +90,7 @@ export class Transport {
   readonly #fetch: Fetch;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: Required<RetryOptions>;
+  readonly #isDirect: boolean;
   readonly #session: boolean;
   readonly #random: () => number;
   /** Undefined with one endpoint: there is no other to go to. */
@@ -107,6 +109,7 @@ export class Transport {
     this.#fetch = batch ? new Batcher(single).fetch : single;
     const { token = variable("SLCT_TOKEN"), headers } = options;
     this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...headers };
+    this.#isDirect = options.fetch === undefined;
     this.#retry = { ...defaults, ...options.retry };
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
@@ -119,6 +122,12 @@ export class Transport {
   /** The largest log index seen in an answer. */
   get index(): number {
     return this.#index;
+  }
+
+  /** Undefined if requests go through a `fetch` of the user. */
+  get target(): Target | undefined {
+    const endpoints = [...this.#endpoints.slice(this.#current), ...this.#endpoints.slice(0, this.#current)];
+    return this.#isDirect ? { endpoints, headers: this.#headers } : undefined;
   }
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */

@@ -6,7 +6,7 @@
  * Every run has its own test cluster.
  */
 import type { Duration } from "../client/duration.js";
-import type { WorkerOptions } from "../worker/worker.js";
+import type { WorkerOptions } from "../worker/options.js";
 import { queuesOf } from "../process/activity.js";
 import type { AnyProcess } from "../process/definition.js";
 import { endsWithout } from "../process/program.js";

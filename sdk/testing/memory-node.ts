@@ -147,6 +147,8 @@ export class MemoryNode implements Node {
   backup: Node["backup"] = () =>
     Promise.reject(new SlctError("bad_request", "a cluster in memory has nothing to restore"));
 
+  /** Leases last for their whole time here. */
+  pulse: Node["pulse"] = () => undefined;
   ready: Node["ready"] = () => true;
   metrics: Node["metrics"] = () => Promise.resolve("");
 

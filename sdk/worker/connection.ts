@@ -2,11 +2,12 @@
  * The client through which a worker or a handler reaches the service.
  */
 import { createClient, type Client, type ClientOptions } from "../client.js";
+import { randomHex, workerHeader } from "../client/request.js";
 
 /** A `client`, or the `endpoints` and the `namespace` to make one. */
 export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "namespace" | "clock">> {
   readonly client?: Client;
-  /** Names this program in the history of states. Default: its host and process ID. */
+  /** Names this program in the history of states, at most 119 bytes. Default: its host and process ID. */
   readonly name?: string;
 }
 
@@ -15,8 +16,13 @@ export function clientOf({ client, endpoints, namespace, clock, name = ownName()
   if (client && namespace !== undefined && namespace !== client.namespace)
     throw new TypeError(`the client is not of the namespace ${namespace}`);
   if (client || endpoints === undefined) return client;
-  const headers = name ? { "slct-worker": String.fromCharCode(...new TextEncoder().encode(name)) } : {};
+  const headers = name ? { "slct-worker": workerHeader(name) } : {};
   return createClient({ endpoints, headers, ...(namespace !== undefined && { namespace }), ...(clock && { clock }) });
+}
+
+/** A name that no other worker has, also no earlier run of this program in the same container. */
+export function uniqueName({ name = ownName() ?? "worker" }: Connection): string {
+  return `${name}#${randomHex(4)}`;
 }
 
 function ownName(): string | undefined {

@@ -19,6 +19,8 @@ export interface LeaseOptions {
   readonly client: Client;
   readonly clock: Clock;
   readonly leaseMs: number;
+  /** The name under which states are held. Default: that of the client. */
+  readonly worker?: string | undefined;
   /** Runs a put-back that may wait for the next result. */
   readonly linger: <T>(lease: Lease, putBack: PutBack<T>) => Promise<T>;
   /** How long steps run before the worker looks for new results, ms. */
@@ -31,6 +33,8 @@ const reportEveryMs = 1000;
 const recoveriesMax = 3;
 /** A lock is as good as new while this part of its time is left. */
 const freshPart = 0.9;
+/** A hand-out that is read later than this may be with another worker: this program was blocked or frozen. */
+const lateMs = 2000;
 /** The longest wait of one request for news, ms. */
 const lookMs = 30_000;
 
@@ -38,6 +42,8 @@ export class Lease implements Holder, Trial {
   readonly id: string;
   readonly attempt: number;
   readonly beganMs: number;
+  /** The lock may be lost already. A clock that is ahead of the service has the same effect, which costs a request. */
+  readonly isLate: boolean;
   subject: Subject;
   /** Log index of the last result with which the state was handed out. */
   readonly event: number;
@@ -77,7 +83,8 @@ export class Lease implements Holder, Trial {
     this.#version = state.Version;
     this.#told = new Set(state.Results.map(({ Select }) => Select));
     this.#delivered = new Set(this.#told);
-    this.#endsAt = this.#endOf(state);
+    this.isLate = this.beganMs - state.UpdatedAt > lateMs;
+    this.#endsAt = this.isLate ? this.beganMs : this.#endOf(state);
   }
 
   get client(): Client {
@@ -225,7 +232,8 @@ export class Lease implements Holder, Trial {
 
   #patch(patch: Patch, hold: boolean, wait?: Parameters<PutBack<unknown>>[0]) {
     const signal = wait ? eitherOf(this.signal, wait.signal) : this.signal;
-    const options = { lease: this.#options.leaseMs, signal, ...(wait && { wait: wait.waitMs }) };
+    const { leaseMs: lease, worker } = this.#options;
+    const options = { lease, worker, signal, ...(wait && { wait: wait.waitMs }) };
     return this.#locked((Lock) =>
       this.#options.client.patchState(
         this.id,
@@ -254,11 +262,16 @@ export class Lease implements Holder, Trial {
 
   /** The answer of this worker's own poll may already have the state, and is read while this asks. */
   async #takeAgain(): Promise<boolean> {
-    const { client, leaseMs } = this.#options;
+    const { client, leaseMs, worker } = this.#options;
     const lock = this.#lock;
     for (let tries = 0; tries < recoveriesMax && this.#lock === lock; tries++) {
       try {
-        const state = await client.takeLock(this.id, { for: leaseMs, signal: this.signal, timeoutMs: leaseMs / 3 });
+        const state = await client.takeLock(this.id, {
+          for: leaseMs,
+          worker,
+          signal: this.signal,
+          timeoutMs: leaseMs / 3,
+        });
         if (this.adopt(state)) return true;
         await client.unlockState(this.id, state.Lock ?? "");
         return false;

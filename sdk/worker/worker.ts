@@ -9,35 +9,18 @@ import type { Client } from "../client.js";
 import { isSlctError } from "../client/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
 import type { PollOptions } from "../client/states.js";
-import { durationMs, limitMs, type Duration } from "../client/duration.js";
 import { prefixOf } from "../client/names.js";
 import { activate } from "./activation.js";
-import { clientOf, type Connection } from "./connection.js";
+import { clientOf, uniqueName } from "./connection.js";
 import { Contact } from "./contact.js";
 import { giveBack, Returns } from "./give-back.js";
 import { Lease, type PutBack } from "./lease.js";
 import { subjectOf } from "./logger.js";
-import { Runtime, type RuntimeOptions } from "./runtime.js";
+import { limitsOf, type Limits, type WorkerOptions } from "./options.js";
+import { startPulse, type Pulse } from "./pulse.js";
+import { Runtime } from "./runtime.js";
 import { Slots } from "./slots.js";
 import { mustWait } from "./trial.js";
-
-/** Options of a worker. */
-export interface WorkerOptions extends RuntimeOptions, Connection {
-  /** The most processes that run at the same time. Waiting ones do not count. Default 100. */
-  readonly concurrency?: number;
-  /** How long a process stays locked when its worker has crashed. Then another worker gets it. Default 30 s. */
-  readonly lease?: Duration;
-  /** How long a put-back waits for the next result. 0: not at all. Default 1 s. */
-  readonly linger?: Duration;
-  /**
-   * Steps that run longer than this are told at once when the process is cancelled or gets other results. Default 1 s.
-   */
-  readonly newsAfter?: Duration;
-  /** Signals of the operating system that stop the worker, such as `["SIGTERM", "SIGINT"]`. Default: none. */
-  readonly stopOn?: readonly string[];
-  /** How long running processes may continue after a stop. Then they are given back. Default 10 s. */
-  readonly grace?: Duration;
-}
 
 /** A running worker. Made by {@link worker}. */
 export interface Worker {
@@ -49,13 +32,7 @@ export interface Worker {
   readonly stopped: Promise<void>;
 }
 
-const defaults = { concurrency: 100, lease: "30s", linger: "1s", newsAfter: "1s", grace: "10s" } as const;
 const pollWaitMs = 30_000;
-/**
- * A node may freeze while a poll waits there. A process that it was given then is late by this time. So the lock is
- * short until something begins that must not happen twice.
- */
-const firstLeaseMs = 4000;
 const pollMax = 100;
 /** How long a worker that stops still takes what arrives. */
 const drainMs = 200;
@@ -72,28 +49,16 @@ export function worker(options: WorkerOptions): Worker {
   return new PollingWorker(options);
 }
 
-type Times = ReturnType<typeof timesOf>;
-
-/** @throws RangeError for what is no duration */
-function timesOf(options: WorkerOptions) {
-  const { lease, linger, newsAfter, grace } = { ...defaults, ...options };
-  return {
-    leaseMs: durationMs(lease),
-    firstLeaseMs: Math.min(durationMs(lease), firstLeaseMs),
-    lingerMs: durationMs(linger),
-    newsAfterMs: durationMs(newsAfter),
-    graceMs: limitMs(grace),
-  };
-}
-
 class PollingWorker implements Worker {
   readonly stopped: Promise<void>;
-  readonly #options: Times & { readonly concurrency: number };
+  readonly #options: Limits;
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #returns: Returns;
   readonly #contact: Contact;
   readonly #slots: Slots;
+  readonly #name: string | undefined;
+  readonly #pulse: Pulse | undefined;
   /** All that this worker holds or waits for. */
   readonly #leases = new Set<Lease>();
   readonly #tasks = new Set<Promise<void>>();
@@ -107,7 +72,7 @@ class PollingWorker implements Worker {
 
   constructor(options: WorkerOptions) {
     const client = clientOf(options);
-    this.#options = { concurrency: options.concurrency ?? defaults.concurrency, ...timesOf(options) };
+    this.#options = limitsOf(options);
     if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
     this.#client = client;
     this.#runtime = new Runtime({ onLate: (id, error) => void this.#returns.pause(subjectOf(id), error), ...options });
@@ -117,8 +82,12 @@ class PollingWorker implements Worker {
     this.#contact = new Contact({ client: this.#client, clock: time, reports, signal: this.#stop.signal });
     this.#slots = new Slots(this.#options.concurrency);
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
-    // The first request leaves when the caller has the worker.
-    queueMicrotask(() => {
+    const name = uniqueName(options);
+    const hasPulse = options.lease === undefined && time === systemClock;
+    this.#pulse = hasPulse ? startPulse(client, name, (message) => this.#runtime.warn(message)) : undefined;
+    this.#name = this.#pulse ? name : options.name;
+    // The first request leaves when the caller has the worker, and when the service would notice a crash.
+    void Promise.resolve(this.#pulse?.begun).then(() => {
       for (const name of this.#runtime.registry.names) void this.#poll(name);
     });
     for (const signal of options.stopOn ?? []) onSignal(signal, () => void this.stop());
@@ -152,6 +121,7 @@ class PollingWorker implements Worker {
     while (this.#tasks.size > 0) await Promise.all(this.#tasks);
     cancel?.();
     this.#cancelBeat?.();
+    this.#pulse?.stop();
     this.#runtime.reports.end(this);
     this.#onStopped();
   }
@@ -185,7 +155,8 @@ class PollingWorker implements Worker {
       try {
         const onRetry = () => void this.#contact.ask();
         const wait = this.#contact.isTroubled ? 0 : options.wait;
-        const states = await this.#client.poll({ ...options, prefix: prefixOf(name), wait, signal, onRetry });
+        const own = { prefix: prefixOf(name), worker: this.#name, wait, signal, onRetry };
+        const states = await this.#client.poll({ ...options, ...own });
         this.#contact.answered();
         this.#runtime.reports.polled(states.length === 0 ? "none" : "work");
         return states;
@@ -234,6 +205,7 @@ class PollingWorker implements Worker {
       clock: this.#runtime.clock,
       leaseMs,
       newsAfterMs,
+      worker: this.#name,
       linger: (lease, putBack) => this.#linger(lease, putBack),
     });
   }
@@ -248,7 +220,7 @@ class PollingWorker implements Worker {
         // While the worker stops, a process that is returned by its put-back goes to another worker.
         const isOver: boolean = this.#stop.signal.aborted && next !== state;
         // The last lock may have ended because the code itself blocks its program for longer.
-        if (!isOver && (next.Attempt ?? 1) > 1) await lease.secure();
+        if (!isOver && (lease.attempt > 1 || lease.isLate)) await lease.secure();
         next = isOver ? void (await giveBack(lease)) : await activate(next, lease, this.#runtime);
       } catch (error) {
         next = undefined;

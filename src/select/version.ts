@@ -12,7 +12,7 @@
  * (owner.ts), and a closed one has the time of closing (channels.ts). A state can have a journal (journal.ts), a callback the
  * name of the token that has set it, and a state can end as `failed` (put.ts). A paused state can be taken by hand (holder.ts).
  * States have a history, and leases, values and buffers name who used them (history.ts). States have labels and a priority (extras.ts).
- * Commands can share an entry (group.ts).
+ * Commands can share an entry (group.ts). Members tell each other of the pulses of workers (cluster/requests/pulses.ts).
  */
 import type { Meta } from "./types.js";
 

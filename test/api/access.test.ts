@@ -37,6 +37,7 @@ afterAll(() => server.close());
 /** @param who name of the token, which is its text, too. Undefined: none */
 async function ask(who: string | undefined, method: string, path: string, body?: object) {
   const headers = {
+    "slct-worker": "test",
     ...(who !== undefined && { authorization: `Bearer ${who}` }),
     ...(body && { "content-type": "application/json" }),
   };
@@ -70,6 +71,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /timers": ["/timers?prefix=NAME", readers],
   // batch.test.ts tries the requests in it.
   "POST /batch": ["/batch", everybody, { Requests: [] }],
+  "POST /pulse": ["/pulse", writers],
   "GET /token": ["/token", everybody],
   "POST /channel/:chan/send": ["/channel/NAME/send", writers, { Data: 1 }],
   "POST /channel/:chan/recv": ["/channel/NAME/recv", writers],
@@ -199,6 +201,7 @@ describe("limits", () => {
     const many = await Promise.all(Array.from({ length: 8 }, () => ask("hasty", "GET", "/state?prefix=shop/")));
     expect(many.map(({ status }) => status).sort()).toEqual([...Array<number>(5).fill(200), 429, 429, 429]);
     expect(many.find(({ status }) => status === 429)?.headers.get("retry-after")).toBe("1");
+    expect((await ask("hasty", "POST", "/pulse")).status).toBe(200);
     const waits = ["a", "b"].map((chan) => ask("patient", "POST", `/channel/shop%2F${chan}/recv?wait=0.2`));
     expect((await Promise.all(waits)).map(({ status }) => status).sort()).toEqual([409, 429]);
     expect((await ask("patient", "POST", "/channel/shop%2Fa/recv?wait=0.01")).status).toBe(409);

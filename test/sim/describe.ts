@@ -16,6 +16,8 @@ export function describe(frame: Frame): string {
       return "status";
     case "snapshot":
       return `snapshot ${frame.step} ${frame.index}/${frame.lastTerm}`;
+    case "pulses":
+      return `pulses ${frame.workers.join()}`;
     case "ask":
       return `ask ${frame.number} ${JSON.stringify(frame.request)}`;
     case "told":

@@ -162,5 +162,6 @@ export const anyFrame: fc.Arbitrary<Frame> = fc.oneof(
       }),
     ),
   }),
+  fc.record({ kind: fc.constant("pulses" as const), workers: fc.array(id) }),
   status.map((one) => ({ kind: "status" as const, status: one })),
 );

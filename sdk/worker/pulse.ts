@@ -1,0 +1,67 @@
+/**
+ * Tells the service every second that a worker is alive, so that others get its processes soon when it is not.
+ *
+ * One thread does so for all workers of the program. It goes on while a step blocks the event loop, and stops when the program
+ * crashes or freezes. Where no thread can run, there is no pulse, and leases last for their whole time.
+ */
+import type { Client } from "../client.js";
+import { systemClock } from "../client/clock.js";
+import { workerHeader } from "../client/request.js";
+import { targetOf } from "../client/target.js";
+import { pulseThread, type PulseOrder } from "./pulse-thread.js";
+
+export interface Pulse {
+  /** Resolves when the service knows the worker, or after a short time. */
+  readonly begun: Promise<void>;
+  stop(): void;
+}
+
+/** The part of a `Worker` of Node that is used. */
+interface Thread {
+  postMessage(order: PulseOrder): void;
+  terminate(): unknown;
+}
+
+const beginMsMax = 1000;
+/** esbuild and tsx can put calls of `__name` into functions. */
+const source = `const __name = (named) => named; (${pulseThread.toString()})()`;
+
+/** The workers that have a pulse, each with the function that resolves its `begun`. */
+const beating = new Map<string, () => void>();
+let thread: Thread | undefined;
+
+/** @param warn is told if the thread fails */
+export function startPulse(client: Client, worker: string, warn: (message: string) => void): Pulse | undefined {
+  const target = targetOf(client);
+  if (target === undefined || (thread ??= startThread(warn)) === undefined) return undefined;
+  const headers = { ...target.headers, "slct-worker": workerHeader(worker) };
+  thread.postMessage({ worker, target: { ...target, headers } });
+  const begun = new Promise<void>((resolve) => beating.set(worker, resolve));
+  const onBegun = () => beating.get(worker)?.();
+  const stop = () => {
+    onBegun();
+    beating.delete(worker);
+    thread?.postMessage({ worker });
+    if (beating.size > 0) return;
+    void thread?.terminate();
+    thread = undefined;
+  };
+  return { begun: begun.then(systemClock.after(beginMsMax, onBegun)), stop };
+}
+
+function startThread(warn: (message: string) => void): Thread | undefined {
+  const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
+  const onError = (error: unknown) =>
+    warn(`this worker has no pulse: after a crash its processes wait for the end of their lease (${String(error)})`);
+  try {
+    const threads = process?.getBuiltinModule?.("worker_threads");
+    // Loaders and tracers of the program are not needed there.
+    const env = { ...process?.env, NODE_OPTIONS: "" };
+    const started = threads && new threads.Worker(source, { eval: true, execArgv: [], env });
+    started?.on("error", onError).on("message", (worker: string) => beating.get(worker)?.());
+    started?.unref();
+    return started;
+  } catch (error) {
+    return void onError(error);
+  }
+}

@@ -1,0 +1,103 @@
+import { setImmediate as turn } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { Pulses, watchedMax } from "../../../cluster/requests/pulses.js";
+import { SlctError } from "../../../src/errors.js";
+import { keys } from "../../../src/select/keys.js";
+import type { State } from "../../../src/select/types.js";
+import { Engine, settings } from "../engine.js";
+
+/** The worker `w` holds `a/1` and `b/1`, and another one `a/2`. */
+function open(version = 2) {
+  const engine = new Engine();
+  void engine.submit({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version } });
+  const world = { readMs: 0, told: [] as string[], errors: 0 };
+  const pulses = new Pulses({
+    store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
+    time: { nowMs: () => engine.nowMs },
+    tell: (workers) => world.told.push(...workers),
+    fresh: () => Promise.resolve(void (engine.nowMs += world.readMs)),
+    submit: engine.submit,
+    onError: () => world.errors++,
+  });
+  const ids: string[] = [];
+  const hold = (id: string, worker: string) => {
+    ids.push(id);
+    void engine.submit({ kind: "put", id, digest: id, selects: [] });
+    void engine.submit({ kind: "lock", id, forMs: 600_000, worker });
+  };
+  hold("a/1", "w");
+  hold("a/2", "other");
+  hold("b/1", "w");
+  /** Lets time pass. Returns the states whose lease is over. */
+  const after = async (ms: number) => {
+    for (let left = ms; left > 0; left -= 50) {
+      engine.nowMs += 50;
+      pulses.sweep();
+      await turn();
+    }
+    return ids.filter((id) => ((engine.get(keys.state(id)) as State).lock?.untilMs ?? 0) <= engine.nowMs);
+  };
+  pulses.hear("w", [""]);
+  return { engine, pulses, world, hold, after };
+}
+
+test("a worker loses its leases 3.5 s after its last pulse", async () => {
+  const { pulses, world, after } = open();
+  expect(await after(3000)).toEqual([]);
+  pulses.hear("w", [""]);
+  expect(await after(3200)).toEqual([]);
+  expect(await after(300)).toEqual(["a/1", "b/1"]);
+  expect(world).toMatchObject({ told: ["w", "w"], errors: 0 });
+});
+
+test("also many, and those that its poll gets meanwhile", async () => {
+  const { hold, after } = open();
+  for (let n = 0; n < 250; n++) hold(`c/${n}`, "w");
+  expect(await after(3500)).toHaveLength(252);
+  hold("late", "w");
+  expect(await after(250)).toContain("late");
+});
+
+test("but only those that the token of the pulse may write", async () => {
+  const { pulses, after } = open();
+  pulses.hear("w", ["b/"]);
+  expect(await after(3500)).toEqual(["b/1"]);
+});
+
+test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
+  ["another node has heard it", ({ pulses }) => pulses.onHeardElsewhere(["w"])],
+  ["this node stops", ({ pulses }) => pulses.close()],
+  ["the leader answers late", ({ world }) => (world.readMs = 1500)],
+])("it keeps them if %s", async (_, happen) => {
+  const opened = open();
+  happen(opened);
+  expect(await opened.after(10_000)).toEqual([]);
+});
+
+test("a stall of the node is no silence of the worker", async () => {
+  const { engine, after } = open();
+  engine.nowMs += 60_000;
+  expect(await after(3000)).toEqual([]);
+});
+
+test("after an outage the silence is counted again", async () => {
+  const { engine, world, after } = open();
+  engine.outage = new SlctError("no_leader", "none");
+  await after(3500);
+  engine.outage = undefined;
+  expect([await after(2500), await after(1000), world.errors]).toEqual([[], ["a/1", "b/1"], 1]);
+});
+
+test("under cluster version 1 no frame is sent", async () => {
+  const { world, after } = open(1);
+  expect([await after(5000), world.told]).toEqual([[], []]);
+});
+
+test("workers beyond the limit are refused until silent ones are forgotten", async () => {
+  const { pulses, after } = open();
+  for (let n = 1; n < watchedMax; n++) pulses.hear(`w${n}`, [""]);
+  pulses.hear("w", [""]);
+  expect(() => pulses.hear("new", [""])).toThrow(/watches 10000 workers/);
+  await after(3500);
+  expect(() => pulses.hear("new", [""])).not.toThrow();
+});
