@@ -19,6 +19,7 @@ import { closedLinks, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
+import { withPackedJournal } from "./requests/journal-packing.js";
 import type { Leadership } from "./requests/proposals.js";
 import type { Requests } from "./requests/requests.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
@@ -88,7 +89,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
   }
 
   submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
-    return this.requests.groups.submit(command, mayShare);
+    return this.requests.groups.submit(withPackedJournal(command), mayShare);
   }
 
   wake(): void {

@@ -23,6 +23,7 @@ import type { Steps } from "../../src/select/txn.js";
 import type { Chan, Meta, State } from "../../src/select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
+import { unpacked } from "./journal-packing.js";
 import { scan } from "./scan.js";
 import { search, searchFull, type Readable } from "./search.js";
 
@@ -74,7 +75,7 @@ export class Inspector {
 
   async #answer(question: Question): Promise<Inspection | undefined> {
     const { kind, name, visible } = question;
-    const reader = new Reader(this.#store, this.traffic, visible);
+    const reader = new Reader(unpacked(this.#store), this.traffic, visible);
     switch (kind) {
       case "why":
       case "history": {

@@ -8,6 +8,7 @@ import { entriesOf } from "../../src/select/journal.js";
 import { keys } from "../../src/select/keys.js";
 import type { Chan, State } from "../../src/select/types.js";
 import type { StateRecord, ChanRecord, JournalRange, JournalRecord, Reading, Until } from "../node.js";
+import { unpacked } from "./journal-packing.js";
 import type { StatePage, StateQuery } from "../node.js";
 import { Page, scan } from "./scan.js";
 import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
@@ -24,7 +25,7 @@ export function readState(store: Readable, id: string): StateRecord | undefined 
 export function readJournal(store: Readable, id: string, page: JournalRange): JournalRecord | undefined {
   const state = store.get(keys.state(id)) as State | undefined;
   if (state === undefined || state.anonymous !== undefined) return undefined;
-  return { state, entries: entriesOf(store, state, page) };
+  return { state, entries: entriesOf(unpacked(store), state, page) };
 }
 
 export function readChan(store: Readable, id: string): ChanRecord | undefined {

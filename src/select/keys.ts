@@ -17,7 +17,9 @@ export const keys = {
   state: (id: string) => `s\0${id}`,
   /** {@link Raw}: the data of a state, if it is too large for the record of the state (data.ts). */
   data: (id: string) => `d\0${id}`,
-  /** {@link Raw}: one entry of the journal that a state has in one life (journal.ts). */
+  /** The beginning of all keys of `entry`. */
+  entries: "j\0",
+  /** One entry of the journal that a state has in one life (journal.ts): {@link Raw}, which a node may have compressed. */
   entry: (life: number, position: number) => `j\0${pad(life)}\0${pad(position)}`,
   /** Text: one page of the history of a state (history.ts). */
   history: (id: string, page: number) => `h\0${id}\0${page}`,

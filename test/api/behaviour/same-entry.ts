@@ -98,10 +98,11 @@ describe("§2 in the same entry", () => {
     const cut = await read();
     expect(cut).toMatchObject({ Entries: [1, null] });
     expect(cut.JournalID).not.toBe(whole.JournalID);
-    const body = { Lock, Selects: [parked("2")], Journal: { Add: ["last"] } };
+    const long = "最后 ".repeat(1000);
+    const body = { Lock, Selects: [parked("2")], Journal: { Add: [long] } };
     await http.put(id, body);
     await http.put(id, body);
-    expect(await read()).toMatchObject({ Entries: [1, null, "last"] });
+    expect(await read()).toMatchObject({ Entries: [1, null, long] });
     expect(await http.state(id)).toMatchObject({ JournalLength: 3 });
     expectProblem(await http.put(unique("journal"), { Journal: { Adds: [] } }), 400, "bad_request");
   });

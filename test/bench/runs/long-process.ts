@@ -1,11 +1,12 @@
 /** One process of the SDK with many steps. Do the last ones cost more than the first? */
+import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
 import type { Found } from "../figures.js";
 import { sum } from "../load/statistics.js";
 import { ownCpuSeconds, usageOf, writtenBytes } from "../load/usage.js";
-import { expectAnswer, freshPrefix, textOf } from "../load/workload.js";
+import { expectAnswer, freshPrefix } from "../load/workload.js";
 import type { SlctCluster } from "../slct.js";
 
 const stepBytes = 4096;
@@ -37,18 +38,23 @@ export async function longProcess(cluster: SlctCluster, steps: number, found: Fo
   const leader = cluster.ids.indexOf(await cluster.leader());
   // The others then write only to their files, and short answers to the leader.
   const endpoints = cluster.apis.filter((_, node) => node === leader);
-  const read = (): Reading => ({
-    cpuSeconds: ownCpuSeconds() + sum(cluster.pids.map((pid) => usageOf(pid).cpuSeconds)),
-    written: cluster.pids.filter((_, node) => node !== leader).map(writtenBytes),
-  });
+  const read = async (): Promise<Reading> => {
+    // A node writes all its records before it answers this.
+    await Promise.all(cluster.apis.map((api) => createClient(api).cluster()));
+    return {
+      cpuSeconds: ownCpuSeconds() + sum(cluster.pids.map((pid) => usageOf(pid).cpuSeconds)),
+      written: cluster.pids.filter((_, node) => node !== leader).map(writtenBytes),
+    };
+  };
   const marks = new Set([0, window, steps - window, steps]);
   const readings: Reading[] = [];
   const pages = durable(freshPrefix("pages"), { version: 1 }, async (p) => {
     let length = 0;
     for (let at = 0; at <= steps; at++) {
-      const text = await p.step("page", () => {
-        if (marks.has(at)) readings.push(read());
-        return textOf(stepBytes);
+      const text = await p.step("page", async () => {
+        if (marks.has(at)) readings.push(await read());
+        // Random base64 compresses less than prose or tables.
+        return randomBytes(stepBytes).toString("base64").slice(0, stepBytes);
       });
       length += text.length;
     }

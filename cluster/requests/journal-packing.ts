@@ -1,0 +1,39 @@
+/**
+ * Compresses entries of journals before they go into the log, and expands them for readers. The engine stores them unread.
+ *
+ * A packed entry is a zero byte, with which no JSON text begins, and then raw DEFLATE (RFC 1951). Only the node that takes a request
+ * compresses, after the digest of the put-back is made. So replicas and repetitions agree, whatever their version of zlib.
+ */
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+import type { Command } from "../../src/select/command.js";
+import { keys } from "../../src/select/keys.js";
+import type { Raw } from "../../src/select/types.js";
+import type { View } from "../../src/select/view.js";
+
+const packedMark = 0;
+/** A shorter entry saves too little for the time that zlib needs to start. */
+const packedBytesMin = 2048;
+/** Of one command, because the node does nothing else meanwhile. Further entries stay as they are. */
+export const packedBytesMax = 128 * 1024;
+
+export function withPackedJournal<C extends Command>(command: C): C {
+  if (!("journal" in command) || command.journal?.add === undefined) return command;
+  let leftBytes = packedBytesMax;
+  const add = command.journal.add.map((entry) => {
+    if (entry.length < packedBytesMin || entry.length > leftBytes) return entry;
+    leftBytes -= entry.length;
+    return Buffer.concat([Uint8Array.of(packedMark), deflateRawSync(entry, { level: 1 })]);
+  });
+  return Object.assign({}, command, { journal: { ...command.journal, add } });
+}
+
+/** The records, with entries of journals as JSON text. */
+export function unpacked(records: Pick<View, "get">): Pick<View, "get"> {
+  return {
+    get: (key) => {
+      const record = records.get(key);
+      const entry = key.startsWith(keys.entries) ? (record as Raw | undefined) : undefined;
+      return entry?.[0] === packedMark ? inflateRawSync(entry.subarray(1)) : record;
+    },
+  };
+}
