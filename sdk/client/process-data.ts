@@ -137,7 +137,10 @@ export interface RunningData {
   readonly retries?: { readonly [op: string]: StepRetry };
   /** Steps that have ended, but whose results led to an error that paused the process. They do not run again. */
   readonly ended?: readonly JournalEntry[];
-  /** Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them. */
+  /**
+   * Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them.
+   * Also sends that such a thread has done, which a retry does not repeat.
+   */
   readonly received?: readonly ResultOut[];
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */

@@ -119,6 +119,7 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     ...old,
     ...(old.slct === layouts.whole && { slct: layouts.extended }),
     ...(undone && from === undefined && { seed: access.newSeed() }),
+    ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
     // A replay would not check the input again.
     journal: old.raw && result.error.code === "invalid_value" ? [] : journal,
     loops,

@@ -88,7 +88,7 @@ export class Execution {
     for (const result of [...results].sort((one, other) => isLast(one) - isLast(other))) {
       if (this.#isStranded(result)) {
         this.#handled.add(result.Select);
-        if (result.Op === 1) this.#records.takeover.keep(result);
+        if (result.Op === 1 || this.program.phase !== "running") this.#records.takeover.keep(result);
       } else if (this.program.isOver) this.#records.registered.delete(result.Select);
       else await this.#deliverOne(result);
       await this.#deliverLeft();

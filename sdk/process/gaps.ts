@@ -31,5 +31,11 @@ export async function closeGaps(options: ExecutionOptions): Promise<RunningData>
     !(gaps.children[id] ?? !program.bound.has(id)) &&
     !kept.some(({ is }) => is.includes(resultChannel(id)));
   const loops = Object.entries(data.loops ?? {}).filter(([op]) => asked.has(op));
-  return { ...data, journal: kept.filter(({ op }) => !isLost(spawned.get(op))), loops: Object.fromEntries(loops) };
+  const received = data.received?.filter(({ Op, Select }) => Op === 1 || asked.has(Select));
+  return {
+    ...data,
+    ...(received && { received }),
+    journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
+    loops: Object.fromEntries(loops),
+  };
 }

@@ -70,7 +70,7 @@ export class Takeover {
     return true;
   }
 
-  /** Keeps a value that came for a thread that has stopped. */
+  /** Keeps a value that came for a thread that has stopped, or the result of its send. */
   keep(result: ResultOut): void {
     this.#events = [...this.#events, result];
   }
@@ -80,7 +80,9 @@ export class Takeover {
     for (const event of this.#events) {
       const left = this.#left.get(event.Select);
       const samePlace = selects.filter(({ ID }) => ID === left?.next);
-      for (const { ID, Cases } of [...samePlace, ...selects]) {
+      // Another send to the same channel has another value.
+      const others = this.#isKeptSend(event) ? selects.filter(({ ID }) => ID === event.Select) : selects;
+      for (const { ID, Cases } of [...samePlace, ...others]) {
         const at = heir(Cases ?? [], event, left?.next === ID ? left : undefined);
         if (at < 0) continue;
         this.#events = this.#events.filter((one) => one !== event);
@@ -88,8 +90,12 @@ export class Takeover {
       }
     }
     // A timer or a send that the new code does not have is over. A value must not be lost.
-    this.#events = this.#events.filter(({ Op, Ok }) => Op === 1 && Ok);
+    this.#events = this.#events.filter((event) => (event.Op === 1 && event.Ok) || this.#isKeptSend(event));
     return undefined;
+  }
+
+  #isKeptSend({ Op, Select }: ResultOut): boolean {
+    return Op === 2 && !this.#left.has(Select);
   }
 
   /**

@@ -201,3 +201,30 @@ test("a crash at any write", async () => {
     },
   });
 });
+
+test.each([
+  { order: ["send", "fail"], options: {}, sent: ["second"] },
+  { order: ["fail", "send"], options: {}, sent: ["second"] },
+  { order: ["fail", "send"], options: { from: "begin" }, sent: ["first", "second"] },
+])("another thread sends in the hand-out of the failure: $order, $options", async ({ order, options, sent }) => {
+  const { client } = cluster;
+  const main = process("main", { version: 1 }, async (p) => {
+    await step(p, "begin");
+    const first = p.go(async (p) => void (await p.send("out", "first")));
+    await p.select({ go: p.recv("go") });
+    if (isDown) throw new Failure("down");
+    await p.send("out", "second");
+    await first;
+  });
+  quietWorker({ processes: [main] });
+  await client.start(main, null, { id: "1" });
+  await cluster.untilQuiescent();
+  await client.pauseState("main/1");
+  for (const event of order) await (event === "send" ? client.recv("out") : client.closeChannel("go"));
+  await client.resumeState("main/1");
+  await expect(cluster.complete(client.result("main/1"))).rejects.toThrow(Failure);
+  await client.makeChannel("out", 2);
+  await retried(options);
+  expect(await client.getChannel("out")).toMatchObject({ Values: sent.length });
+  for (const value of sent) expect(await client.recv("out")).toMatchObject({ value });
+});
