@@ -17,6 +17,7 @@ import {
 import { parseOptions, usage, type BenchOptions, type Mode } from "../test/bench/options.js";
 import { comparePeer } from "../test/bench/peers/pairs.js";
 import { budget } from "../test/bench/runs/budget.js";
+import { deployments } from "../test/bench/runs/deployments.js";
 import { failover } from "../test/bench/runs/failover.js";
 import { guard } from "../test/bench/runs/guard.js";
 import { large } from "../test/bench/runs/large.js";
@@ -79,6 +80,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
     case "process":
       return onCluster(options, (cluster) => longProcess(cluster, options.count, found));
+    case "deployments":
+      return onCluster(options, (cluster) => deployments(cluster, options, found));
     case "budget":
       return onCluster(options, (cluster, dir) => budget(cluster, dir, options, found));
     case "ingress":

@@ -13,6 +13,7 @@ const titles = {
   scale: "Scale",
   soak: "All workloads in turn, for minutes",
   process: "One process with many steps of 4 KiB",
+  deployments: "Processes during deployments: how much later than undisturbed ones",
   budget: "CPU of each step of a PUT",
   ingress: "Ingress workers",
   security: "At the same time as an open cluster",

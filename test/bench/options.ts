@@ -15,6 +15,7 @@ what, one of
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
+  --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
   --budget         the CPU that each step of a PUT needs
   --workers N,N    clusters with these numbers of ingress workers per node, alternately, with three nodes and with one
   --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
@@ -44,6 +45,7 @@ const modes = {
   scale: "scale",
   soak: "soak",
   process: "process",
+  deployments: "deployments",
   budget: "budget",
   workers: "ingress",
   security: "security",
@@ -82,7 +84,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   const [flag] = flags;
   const mode = flag === undefined ? "load" : modes[flag];
   const inRounds = mode === "peer" || mode === "ingress";
-  const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process;
+  const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process ?? values.deployments;
   return {
     mode,
     count: count === undefined ? 0 : positive(`--${flag}`, count),
@@ -117,6 +119,7 @@ function parseFlags(argv: readonly string[]) {
     scale: text,
     soak: text,
     process: text,
+    deployments: text,
     budget: yes,
     workers: text,
     security: yes,

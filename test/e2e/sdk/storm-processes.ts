@@ -8,6 +8,7 @@ import {
   end,
   Failure,
   flow,
+  flowProcesses,
   goto,
   implement,
   machine,
@@ -172,3 +173,14 @@ export const sleeper = process("storm-sleeper", { version: 1 }, async (p, order:
   await p.sleep("2s");
   return order.n;
 });
+
+const plain = [sequence, race, threads, child, family, door, rendering, saga, sleeper];
+export const processes = [...plain, ...counter.processes, ...flowProcesses()];
+
+/** The journal of one version does not fit another. */
+export const versioned = (version: number) =>
+  process("storm-versioned", { version }, async (p, order: Order) => {
+    await p.step(`book ${version}`, (key) => book(order, `versioned-${order.n}`, key), { retry });
+    await p.sleep("1s");
+    return version * order.n;
+  });

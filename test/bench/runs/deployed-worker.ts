@@ -1,0 +1,18 @@
+/** A worker with default options: `node deployed-worker.js <endpoint,…> <version>`. It answers each message with its heap in MiB. */
+import { worker } from "../../../sdk/sdk.js";
+import { activities, processes, versioned } from "../../e2e/sdk/storm-processes.js";
+
+const [endpoints = "", newest] = process.argv.slice(2);
+process.on("disconnect", () => process.exit());
+process.on("message", () => {
+  globalThis.gc?.();
+  process.send?.(process.memoryUsage().heapUsed / 2 ** 20);
+});
+await worker({
+  processes: [...processes, versioned(1), ...(newest === "2" ? [versioned(2)] : [])],
+  activities,
+  endpoints: endpoints.split(","),
+  stopOn: ["SIGTERM"],
+  warn: () => undefined,
+}).stopped;
+process.disconnect();
