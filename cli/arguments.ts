@@ -21,6 +21,10 @@ export function time(text: string): string {
   throw new InvalidArgumentError("Give a number with a unit, such as 10s or 2h.");
 }
 
+export function seconds(text: string): number {
+  return /^\d+(\.\d+)?$/.test(text) ? Number(text) : (parseDuration(time(text)) ?? 0) / 1000;
+}
+
 /** A date of ISO 8601, unix ms, or a duration before now, as unix ms. */
 export function instant(text: string): number {
   const ms = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number(text);

@@ -5,32 +5,46 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SelectOut, StateOut } from "../sdk/client.js";
 import { statePath } from "../sdk/client/states.js";
 import { onSignal } from "../src/signals.js";
-import { Unfinished, UsageError } from "./errors.js";
+import { isPassing, Unfinished, UsageError } from "./errors.js";
+import { readText } from "./input.js";
 import { valueOf, writeJson } from "./json.js";
 import type { Shell } from "./shell.js";
 
-type Edited = Pick<StateOut, "Data" | "Vars" | "Callback" | "AttemptsMax" | "Labels" | "Priority" | "Selects">;
+const fields = ["Data", "Vars", "Callback", "AttemptsMax", "Labels", "Priority"] as const;
+const shown = [...fields, "Selects"] as const;
+type Edited = Pick<StateOut, (typeof shown)[number]>;
 
 export async function editState(shell: Shell, id: string): Promise<void> {
   const state = (await shell.call("GET", statePath(id))) as unknown as StateOut;
-  const { Data, Vars, Callback, AttemptsMax, Labels, Priority, Selects } = state;
   const file = join(mkdtempSync(join(tmpdir(), "slct-")), "state.json");
-  const before = `${writeJson({ Data, Vars, Callback, AttemptsMax, Labels, Priority, Selects }, 2)}\n`;
-  writeFileSync(file, before);
+  const before = writeJson(Object.fromEntries(shown.map((name) => [name, state[name]])), 2);
+  writeFileSync(file, `${before}\n`);
   try {
     await openEditor(file);
-    const after = readFileSync(file, "utf8");
-    if (after !== before) await store(shell, state, valueOf(after) as unknown as Edited);
+    const after = readText(file, { fatal: true });
+    if (after !== before) await store(shell, state, readEdited(after));
   } catch (error) {
-    throw new Unfinished(error, `Nothing was stored. Your text is in ${file}`);
+    throw new Unfinished(
+      error,
+      `${isPassing(error) ? "It may not be" : "Nothing was"} stored. Your text is in ${file}`,
+    );
   }
   rmSync(join(file, ".."), { recursive: true });
+}
+
+/** A field that is left out is removed, so a misspelt one must not pass. */
+function readEdited(text: string): Edited {
+  const edited = valueOf(text) as unknown as Edited | null;
+  if (!edited || !Array.isArray(edited.Selects)) throw new UsageError("a state needs the list Selects");
+  const other = Object.keys(edited).find((name) => !shown.some((one) => one === name));
+  if (other !== undefined) throw new UsageError(`${other} is not one of ${shown.join(", ")}`);
+  return edited;
 }
 
 /** Ctrl-C belongs to the editor meanwhile. */
@@ -52,14 +66,12 @@ async function store({ call }: Shell, { ID, Version, Selects }: StateOut, edited
   const Add = without(edited.Selects, Selects);
   const changed = Add.find((select) => Cancel.includes(select.ID));
   if (changed) throw new UsageError(`select ${changed.ID} has changed`, "Give the changed one another ID.");
-  const { Data = null, Vars = null, Callback = null, AttemptsMax = null, Labels = null, Priority = null } = edited;
+  const values = Object.fromEntries(fields.map((name) => [name, edited[name] ?? null]));
   const path = statePath(ID);
   const lease = await call("POST", `${path}/lock`, { ifVersion: Version, body: { Paused: true } });
   const { Lock } = lease as { readonly Lock: string };
   try {
-    await call("PATCH", path, {
-      body: { Data, Vars, Callback, AttemptsMax, Labels, Priority, Cancel, Add, Lock, Hold: true },
-    });
+    await call("PATCH", path, { body: { ...values, Cancel, Add, Lock, Hold: true } });
   } finally {
     await call("DELETE", `${path}/lock`, { lock: Lock });
   }

@@ -23,7 +23,7 @@ slct cancel order/17 --reason 'out of stock'
 slct retry order/17 --from charge
 slct vars order/17 --watch
 slct why order/17 && slct history order/17
-slct findings --older 3600
+slct findings --older 1h
 slct timers --prefix order/
 slct events --prefix order/ --follow
 slct wait --timeout 2m && slct status

@@ -25,10 +25,10 @@ export async function* inputLines(signal: AbortSignal): AsyncGenerator<string> {
   if (rest !== "") yield rest.replace(/\r$/, "");
 }
 
-/** A small file, without white space around it. @throws UsageError */
-export function readText(file: string): string {
+/** A small file, without white space around it. With `fatal` it must be UTF-8 throughout. @throws UsageError */
+export function readText(file: string, { fatal = false } = {}): string {
   try {
-    return readFileSync(file, "utf8").trim();
+    return decoded(() => new TextDecoder("utf-8", { fatal }).decode(readFileSync(file))).trim();
   } catch (error) {
     throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
   }

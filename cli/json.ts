@@ -36,8 +36,12 @@ export function valueOf(text: string, plain = false): Json {
   if (plain) return text;
   try {
     return readJson(text);
-  } catch {
-    const shown = text.length > 60 ? `${text.slice(0, 60)}…` : text;
-    throw new UsageError(`not JSON: ${shown}`, `Text needs quotes, '"…"', or the option --text.`);
+  } catch (error) {
+    const shown = text.replace(/\s+/g, " ").replace(/^(.{60}).+/u, "$1…");
+    const lineOf = (_: string, at: string) => `in line ${text.slice(0, Number(at)).split("\n").length}`;
+    const { message } = error as Error;
+    const reason = text.includes("\n") ? message.replace(/at position (\d+)$/, lineOf) : message;
+    const advice = `Text needs quotes, '"…"', or the option --text.`;
+    throw new UsageError(`not JSON: ${shown}`, /^\s*[[{"]/.test(text) ? reason : advice);
   }
 }

@@ -13,7 +13,7 @@ export function addProcesses(program: Command): void {
     .command("start <name> [input]")
     .description("start a process, and print its ID")
     .option("--id <key>", "a second start with the same key has no effect (default: a new key)", key)
-    .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z")
+    .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z", key)
     .option("--code-version <version>", "the version of its code", "1")
     .action(
       act(async ({ client, out }, name, input, { id, at, codeVersion: version }) => {

@@ -54,6 +54,8 @@ export function addValues(program: Command): void {
     .option("--request-id <id>", idHelp, key)
     .action(
       act(async (shell, chan, value, options) => {
+        // Only a pipe may have empty lines. An empty argument usually comes from a variable that is not set.
+        if (value !== undefined) valueOf(value, options.text);
         const lines = value === undefined ? inputLines(shell.signal) : [value];
         await repeatable(options, (id) => send(shell, { ...options, chan, id, lines }));
       }),

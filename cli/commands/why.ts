@@ -5,6 +5,7 @@ import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../sdk/client/request.js";
 import { statePath } from "../../sdk/client/states.js";
 import type * as out from "../../src/select/inspect/answers.js";
+import { seconds, whole } from "../arguments.js";
 import { since } from "../describe.js";
 import type { Columns } from "../output.js";
 import { act, show, type Shell } from "../shell.js";
@@ -14,7 +15,9 @@ export function addWhy(program: Command): void {
   const add = <Usage extends string>(usage: Usage, text: string) =>
     program.command(usage).description(text).option("-w, --watch", "show changes");
   const addList = (name: "findings" | "timers", text: string) =>
-    add(name, text).option("--prefix <text>", "only such names").option("--limit <n>", "at most so many", "100");
+    add(name, text)
+      .option("--prefix <text>", "only such names")
+      .option("--limit <n>", "at most so many", whole(1), 100);
   add("why <id>", "tell what a process waits for, who could send it, and what helps").action(
     act((shell, id, { watch }) => show(shell, watch, () => readWhy(shell, id))),
   );
@@ -22,7 +25,7 @@ export function addWhy(program: Command): void {
     act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes, ({ Kind }) => Kind)),
   );
   addList("findings", "list circles, waits without a partner, full buffers and failed processes")
-    .option("--older <seconds>", "shorter waits are normal", "60")
+    .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
     .action(act((shell, given) => table(shell, "/findings", given, findings, (one) => one.Members[0] ?? one.Chan)));
   addList("timers", "list the next timers").action(
     act((shell, options) => table(shell, "/timers", options, timers, ({ ID }) => ID)),
@@ -35,21 +38,21 @@ async function readWhy(shell: Shell, id: string): Promise<string> {
 }
 
 type Listed = { readonly Cursor: string | null; readonly Complete?: boolean };
-type Options = { readonly watch?: true; readonly limit?: string };
+type Options = { readonly watch?: true; readonly limit?: number };
 
 function table<T>(shell: Shell, path: string, given: Options, columns: Columns<T>, nameOf: (row: T) => unknown) {
-  const { watch, limit = "100", ...query } = given;
+  const { watch, limit = 100, ...query } = given;
   const ask = ({ cursor }: Page) =>
     shell.requester.call<Listed>("GET", path, shell, { query: { ...query, limit, cursor } });
   return show(shell, watch, async () => {
     const rows: T[] = [];
     let note = "";
     for await (const page of pages(ask, {})) {
-      const isEnough = rows.push(...(Object.values<unknown>(page).find(Array.isArray) as T[])) >= Number(limit);
-      if (page.Complete === false || rows.length > Number(limit) || (isEnough && page.Cursor)) note = `${incomplete}\n`;
+      const isEnough = rows.push(...(Object.values<unknown>(page).find(Array.isArray) as T[])) >= limit;
+      if (page.Complete === false || rows.length > limit || (isEnough && page.Cursor)) note = `${incomplete}\n`;
       if (isEnough) break;
     }
-    const text = shell.out.list(rows.slice(0, Number(limit)), columns, (row) => String(nameOf(row)));
+    const text = shell.out.list(rows.slice(0, limit), columns, (row) => String(nameOf(row)));
     if (shell.out.format === "table") return (text || "None.\n") + note;
     process.stderr.write(note);
     return text;

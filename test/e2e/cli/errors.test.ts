@@ -39,6 +39,10 @@ test.each([
   ["wait --timeout soon", 64, "such as 10s"],
   ["recv jobs --request-id=", 64, "must not be empty"],
   ["close jobs {", 64, "not JSON"],
+  ["send jobs ", 64, "not JSON"],
+  ["start order --at=", 64, "must not be empty"],
+  ["timers --limit x", 64, "whole number"],
+  ["findings --older soon", 64, "such as 10s"],
   ["start order {", 64, "not JSON"],
   ["state ls --status asleep", 65, "status"],
   ["state put x []", 65, "object"],
@@ -72,6 +76,7 @@ test("when every connection breaks, each command gives up and says what to do", 
     ...["ls", "get c", "make c", "rm c"].map((rest) => `chan ${rest}`),
     ...["add n2=a", "move n2=a", "rm n2"].map((rest) => `member ${rest}`),
     ...["status", "wait --timeout 0s", "lead n2", "backup DIR/none", "bench", "why s"],
+    ...["retry p/1", "history s", "findings", "timers", "chan traffic c", "state import"],
   ];
   const checks = lines.map(async (line) => {
     const { code, out, err } = await run(broken, words(line));

@@ -82,6 +82,20 @@ test("a state is stored, shown, changed in an editor, and deleted", async () => 
   expect(await outputOf("state", "ls", "--prefix", "cart-")).toBe("");
 });
 
+test.each([
+  ["a byte order mark and CRLF", '\ufeff{"Data": "new",\r\n"Selects": []}\r\n', "", "new"],
+  ["Latin-1", Buffer.from('{"Data": "café", "Selects": []}', "latin1"), "not UTF-8", "old"],
+  ["a misspelt field", '{"Dat": "new", "Selects": []}', "Dat is not one of Data, Vars", "old"],
+  ["no selects", '{"Data": "new"}', "needs the list Selects", "old"],
+  ["a comma too many", '{"Data": "new",\n"Selects": [],\n}', "line 3", "old"],
+])("an editor saves %s", async (id, saved, message, Data) => {
+  await slct("state", "put", id, '{"Data": "old"}');
+  writeFileSync(join(dir, "saved"), saved);
+  const { code, err } = await run(endpoints, ["state", "edit", id], "", { EDITOR: `cp ${dir}/saved`, TMPDIR: dir });
+  expect([code, err]).toEqual([message ? 64 : 0, expect.stringContaining(message)]);
+  expect(JSON.parse(await outputOf("state", "get", id, "-o", "json"))).toMatchObject({ Data });
+});
+
 test("those that are paused go on, in a pipe", async () => {
   await Promise.all(
     ["a-1", "a-2"].map((id) => slct("state", "put", id, '{"Selects":[{"ID":"x","Cases":[{"Op":1}]}]}')),

@@ -63,7 +63,7 @@ test("a sleeping process and an idle object are no findings", async () => {
   await client.result(await client.start(readOf("idle"), null));
   await until("nap/1", ({ Status }) => Status === "waiting");
   expect(await outputOf("why", "nap/1")).toMatch(/^nap\/1: waiting for N s\nWaits for a timer: in \d d.*\nNext: .*\n$/);
-  expect(await outputOf("findings", "--older", "0")).toBe("None.\n");
+  for (const older of ["0", "1h"]) expect(await outputOf("findings", "--older", older)).toBe("None.\n");
   expect(await outputOf("timers", "--prefix", "nap/", "-o", "name")).toBe("nap/1\n");
 });
 
