@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startCluster, type ClusterChild } from "../cli/local/cluster-child.js";
+import { startCluster, type ClusterChild } from "./cluster-child.js";
 import type { ClusterFile } from "../cli/local/cluster-file.js";
 import { freeRun } from "../cli/local/free-ports.js";
 import { playPingPong, repair } from "./tour/ping-pong.js";

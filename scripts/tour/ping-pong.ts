@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { join } from "node:path";
 import type { NodeOut } from "../../api/answers.js";
-import { startCluster, type ClusterChild, type RunningMember } from "../../cli/local/cluster-child.js";
+import { startCluster, type ClusterChild, type RunningMember } from "../cluster-child.js";
 import { leaderAt, poll, readCluster } from "../../cli/local/cluster-status.js";
 import { projectDir } from "../../cli/local/project.js";
 import { at, curl, expect, heading, note } from "./stage.js";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { startCluster } from "../../cli/local/cluster-child.js";
+import { startCluster } from "../../scripts/cluster-child.js";
 import { isAlive, TestCluster, waitFor } from "./harness.js";
 
 const run = promisify(execFile);

@@ -14,7 +14,7 @@ import {
   type ClusterChild,
   type Ended,
   type RunningMember,
-} from "../../cli/local/cluster-child.js";
+} from "../../scripts/cluster-child.js";
 import { openCluster } from "../../cli/local/cluster-file.js";
 import { tokenHeader } from "../../cli/local/cluster-status.js";
 import { freeRun } from "../../cli/local/free-ports.js";

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { clusterScript } from "../../cli/local/cluster-child.js";
+import { clusterScript } from "../../scripts/cluster-child.js";
 import { shellVariables } from "./cli/command.js";
 import { atPort, runAll } from "./console.js";
 import { TestCluster } from "./harness.js";
