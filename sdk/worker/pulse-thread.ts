@@ -1,6 +1,6 @@
 /**
  * The program of the thread that sends pulses. It runs from its own source text, so that it needs no file after bundling. It must
- * therefore use nothing else of this module.
+ * therefore use nothing else of this module, and have no named functions: bundlers that keep names add a helper to those.
  */
 import type { Target } from "../client/target.js";
 
@@ -26,20 +26,25 @@ export function pulseThread(): void {
     let isFirst = true;
     /** The node that answered last. Each pulse clears it, so a node that is silent or refuses does not get the next one. */
     let answering: number | undefined;
-    const send = (triesLeft: number): void => {
-      const own = (at = answering ?? (at + 1) % endpoints.length);
-      answering = undefined;
-      const url = new URL(`${endpoints[own]}/pulse`);
-      const http = process.getBuiltinModule(url.protocol === "https:" ? "https" : "http");
-      const signal = AbortSignal.timeout(answerMsMax);
-      const request = http.request(url, { method: "POST", headers, signal }, (response) => {
-        if (response.resume().statusCode === 200) answering = own;
-        if (isFirst) parentPort.postMessage(worker);
-        isFirst = false;
-      });
-      request.end().on("error", () => !signal.aborted && triesLeft > 1 && send(triesLeft - 1));
+    const pulse = {
+      send(triesLeft: number): void {
+        const own = (at = answering ?? (at + 1) % endpoints.length);
+        answering = undefined;
+        const url = new URL(`${endpoints[own]}/pulse`);
+        const http = process.getBuiltinModule(url.protocol === "https:" ? "https" : "http");
+        const signal = AbortSignal.timeout(answerMsMax);
+        const request = http.request(url, { method: "POST", headers, signal }, (response) => {
+          if (response.resume().statusCode === 200) answering = own;
+          if (isFirst) parentPort.postMessage(worker);
+          isFirst = false;
+        });
+        request.end().on("error", () => !signal.aborted && triesLeft > 1 && pulse.send(triesLeft - 1));
+      },
     };
-    timers.set(worker, setInterval(send, everyMs, endpoints.length));
-    send(endpoints.length);
+    timers.set(
+      worker,
+      setInterval(() => pulse.send(endpoints.length), everyMs),
+    );
+    pulse.send(endpoints.length);
   });
 }

@@ -23,8 +23,7 @@ interface Thread {
 }
 
 const beginMsMax = 1000;
-/** esbuild and tsx can put calls of `__name` into functions. */
-const source = `const __name = (named) => named; (${pulseThread.toString()})()`;
+const source = `(${pulseThread.toString()})()`;
 
 /** The workers that have a pulse, each with the function that resolves its `begun`. */
 const beating = new Map<string, () => void>();

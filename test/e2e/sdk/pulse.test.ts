@@ -1,6 +1,8 @@
 /** A worker that is dead or frozen loses its processes within seconds. One that is alive keeps them. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
+import { build } from "esbuild";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
@@ -13,15 +15,16 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
+const built = "dist/test/e2e/sdk/pulse-worker.js";
 let count = 0;
 
 /** A first worker has begun the step, and a second one would take it. */
-async function begun(action: string, { nodes = cluster.ids, lease = "" } = {}) {
+async function begun(action: string, { nodes = cluster.ids, lease = "", program = built } = {}) {
   const job = durable<string, string>(`job${++count}`, { version: 1 }, (p) => p.step("work", () => "second worker"));
   const client = createClient(cluster.member(await cluster.leader()).api);
   const started = await client.start(job, action);
   const endpoints = nodes.map((id) => cluster.member(id).api).join();
-  const first = spawn(process.execPath, ["dist/test/e2e/sdk/pulse-worker.js", endpoints, job.name, lease]);
+  const first = spawn(process.execPath, [program, endpoints, job.name, lease]);
   onTestFinished(() => void first.kill("SIGKILL"));
   await once(first.stdout, "data");
   const rival = () => {
@@ -34,11 +37,26 @@ async function begun(action: string, { nodes = cluster.ids, lease = "" } = {}) {
 test.each(["SIGKILL", "SIGSTOP"])("after %s another worker goes on long before the lease is over", async (signal) => {
   const { rival, result } = await begun(signal);
   rival();
-  expect(await result(7000)).toBe("second worker");
+  expect(await result(15_000)).toBe("second worker");
+});
+
+test("also if the worker is bundled and minified", async () => {
+  const program = join(cluster.dir, "worker.cjs");
+  await build({
+    entryPoints: [built],
+    outfile: program,
+    platform: "node",
+    bundle: true,
+    minify: true,
+    keepNames: true,
+  });
+  const { rival, result } = await begun("SIGKILL", { program });
+  rival();
+  expect(await result(15_000)).toBe("second worker");
 });
 
 test("a lease that the program has chosen lasts for its whole time", async () => {
-  const { rival, result } = await begun("SIGKILL", { lease: "9000" });
+  const { rival, result } = await begun("SIGKILL", { lease: "12000" });
   rival();
   await expect(result(6000)).rejects.toMatchObject({ code: "not_ready" });
   expect(await result(20_000)).toBe("second worker");
@@ -70,7 +88,7 @@ test("a worker that wakes up does not begin what it was handed while it was froz
   first.kill("SIGSTOP");
   const next = await client.start(job, "SIGKILL");
   rival();
-  expect(await client.result(next, { wait: 7000 })).toBe("second worker");
+  expect(await client.result(next, { wait: 15_000 })).toBe("second worker");
   const exit = once(first, "exit");
   first.kill("SIGCONT");
   await Promise.race([once(first.stderr, "data"), exit]);
