@@ -64,6 +64,7 @@ export class Lease implements Holder, Trial {
   #isChanged = false;
   /** When the lock ends, by the clock of this program. */
   #endsAt: number;
+  #isReleased = false;
   #isRenewing = false;
   #details: Json | undefined;
   #isUnsent = false;
@@ -105,7 +106,9 @@ export class Lease implements Holder, Trial {
    * somebody else has stored anything meanwhile, or the process has new results.
    */
   adopt(state: StateOut): boolean {
-    const { CreatedAt, Data, Lock = "", Results } = state;
+    const { CreatedAt, Data, Lock = "", Results, Attempt = 1 } = state;
+    // Only a lock that runs out costs an attempt. A state that was given back or put back needs a new run.
+    if (this.#isReleased || Attempt <= this.attempt) return false;
     const isSame = CreatedAt === this.#createdAt && JSON.stringify(Data) === JSON.stringify(this.#data);
     if (!isSame || this.signal.aborted || Results.some(({ Select }) => !this.#delivered.has(Select))) return false;
     this.#lock = Lock;
@@ -136,6 +139,7 @@ export class Lease implements Holder, Trial {
 
   /** Gives the state back unchanged. */
   async release({ delayMs, timeoutMs }: { readonly delayMs: number; readonly timeoutMs: number }): Promise<void> {
+    this.#isReleased = true;
     const options = { timeoutMs, ...(delayMs > 0 && { delay: delayMs }) };
     await this.#options.client.unlockState(this.id, this.#lock, options);
   }

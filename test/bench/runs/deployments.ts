@@ -88,7 +88,16 @@ export async function deployments(cluster: SlctCluster, { count, seconds }: Benc
     const [heapMiB] = await Promise.all([direct(), ...Array.from({ length: clients }, (_, own) => load(own))]);
     const paused = (await client.listStates({ status: "paused" })).States.length;
     const repeatedEffects = outside.effects.size - new Set(outside.effects.values()).size;
-    found(`${count} minutes`, { processes: delays.length, paused, repeatedEffects, ...summarize(delays), heapMiB });
+    // Undisturbed processes differ from their median too.
+    const spread = [...usual.values()].flatMap((times) => times.map((ms) => ms - median(times)));
+    const late = { ...summarize(delays), undisturbedP99Ms: summarize(spread).p99Ms };
+    found(`${count} minutes, every ${seconds} s`, {
+      processes: delays.length,
+      paused,
+      repeatedEffects,
+      ...late,
+      heapMiB,
+    });
   } finally {
     for (const one of workers.splice(0)) one.kill("SIGKILL");
     await outside.close();
