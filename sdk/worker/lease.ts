@@ -64,7 +64,8 @@ export class Lease implements Holder, Trial {
   #isChanged = false;
   /** When the lock ends, by the clock of this program. */
   #endsAt: number;
-  #isReleased = false;
+  /** Unless the state is `held`, a refused extension is normal, and no reason to take it again. */
+  #phase: "held" | "putBack" | "released" = "held";
   #isRenewing = false;
   #details: Json | undefined;
   #isUnsent = false;
@@ -108,7 +109,7 @@ export class Lease implements Holder, Trial {
   adopt(state: StateOut): boolean {
     const { CreatedAt, Data, Lock = "", Results, Attempt = 1 } = state;
     // Only a lock that runs out costs an attempt. A state that was given back or put back needs a new run.
-    if (this.#isReleased || Attempt <= this.attempt) return false;
+    if (this.#phase === "released" || Attempt <= this.attempt) return false;
     const isSame = CreatedAt === this.#createdAt && JSON.stringify(Data) === JSON.stringify(this.#data);
     if (!isSame || this.signal.aborted || Results.some(({ Select }) => !this.#delivered.has(Select))) return false;
     this.#lock = Lock;
@@ -133,13 +134,19 @@ export class Lease implements Holder, Trial {
   }
 
   async putBack(patch: Patch): Promise<StateOut | undefined> {
-    const answer = await this.#options.linger(this, (wait) => this.#patch(patch, false, wait));
-    return isHandedOut(answer) ? answer : undefined;
+    this.#phase = "putBack";
+    try {
+      const answer = await this.#options.linger(this, (wait) => this.#patch(patch, false, wait));
+      return isHandedOut(answer) ? answer : undefined;
+    } catch (error) {
+      this.#phase = "held";
+      throw error;
+    }
   }
 
   /** Gives the state back unchanged. */
   async release({ delayMs, timeoutMs }: { readonly delayMs: number; readonly timeoutMs: number }): Promise<void> {
-    this.#isReleased = true;
+    this.#phase = "released";
     const options = { timeoutMs, ...(delayMs > 0 && { delay: delayMs }) };
     await this.#options.client.unlockState(this.id, this.#lock, options);
   }
@@ -190,11 +197,9 @@ export class Lease implements Holder, Trial {
   #sendReport(): void {
     const { clock } = this.#options;
     const pauseMs = this.#reportedAt + reportEveryMs - clock.now();
-    if (pauseMs <= 0) return void this.#extend();
-    sleep(clock, pauseMs, this.signal).then(
-      () => this.#extend(),
-      () => undefined,
-    );
+    const send = () => void (this.#phase === "held" && this.#extend());
+    if (pauseMs <= 0) send();
+    else sleep(clock, pauseMs, this.signal).then(send, () => undefined);
   }
 
   async #extend(): Promise<void> {
@@ -207,9 +212,14 @@ export class Lease implements Holder, Trial {
     try {
       await this.#locked((lock) => {
         const lease = { lock, for: leaseMs, details: this.#details };
-        return client.extendLock(this.id, lease, { signal: this.signal, timeoutMs: leaseMs / 3 });
+        const options = { signal: this.signal, timeoutMs: leaseMs / 3 };
+        return client.extendLock(this.id, lease, options).then(
+          () => void (this.#endsAt = now + leaseMs),
+          (error: unknown) => {
+            if (this.#phase === "held") throw error;
+          },
+        );
       });
-      this.#endsAt = now + leaseMs;
     } catch (error) {
       const isOver = () => clock.now() >= this.#endsAt;
       if (isSlctError(error, "lock_error", "not_found")) this.end(error);
