@@ -1,4 +1,5 @@
 /** A worker with default options: `node deployed-worker.js <endpoint,…> <version>`. It answers each message with its heap in MiB. */
+import { createClient } from "../../../sdk/client.js";
 import { worker } from "../../../sdk/sdk.js";
 import { activities, processes, versioned } from "../../e2e/sdk/storm-processes.js";
 
@@ -11,7 +12,7 @@ process.on("message", () => {
 await worker({
   processes: [...processes, versioned(1), ...(newest === "2" ? [versioned(2)] : [])],
   activities,
-  endpoints: endpoints.split(","),
+  client: createClient({ endpoints: endpoints.split(","), random: () => 0 }),
   stopOn: ["SIGTERM"],
   warn: () => undefined,
 }).stopped;

@@ -60,10 +60,13 @@ function kindsOf(client: Client): readonly Kind[] {
 }
 
 export async function deployments(cluster: SlctCluster, { count, seconds }: BenchOptions, found: Found): Promise<void> {
-  const client = createClient({ endpoints: cluster.apis });
+  // The client and every worker begin with the node that will freeze. By chance, some runs would have none of them there.
+  const leader = cluster.ids.indexOf(await cluster.leader());
+  const endpoints = [...cluster.apis.slice(leader), ...cluster.apis.slice(0, leader)];
+  const client = createClient({ endpoints, random: () => 0 });
   const outside = await Outside.open();
   const kinds = kindsOf(client);
-  const workers = [1, 2, 2].map((version) => startWorker(cluster, version));
+  const workers = [1, 2, 2].map((version) => startWorker(endpoints, version));
   let phase: "warmup" | "undisturbed" | "disturbed" | "over" = "warmup";
   /** Times of undisturbed processes that take the same path through their code. */
   const usual = new Map<string, number[]>();
@@ -82,7 +85,9 @@ export async function deployments(cluster: SlctCluster, { count, seconds }: Benc
   const direct = async () => {
     phase = await pause(warmupMs, "undisturbed" as const);
     phase = await pause(undisturbedMs, "disturbed" as const);
-    return disturb(cluster, workers, count).finally(() => (phase = "over"));
+    return disturb({ endpoints, workers, leaderPid: cluster.pids[leader] as number }, count).finally(
+      () => (phase = "over"),
+    );
   };
   try {
     const [heapMiB] = await Promise.all([direct(), ...Array.from({ length: clients }, (_, own) => load(own))]);
@@ -104,25 +109,30 @@ export async function deployments(cluster: SlctCluster, { count, seconds }: Benc
   }
 }
 
-function startWorker({ apis }: SlctCluster, version: number): ChildProcess {
-  return fork(new URL("deployed-worker.js", import.meta.url), [apis.join(), `${version}`], {
+function startWorker(endpoints: readonly string[], version: number): ChildProcess {
+  return fork(new URL("deployed-worker.js", import.meta.url), [endpoints.join(), `${version}`], {
     execArgv: ["--expose-gc"],
   });
 }
 
+interface Deployment {
+  readonly endpoints: readonly string[];
+  readonly workers: ChildProcess[];
+  readonly leaderPid: number;
+}
+
 /** Replaces the first two workers in turn, gently and by force. Returns the heap of the third after each minute. */
-async function disturb(cluster: SlctCluster, workers: ChildProcess[], minutes: number): Promise<number[]> {
+async function disturb({ endpoints, workers, leaderPid }: Deployment, minutes: number): Promise<number[]> {
   const heaps: number[] = [];
-  const leader = cluster.pids[cluster.ids.indexOf(await cluster.leader())] as number;
   for (let turn = 1; turn * replaceMs <= minutes * 60_000; turn++) {
     await pause(replaceMs);
     const [, , lasting] = workers;
     if (lasting === undefined) break;
     workers[turn % 2]?.kill(turn % 4 < 2 ? "SIGKILL" : "SIGTERM");
-    workers[turn % 2] = startWorker(cluster, 1 + (turn % 2));
+    workers[turn % 2] = startWorker(endpoints, 1 + (turn % 2));
     if (turn === 2) {
-      process.kill(leader, "SIGSTOP");
-      void pause(frozenMs).then(() => process.kill(leader, "SIGCONT"));
+      process.kill(leaderPid, "SIGSTOP");
+      void pause(frozenMs).then(() => process.kill(leaderPid, "SIGCONT"));
     }
     if ((turn * replaceMs) % 60_000 !== 0) continue;
     lasting.send("heap");
