@@ -6,6 +6,7 @@
  */
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
+import { Endpoints } from "./endpoints.js";
 import { SlctError } from "./errors.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
@@ -77,6 +78,15 @@ export interface Answer {
 
 type Read<T> = (response: Response, endpoint: string) => Promise<T>;
 
+interface Attempt extends Call {
+  readonly init: RequestInit;
+  /** Time until the deadline of the call. */
+  readonly leftMs: number;
+  readonly isRepeated: boolean;
+  /** It is broken off if its node is silent. */
+  readonly isWatched: boolean;
+}
+
 const defaults = { timeoutMs: 30_000, attemptTimeoutMs: 15_000, pauseMs: 50, pauseMaxMs: 2_000 } as const;
 /** The longest `Retry-After` that is obeyed. */
 const retryAfterMaxMs = 30_000;
@@ -86,7 +96,7 @@ const retried: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 export class Transport {
   readonly clock: Clock;
   readonly namespace: Namespace;
-  readonly #endpoints: readonly string[];
+  readonly #endpoints: Endpoints;
   readonly #fetch: Fetch;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: Required<RetryOptions>;
@@ -95,13 +105,11 @@ export class Transport {
   readonly #random: () => number;
   /** Undefined with one endpoint: there is no other to go to. */
   readonly #liveness: Liveness | undefined;
-  #current: number;
   #index = 0;
 
   constructor(options: TransportOptions) {
     const { endpoints, clock = systemClock, random = Math.random } = options;
-    this.#endpoints = (typeof endpoints === "string" ? [endpoints] : endpoints).map(checkedEndpoint);
-    if (this.#endpoints.length === 0) throw new SlctError("bad_request", "A client needs an endpoint.");
+    this.#endpoints = new Endpoints(endpoints, random);
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
     this.#random = random;
@@ -114,9 +122,8 @@ export class Transport {
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
       this.#fetch(`${endpoint}/healthz`, { method: "GET", signal });
-    this.#liveness = this.#endpoints.length > 1 ? new Liveness(ask, clock) : undefined;
-    // Each client begins with a random endpoint, which spreads the load.
-    this.#current = Math.floor(random() * this.#endpoints.length);
+    const { inOrder } = this.#endpoints;
+    this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
   }
 
   /** The largest log index seen in an answer. */
@@ -126,8 +133,7 @@ export class Transport {
 
   /** Undefined if requests go through a `fetch` of the user. */
   get target(): Target | undefined {
-    const endpoints = [...this.#endpoints.slice(this.#current), ...this.#endpoints.slice(0, this.#current)];
-    return this.#isDirect ? { endpoints, headers: this.#headers } : undefined;
+    return this.#isDirect ? { endpoints: this.#endpoints.inOrder, headers: this.#headers } : undefined;
   }
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
@@ -153,18 +159,18 @@ export class Transport {
     const init = this.#init(call);
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
     let pauseMs = this.#retry.pauseMs;
-    for (let tries = 1, at = this.#current; ; tries++) {
+    const { inOrder } = this.#endpoints;
+    for (let tries = 0, silences = 0; ;) {
       call.signal?.throwIfAborted();
-      const endpoint = this.#endpoints[at] as string;
-      const outcome = await this.#attempt(endpoint, { ...call, init, leftMs: end - clock.now() }, read);
+      // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
+      const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
+      const attempt = { ...call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
+      const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, read);
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
-      if (call.retry === false) throw outcome.error;
-      const next = (at + 1) % this.#endpoints.length;
-      // Of requests that fail together only the first moves on for all, or they would come round to the bad node again.
-      if (this.#current === at) this.#current = next;
-      at = next;
-      if (tries % this.#endpoints.length !== 0) continue;
+      if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
+      silences = outcome.cut === "silence" ? silences + 1 : 0;
+      if (tries % inOrder.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
       if (clock.now() + pause >= end) throw outcome.error;
       call.onRetry?.(outcome.error);
@@ -173,39 +179,38 @@ export class Transport {
     }
   }
 
-  async #attempt<T>(
-    endpoint: string,
-    call: Call & { readonly init: RequestInit; readonly leftMs: number },
-    read: Read<T>,
-  ): Promise<T | Retryable> {
+  async #attempt<T>(endpoint: string, call: Attempt, read: Read<T>): Promise<T | Retryable> {
     const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), call.leftMs);
     const controller = new AbortController();
     const abort = () => controller.abort(call.signal?.reason);
-    let late = false;
-    const cancel =
-      limitMs === Infinity
-        ? undefined
-        : this.clock.after(limitMs, () => {
-            late = true;
-            controller.abort();
-          });
+    let cut: Cut | undefined;
+    const cutFor = (why: Cut) => () => {
+      cut ??= why;
+      controller.abort();
+    };
+    const onLate = cutFor(limitMs === call.leftMs ? "deadline" : "timeout");
+    const cancel = limitMs === Infinity ? undefined : this.clock.after(limitMs, onLate);
     call.signal?.addEventListener("abort", abort, { once: true });
-    const unwatch = this.#liveness?.watch(endpoint, () => controller.abort());
+    const unwatch = call.isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
     let kept = false;
     try {
       const url = `${endpoint}${call.path}${queryText(call.query)}`;
       const response = await this.#fetch(url, Object.assign({}, call.init, { signal: controller.signal }));
       this.#see(response);
+      this.#liveness?.heard(endpoint);
+      if (call.isRepeated && !retried.has(response.status)) this.#endpoints.prefer(endpoint);
       const answer = await read(response, endpoint);
       kept = answer === response;
       return answer;
     } catch (error) {
       if (error instanceof SlctError) {
         if (error.status === undefined || !retried.has(error.status)) throw error;
-        return new Retryable(error, Number(error.details["retryAfterMs"] ?? 0));
+        return new Retryable(error);
       }
       if (call.signal?.aborted) throw call.signal.reason;
-      return new Retryable(noAnswer(endpoint, error, late), 0);
+      // The rest of a deadline may be too short for any node.
+      if (cut !== "deadline" || !call.isRepeated) this.#endpoints.leave(endpoint);
+      return new Retryable(noAnswer(endpoint, error, cut), cut);
     } finally {
       cancel?.();
       // An answer that is still being read ends with its caller's signal.
@@ -240,26 +245,25 @@ export class Transport {
   }
 }
 
-function checkedEndpoint(endpoint: string): string {
-  const isUrl = /^https?:\/\/[^\s,]+$/i.test(endpoint) && URL.canParse(endpoint);
-  if (isUrl) return endpoint.replace(/\/+$/, "");
-  const advice = "An endpoint is a URL such as http://127.0.0.1:8081. Give several as a list.";
-  throw new SlctError("bad_request", `${JSON.stringify(endpoint)} is no endpoint. ${advice}`);
-}
+/** Why an attempt was broken off: its node was silent, its own time was over, or that of the call. */
+type Cut = "silence" | "timeout" | "deadline";
 
 /** An error after which another attempt may succeed. */
 class Retryable {
   readonly error: SlctError;
   readonly retryAfterMs: number;
+  readonly cut: Cut | undefined;
 
-  constructor(error: SlctError, retryAfterMs: number) {
+  constructor(error: SlctError, cut?: Cut) {
+    const retryAfterMs = Number(error.details["retryAfterMs"] ?? 0);
+    this.cut = cut;
     this.error = error;
     this.retryAfterMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, retryAfterMaxMs) : 0;
   }
 }
 
-function noAnswer(endpoint: string, cause: unknown, late: boolean): SlctError {
-  if (late) return new SlctError("timeout", `${endpoint} did not answer in time`);
+function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
+  if (cut === "timeout" || cut === "deadline") return new SlctError("timeout", `${endpoint} did not answer in time`);
   return new SlctError("unreachable", `${endpoint} cannot be reached`, { cause });
 }
 

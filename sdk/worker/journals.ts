@@ -17,6 +17,8 @@ export interface JournalAccess {
 
 /** While the service has no journals, it is asked again after this time. */
 const askAgainMs = 60_000;
+/** A process waits for the answer. */
+const answerMsMax = 2000;
 /** When the service was asked last, by its client. Infinity: it has journals, and will not lose them. */
 const askedMs = new WeakMap<Client, number>();
 
@@ -41,7 +43,7 @@ async function hasJournals(client: Client, clock: Clock): Promise<boolean> {
   if (clock.now() - lastMs < askAgainMs) return false;
   askedMs.set(client, clock.now());
   // Without an answer the process is stored as if there were none.
-  const version = await client.cluster({ retry: false }).then(
+  const version = await client.cluster({ retry: false, timeoutMs: answerMsMax }).then(
     ({ ClusterVersion }) => ClusterVersion,
     () => 1,
   );

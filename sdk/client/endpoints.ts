@@ -1,0 +1,44 @@
+/**
+ * The nodes of a client, and the one with which calls begin.
+ *
+ * A refusal alone does not change that one: during an election all healthy nodes refuse, and the frozen leader would be left over.
+ */
+import { SlctError } from "./errors.js";
+
+export class Endpoints {
+  #inOrder: readonly string[];
+
+  /** @throws SlctError `bad_request` */
+  constructor(given: string | readonly string[], random: () => number) {
+    const all = (typeof given === "string" ? [given] : given).map(checkedEndpoint);
+    if (all.length === 0) throw new SlctError("bad_request", "A client needs an endpoint.");
+    // Each client begins with a random endpoint, which spreads the load.
+    this.#inOrder = rotated(all, Math.floor(random() * all.length));
+  }
+
+  /** In the order in which a call that begins now tries them. */
+  get inOrder(): readonly string[] {
+    return this.#inOrder;
+  }
+
+  /** It gave no answer. Of calls that fail together only the first moves on, or they would come round to it again. */
+  leave(endpoint: string): void {
+    if (this.#inOrder[0] === endpoint) this.#inOrder = rotated(this.#inOrder, 1);
+  }
+
+  /** It has served a call that had failed before. */
+  prefer(endpoint: string): void {
+    this.#inOrder = rotated(this.#inOrder, this.#inOrder.indexOf(endpoint));
+  }
+}
+
+function rotated(all: readonly string[], first: number): readonly string[] {
+  return [...all.slice(first), ...all.slice(0, first)];
+}
+
+function checkedEndpoint(endpoint: string): string {
+  const isUrl = /^https?:\/\/[^\s,]+$/i.test(endpoint) && URL.canParse(endpoint);
+  if (isUrl) return endpoint.replace(/\/+$/, "");
+  const advice = "An endpoint is a URL such as http://127.0.0.1:8081. Give several as a list.";
+  throw new SlctError("bad_request", `${JSON.stringify(endpoint)} is no endpoint. ${advice}`);
+}
