@@ -3,6 +3,8 @@
  *
  * Each waits in the log under a {@link Ref}. When an entry answers it, the node named in the ref tells its client. When the client's time
  * is over, the wait is withdrawn through the log as well: so a value is either in the answer or still in its channel, never lost.
+ *
+ * A state whose client has left is given back, unless the request has a Request-Id: a repetition at another node gets the same lease.
  */
 import { SlctError } from "../../src/errors.js";
 import type { Command } from "../../src/select/command.js";
@@ -49,7 +51,7 @@ interface Parked {
   readonly outcome: Acceptance;
   /** It waits for states, which can be given back; not for a value. */
   readonly handsOut: boolean;
-  /** A plain request with a Request-Id: a repetition may wait for the same select, at another node. */
+  /** It has a Request-Id: a repetition may wait for the same answer, at another node. */
   readonly repeatable: boolean;
   readonly waitMs: number;
   readonly signal: AbortSignal;
@@ -65,6 +67,8 @@ export class Waits {
   readonly #open = new Map<number, Wait>();
   /** They ended here and may still wait in the log: withdrawn again and again until that is committed. */
   #leftovers: Ref[] = [];
+  /** `seq` of the leftovers whose clients have their answer, and so will not repeat the request. */
+  readonly #finished = new Set<number>();
   #withdrawing = false;
   #seq = 0;
   /** Index of the last entry that removed all waits of this node. */
@@ -104,8 +108,10 @@ export class Waits {
     try {
       const { index, outcome } = await this.#commit(ref, command);
       if (!outcome.ok) return { index, outcome };
-      if (outcome.answer.kind !== "parked") return this.#answered(index, outcome, options.signal);
-      return await this.#parked({ ref, wait, index, outcome, ...kindOf(command), ...options });
+      const kind = kindOf(command);
+      if (outcome.answer.kind !== "parked")
+        return this.#answered(index, outcome, options.signal.aborted && !kind.repeatable);
+      return await this.#parked({ ref, wait, index, outcome, ...kind, ...options });
     } finally {
       this.#open.delete(ref.seq);
     }
@@ -128,7 +134,8 @@ export class Waits {
         arrive(wait, { kind: "granted", index, handOuts: effect.handOuts, shared: holders.length > 1 });
         failpoint("waits.after-hand-out");
       } else if (holders.length === 1 && index > replayedTo) {
-        this.#giveBack(effect.handOuts);
+        const isFinished = ref.epoch === epoch && this.#finished.has(ref.seq);
+        if (effect.demand.requestKey === undefined || isFinished) this.#giveBack(effect.handOuts);
       }
     }
   }
@@ -155,12 +162,12 @@ export class Waits {
   }
 
   /** The states in a repeated answer may already have a holder. */
-  #answered(index: number, outcome: Acceptance, signal: AbortSignal): Committed {
+  #answered(index: number, outcome: Acceptance, isUnwanted: boolean): Committed {
     const { answer } = outcome;
     if (answer.kind !== "handOuts") return { index, outcome };
     if (outcome.repeated === true) return { index, outcome, shared: true };
     const handOuts = this.#current(answer.handOuts);
-    if (signal.aborted) this.#giveBack(handOuts);
+    if (isUnwanted) this.#giveBack(handOuts);
     return { index, outcome: { ...outcome, answer: { ...answer, handOuts } } };
   }
 
@@ -176,18 +183,17 @@ export class Waits {
     cancel();
     signal.removeEventListener("abort", wait.end);
     if (wait.arrival !== undefined) return this.#arrived(wait.arrival, parked);
-    if (wait.dropped === "forgotten" && parked.repeatable) throw unknownEnd();
+    if (wait.dropped === "forgotten" && parked.repeatable && !parked.handsOut) throw unknownEnd();
     if (wait.dropped !== undefined) return { index, outcome };
     return this.#withdraw(parked);
   }
 
-  #arrived({ index, ...arrival }: Arrival, { outcome, signal }: Parked): Committed {
+  #arrived({ index, ...arrival }: Arrival, { outcome, signal, repeatable }: Parked): Committed {
     if (arrival.kind === "result") return { index, outcome: { ...outcome, answer: arrival } };
     const handOuts = this.#current(arrival.handOuts);
     // The state was deleted or has another holder by now. The PUT itself was accepted.
     if (handOuts.length === 0) return { index, outcome };
-    // Another client that joined the same wait may work with it.
-    if (signal.aborted && !arrival.shared) this.#giveBack(handOuts);
+    if (signal.aborted && !repeatable) this.#giveBack(handOuts);
     const answer = { ...outcome.answer, kind: "handOuts", handOuts } as const;
     return { index, outcome: { ...outcome, answer }, shared: arrival.shared };
   }
@@ -206,6 +212,7 @@ export class Waits {
     try {
       withdrawnIndex = (await this.#options.submit({ kind: "withdraw", refs: [ref], waited: !signal.aborted })).index;
     } catch {
+      if (!signal.aborted) this.#finished.add(ref.seq);
       this.#leave(ref);
     }
     if (wait.arrival !== undefined) return this.#arrived(wait.arrival, parked);
@@ -237,6 +244,7 @@ export class Waits {
       try {
         await this.#options.submit({ kind: "withdraw", refs });
         this.#leftovers = this.#leftovers.slice(refs.length);
+        for (const { seq } of refs) this.#finished.delete(seq);
       } catch {
         // No leader or no room: the next start of this node would forget them, until then try again.
         await pause(this.#time, retryMs);
@@ -264,8 +272,7 @@ function drop(wait: Wait, why: "forgotten" | "withdrawn"): void {
 }
 
 function kindOf(command: Waitable): { handsOut: boolean; repeatable: boolean } {
-  const plain = command.kind === "select";
-  return { handsOut: !plain, repeatable: plain && command.requestId !== undefined };
+  return { handsOut: command.kind !== "select", repeatable: "requestId" in command && command.requestId !== undefined };
 }
 
 function unknownEnd(): SlctError {

@@ -50,10 +50,31 @@ test("a process that was handed to polls at that node runs elsewhere soon, and o
   const started = await client.start(quick, null);
   expect(await client.result(started, { wait: "1m" })).toBe(2);
   const events = await client.listEvents({ prefix: started.id });
-  const [handedOut = 0, released = Infinity] = ["state.handed_out", "state.released"].map(
+  const [created = 0, released = Infinity] = ["state.created", "state.released"].map(
     (type) => events.find(({ Type }) => Type === type)?.At,
   );
-  expect(released - handedOut).toBeLessThan(10_000);
+  expect(released - created).toBeLessThan(10_000);
   await cluster.kill(frozen, "SIGCONT");
   await Promise.all(workers.map((one) => one.stop()));
+});
+
+test("a node that wakes up leaves a lease alone that its client has got from another node", async () => {
+  const leader = await cluster.leader();
+  const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
+  const [there = "", elsewhere = ""] = [frozen, other].map((id) => cluster.member(id).api);
+  const client = createClient({ endpoints: [there, elsewhere], random: () => 0 });
+  const approved = client.putState(
+    "payment",
+    { Selects: [{ ID: "1", Cases: [{ Op: "recv", Chan: "approved" }] }] },
+    { wait: "30s" },
+  );
+  await waitFor("the state", async () => (await client.listStates({ prefix: "payment" })).States.length === 1);
+
+  await cluster.kill(frozen, "SIGSTOP");
+  await createClient(elsewhere).send("approved", true);
+  const { Lock: lock = "" } = await approved;
+  await cluster.kill(frozen, "SIGCONT");
+  // After these, the node has caught up, and what it did meanwhile is applied.
+  for (const chan of ["a", "b"]) await createClient(there).makeChannel(chan, 1);
+  expect(await client.extendLock("payment", { lock })).toMatchObject({ Lock: lock });
 });
