@@ -57,6 +57,12 @@ export interface LeaseOut {
   readonly LockUntil: number;
 }
 
+/** A page of the leases of one worker. */
+export interface LeasesOut {
+  readonly Leases: readonly (LeaseOut & { readonly ID: string })[];
+  readonly Cursor: string | null;
+}
+
 /** A state. One that was handed out also has `Lock`, `LockUntil` and `Attempt`. */
 export interface StateOut extends Partial<LeaseOut> {
   readonly ID: string;

@@ -96,6 +96,7 @@ const holderMembers = { ...leaseMembers, Attempt: whole };
 const State = Type.Object(stateMembers);
 const HandOut = Type.Object({ ...stateMembers, ...holderMembers });
 const Lease = Type.Object(leaseMembers);
+const Leases = Type.Object({ Leases: list(Type.Object({ ID: text, ...leaseMembers })), Cursor: cursor });
 const Holder = Type.Partial(Type.Object(holderMembers));
 
 const JournalOut = Type.Object({
@@ -243,6 +244,7 @@ export const answerSchemas = {
   Resumed,
   StateDeleted: Type.Object({ ID: text, Deleted: yes }),
   Lease,
+  Leases,
   LeaseOrHandOut: Type.Union([ref("HandOut"), ref("Lease")]),
   Channel,
   Channels,

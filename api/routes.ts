@@ -8,7 +8,7 @@ import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
 import type { Handler } from "./exchange.js";
 import { getToken, inspect } from "./handlers/inspection.js";
-import { lockState, pauseState, pollStates, takePulse, unlockState } from "./handlers/lease.js";
+import { listLeases, lockState, pauseState, pollStates, takePulse, unlockState } from "./handlers/lease.js";
 import { addMember, moveMember, removeMember, transferLeadership } from "./handlers/members.js";
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
@@ -26,7 +26,7 @@ export interface Route {
   readonly methods: Readonly<Partial<Record<Method, Handler>>>;
   /** Methods for which the next matching route is tried. `/state/:id` then says that `poll` is not a valid ID. */
   readonly leftToNextRoute?: readonly Method[];
-  /** GET changes something, so there is no HEAD. */
+  /** GET gives out locks. It needs the right to write, and there is no HEAD. */
   readonly unsafeGet?: boolean;
 }
 
@@ -54,6 +54,7 @@ export const routes: readonly Route[] = [
   { path: "/channel/:chan/recv", right: "names", methods: { POST: receiveValue } },
   { path: "/select", right: "names", methods: { POST: selectCases } },
   { path: "/state/:id/lock", right: "names", methods: { POST: lockState, DELETE: unlockState } },
+  { path: "/leases", right: "names", methods: { GET: listLeases }, unsafeGet: true },
   { path: "/pulse", right: "pulse", methods: { POST: takePulse } },
   { path: "/state", right: "names", methods: { GET: listStates } },
   { path: "/state/:id/pause", right: "names", methods: { PUT: pauseState } },

@@ -87,6 +87,7 @@ export type {
   JournalOut,
   Json,
   LeaseOut,
+  LeasesOut,
   MinuteOut,
   NodeOut,
   ProblemOut,

@@ -1,13 +1,15 @@
 /**
- * Requests of workers: poll for states, take and extend a lease, give it back, send a pulse, pause a state.
+ * Requests of workers: poll for states, take and extend a lease, give it back, list leases, send a pulse, pause a state.
  */
 import { SlctError } from "../../src/errors.js";
 import type { Command } from "../../src/select/command.js";
+import type { LeasesOut } from "../answers.js";
 import {
   accepted,
   bodyOf,
   chunks,
   etag,
+  freshen,
   json,
   reachMinIndex,
   signalOf,
@@ -17,7 +19,8 @@ import {
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { listChunks } from "../wire/json-writer.js";
-import { clamp, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
+import { present } from "../wire/present.js";
+import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { handOutChunks } from "../wire/answers.js";
@@ -63,9 +66,28 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   return chunks(200, handOutChunks(handOut), committed.index, etag(handOut.state.version));
 }
 
+/** A page is one of all running states, so it can be empty and have a cursor. */
+export async function listLeases(exchange: Exchange): Promise<Reply> {
+  const { api, query, req } = exchange;
+  const worker = namedWorkerOf(req);
+  const prefix = namePrefix(query.get("prefix") ?? "", "prefix", api.rules.limits.idBytesMax);
+  const page = present({ prefix, cursor: cursorOf(query), limit: limitOf(query) });
+  await freshen(exchange);
+  const index = api.node.appliedIndex;
+  const { states, cursor } = await api.node.states({ ...page, status: "running", omitsData: true });
+  const Leases = states.flatMap(({ state: { id, lock } }) =>
+    lock?.worker === worker ? { ID: id, Lock: lock.token, LockUntil: lock.untilMs } : [],
+  );
+  return { ...json(200, { Leases, Cursor: cursorText(cursor) } satisfies LeasesOut, index), changed: false };
+}
+
+function namedWorkerOf(req: Exchange["req"]): string {
+  if (!req.headers["slct-worker"]) throw new SlctError("bad_request", "This request needs the header Slct-Worker.");
+  return workerOf(req);
+}
+
 export async function takePulse({ api, req }: Exchange): Promise<Reply> {
-  if (!req.headers["slct-worker"]) throw new SlctError("bad_request", "A pulse needs the header Slct-Worker.");
-  await api.node.pulse(workerOf(req), [""]);
+  await api.node.pulse(namedWorkerOf(req), [""]);
   return { ...json(200, { Alive: true }, api.node.appliedIndex), changed: false };
 }
 

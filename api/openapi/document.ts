@@ -14,6 +14,7 @@ import { parameters, index } from "./parameters.js";
 /** By the beginning of the path. */
 const tags: Readonly<Record<string, string>> = {
   state: "States",
+  leases: "States",
   pulse: "States",
   batch: "States",
   channel: "Channels",

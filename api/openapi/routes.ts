@@ -90,6 +90,11 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "StateAnswer" },
     errors: [...body, ...held],
   },
+  "GET /leases": {
+    summary: "The leases of a worker, with their locks. It finds the states of a poll whose answer was lost.",
+    parameters: [...page, "SlctWorker"],
+    answers: { 200: "Leases" },
+  },
   "POST /pulse": {
     summary: "The worker is alive. Repeat it every second: after 3.5 s without, its leases end.",
     parameters: ["SlctWorker"],

@@ -12,7 +12,7 @@ const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|cal
 /** Lists of selects, whose IDs are not those of states. */
 const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */
-const lists = /^\/(state|channel|events|findings|waits|timers)$/;
+const lists = /^\/(state|channel|events|findings|waits|timers|leases)$/;
 
 interface Request {
   readonly method: string;

@@ -1,8 +1,8 @@
 /**
- * Calls about the cluster itself: nodes, members, health, metrics, backup.
+ * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
-import type { ClusterOut, Json } from "../../api/answers.js";
-import type { CallOptions, MutationOptions, Requester } from "./request.js";
+import type { ClusterOut, Json, LeasesOut } from "../../api/answers.js";
+import type { CallOptions, MutationOptions, Page, Requester } from "./request.js";
 import type * as web from "./web.js";
 
 export type OperationCalls = ReturnType<typeof operationCalls>;
@@ -48,6 +48,15 @@ export function operationCalls(requester: Requester) {
     /** Says that `worker` is alive. Repeat it every second: after 3.5 s without, all leases of that name end. */
     async pulse(worker: string, options: CallOptions = {}): Promise<void> {
       await requester.send("POST", "/pulse", { ...options, worker });
+    },
+
+    /** Reads a page of the leases of `worker`, with their locks. A page can be empty and have a cursor. */
+    listLeases(
+      worker: string,
+      options: CallOptions & Page & { readonly prefix?: string; readonly limit?: number } = {},
+    ): Promise<LeasesOut> {
+      const { prefix, cursor, limit } = options;
+      return requester.call("GET", "/leases", { ...options, worker }, { query: { prefix, cursor, limit } });
     },
 
     /** Reads the metrics of the node that gets the request, as Prometheus text. */

@@ -21,6 +21,8 @@ export interface CallOptions {
   readonly worker?: string | undefined;
   /** Called with the last error each time that all endpoints have failed and the call goes on. */
   readonly onRetry?: (error: SlctError) => void;
+  /** Called when an attempt has failed that may have been applied: its answer is lost. */
+  readonly onUnknown?: (error: SlctError) => void;
 }
 
 /** Options of calls that change something. */
@@ -61,12 +63,12 @@ export class Requester {
 
   /** Each change has a `Request-Id`. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<Answer> {
-    const { signal, timeoutMs, retry, onRetry, minIndex, stale, ifVersion, lock, worker } = options;
+    const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
     const { query, body, waitMs } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
     return this.transport.send({
       method,
-      ...{ path, body, waitMs, signal, timeoutMs, retry, onRetry },
+      ...{ path, body, waitMs, signal, timeoutMs, retry, onRetry, onUnknown },
       query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
         "request-id": requestId,

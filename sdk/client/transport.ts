@@ -7,7 +7,7 @@
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { Endpoints } from "./endpoints.js";
-import { SlctError } from "./errors.js";
+import { isSlctError, SlctError } from "./errors.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
@@ -68,6 +68,8 @@ export interface Call {
   readonly retry?: boolean | undefined;
   /** Called with the last error when all endpoints have failed, before the pause. */
   readonly onRetry?: ((error: SlctError) => void) | undefined;
+  /** Called when an attempt has failed that may have been applied. */
+  readonly onUnknown?: ((error: SlctError) => void) | undefined;
 }
 
 export interface Answer {
@@ -168,6 +170,7 @@ export class Transport {
       const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, read);
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
+      if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
       if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
       silences = outcome.cut === "silence" ? silences + 1 : 0;
       if (tries % inOrder.length !== 0) continue;

@@ -20,6 +20,7 @@ import { limitsOf, type Limits, type WorkerOptions } from "./options.js";
 import { startPulse, type Pulse } from "./pulse.js";
 import { Runtime } from "./runtime.js";
 import { Slots } from "./slots.js";
+import { giveBackStrays } from "./strays.js";
 import { mustWait } from "./trial.js";
 
 /** A running worker. Made by {@link worker}. */
@@ -140,16 +141,31 @@ class PollingWorker implements Worker {
       let slots = isBusy ? 1 + this.#slots.take(Math.min(wanted, pollMax) - 1) : 0;
       const max = slots || Math.min(wanted, this.#slots.free || 1);
       const rest = isBusy ? { wait: 0, lease: leaseMs } : { wait: pollWaitMs, lease: firstLeaseMs };
-      const states = await this.#ask(name, { max, ...rest });
+      let isAnswerLost = false;
+      const states = await this.#ask(name, { max, ...rest, onUnknown: () => (isAnswerLost = true) });
       found = states.length;
       wanted = found === max ? wanted * 2 : 1;
       slots += this.#slots.take(found - slots);
       this.#slots.release(slots - found);
       states.forEach((state, n) => this.#begin(state, n < slots));
+      // Other polls have short leases.
+      if (isAnswerLost && isBusy) await this.#giveBackStrays(name);
     }
   }
 
-  #ask(name: string, options: Required<Pick<PollOptions, "max" | "wait" | "lease">>): Promise<readonly StateOut[]> {
+  async #giveBackStrays(name: string): Promise<void> {
+    const worker = this.#pulse && this.#name;
+    if (worker === undefined || this.#stop.signal.aborted) return;
+    const isKnown = (id: string) => [...this.#leases].some((lease) => lease.id === id);
+    await this.#untilStop((signal) =>
+      giveBackStrays(this.#client, { worker, prefix: prefixOf(name), isKnown, signal }),
+    );
+  }
+
+  #ask(
+    name: string,
+    options: Required<Pick<PollOptions, "max" | "wait" | "lease" | "onUnknown">>,
+  ): Promise<readonly StateOut[]> {
     return this.#untilStop(async (signal) => {
       if (this.#stop.signal.aborted) return [];
       try {

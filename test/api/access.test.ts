@@ -71,6 +71,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /timers": ["/timers?prefix=NAME", readers],
   // batch.test.ts tries the requests in it.
   "POST /batch": ["/batch", everybody, { Requests: [] }],
+  "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
   "GET /token": ["/token", everybody],
   "POST /channel/:chan/send": ["/channel/NAME/send", writers, { Data: 1 }],

@@ -5,6 +5,7 @@ import "./state.js";
 import "./put-back.js";
 import "./same-entry.js";
 import "./holding.js";
+import "./leases.js";
 import "./looking.js";
 import "./channels.js";
 import "./reads.js";

@@ -19,6 +19,17 @@ const waits =
   (path, res) =>
     setTimeout(() => res.end(), path === "/wait" ? ms : 0);
 
+/** Holds `/wait` until the client asks a second time whether the node is alive: it has stayed after the first time. */
+function untilAskedTwice(others: Exclude<Behaviour, number>): Behaviour {
+  let waiting: ServerResponse | undefined;
+  let questions = 0;
+  return (path, res) => {
+    if (path === "/wait") waiting = res;
+    else if (path === "/healthz" && ++questions === 2) waiting?.end();
+    else others(path, res);
+  };
+}
+
 async function serve(behaviour: Behaviour) {
   const seen: string[] = [];
   const server = createServer(({ url = "" }, res) => {
@@ -96,7 +107,7 @@ test("a single attempt waits for a node that stalls", async () => {
 });
 
 test("a node is not left while it answers other calls", async () => {
-  const busy: Behaviour = (path, res) => setTimeout(() => res.end(), path === "/other" ? 20 : 3000);
+  const busy = untilAskedTwice((path, res) => path === "/other" && res.end());
   const { get, seen } = await open([busy, 200]);
   let isOver = false;
   void get("/wait").then(() => (isOver = true));
@@ -105,13 +116,10 @@ test("a node is not left while it answers other calls", async () => {
 });
 
 test("a node is not left because this program was blocked", async () => {
-  let blockMs = 1500;
-  const blocking: Behaviour = (path, res) => {
-    if (path === "/wait") return void setTimeout(() => res.end(), 3500);
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockMs);
-    blockMs = 0;
+  const blocking = untilAskedTwice((_, res) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1500);
     res.end();
-  };
+  });
   const { get, seen } = await open([blocking, 200]);
   await get("/wait");
   expect(seen).toEqual([["/wait"], []]);
