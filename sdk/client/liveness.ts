@@ -69,10 +69,12 @@ export class Liveness {
   /** @throws when the watch ends */
   async #untilSilent(endpoint: string, watch: Watch): Promise<void> {
     const { signal } = watch.controller;
-    for (let isAlive = true; isAlive; signal.throwIfAborted()) {
-      await sleep(this.#clock, everyMs, signal);
+    for (let isAnswered = true; ;) {
+      if (isAnswered) await sleep(this.#clock, everyMs, signal);
       const { answers } = watch;
-      isAlive = (await this.#answersInTime(endpoint, signal)) || watch.answers > answers;
+      isAnswered = await this.#answersInTime(endpoint, signal);
+      signal.throwIfAborted();
+      if (!isAnswered && watch.answers === answers) return;
     }
   }
 

@@ -3,28 +3,30 @@
  */
 import type { Json, ResultOut, StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
-import { sleep, type Clock } from "../client/clock.js";
+import { sleep } from "../client/clock.js";
 import { isLasting, isSlctError } from "../client/errors.js";
 import { eitherOf } from "../client/signals.js";
 import { isHandedOut } from "../client/states.js";
 import { journalOf, type JournalAccess } from "./journals.js";
 import type { Holder, Patch } from "./holder.js";
 import { subjectOf, type Subject } from "./logger.js";
+import { News, type NewsOptions } from "./news.js";
 import type { Trial } from "./trial.js";
 
-/** Puts a state back. With `wait`, it waits for the next result; otherwise it must not wait. */
-export type PutBack<T> = (wait?: { readonly waitMs: number; readonly signal: AbortSignal }) => Promise<T>;
+interface Wait {
+  readonly waitMs: number;
+  readonly signal?: AbortSignal;
+}
 
-export interface LeaseOptions {
-  readonly client: Client;
-  readonly clock: Clock;
+/** Puts a state back. With `wait`, it waits for the next result; otherwise it must not wait. A second call repeats the first. */
+export type PutBack<T> = (wait?: Wait) => Promise<T>;
+
+export interface LeaseOptions extends NewsOptions {
   readonly leaseMs: number;
   /** The name under which states are held. Default: that of the client. */
   readonly worker?: string | undefined;
   /** Runs a put-back that may wait for the next result. */
   readonly linger: <T>(lease: Lease, putBack: PutBack<T>) => Promise<T>;
-  /** How long steps run before the worker looks for new results, ms. */
-  readonly newsAfterMs: number;
 }
 
 /** Pause between two reports of steps, each of which is an entry of the log. */
@@ -35,8 +37,6 @@ const recoveriesMax = 3;
 const freshPart = 0.9;
 /** A hand-out that is read later than this may be with another worker: this program was blocked or frozen. */
 const lateMs = 2000;
-/** The longest wait of one request for news, ms. */
-const lookMs = 30_000;
 
 export class Lease implements Holder, Trial {
   readonly id: string;
@@ -55,13 +55,9 @@ export class Lease implements Holder, Trial {
   #data: unknown;
   #lock: string;
   #recovery: Promise<boolean> | undefined;
-  /** Selects whose results were passed on to the process. Its code may not have them yet. */
-  #told: ReadonlySet<string>;
-  /** Those that its code has. A put-back under a new lock would remove the others unseen. */
+  readonly #news: News;
+  /** Selects whose results the code of the process has. A put-back under a new lock would remove the others unseen. */
   readonly #delivered: Set<string>;
-  #version: number;
-  /** The state has changed by something else than a checkpoint, perhaps by a result. */
-  #isChanged = false;
   /** When the lock ends, by the clock of this program. */
   #endsAt: number;
   /** Unless the state is `held`, a refused extension is normal, and no reason to take it again. */
@@ -82,9 +78,8 @@ export class Lease implements Holder, Trial {
     this.#createdAt = state.CreatedAt;
     this.#data = state.Data;
     this.#lock = state.Lock ?? "";
-    this.#version = state.Version;
-    this.#told = new Set(state.Results.map(({ Select }) => Select));
-    this.#delivered = new Set(this.#told);
+    this.#news = new News(state, options);
+    this.#delivered = new Set(state.Results.map(({ Select }) => Select));
     this.isLate = this.beganMs - state.UpdatedAt > lateMs;
     this.#endsAt = this.isLate ? this.beganMs : this.#endOf(state);
   }
@@ -121,8 +116,7 @@ export class Lease implements Holder, Trial {
     const stored = await this.#patch(patch, true);
     this.#data = patch.Data;
     this.#endsAt = this.#endOf(stored);
-    this.#isChanged ||= stored.Version !== this.#version + 1;
-    this.#version = stored.Version;
+    this.#news.onCheckpoint(stored.Version);
   }
 
   async secure(): Promise<void> {
@@ -135,8 +129,9 @@ export class Lease implements Holder, Trial {
 
   async putBack(patch: Patch): Promise<StateOut | undefined> {
     this.#phase = "putBack";
+    const requestId = crypto.randomUUID();
     try {
-      const answer = await this.#options.linger(this, (wait) => this.#patch(patch, false, wait));
+      const answer = await this.#options.linger(this, (wait) => this.#patch(patch, false, { ...wait, requestId }));
       return isHandedOut(answer) ? answer : undefined;
     } catch (error) {
       this.#phase = "held";
@@ -151,29 +146,8 @@ export class Lease implements Holder, Trial {
     await this.#options.client.unlockState(this.id, this.#lock, options);
   }
 
-  async news(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]> {
-    const { client, clock, newsAfterMs } = this.#options;
-    for (let pauseMs = newsAfterMs; ;) {
-      await sleep(clock, pauseMs, signal);
-      const leftMs = (oldest() ?? clock.now()) + newsAfterMs - clock.now();
-      pauseMs = leftMs > 0 ? leftMs : newsAfterMs;
-      if (leftMs > 0 && !this.#isChanged) continue;
-      this.#isChanged = false;
-      try {
-        // Short steps that follow each other change the state all the time. It is not read for each of them.
-        const now = await client.getState(this.id, { journal: false, signal });
-        const news = this.#untold(now);
-        if (news.length > 0) return news;
-        const later = this.#untold(
-          await client.getState(this.id, { after: now.Version, wait: lookMs, journal: false, signal }),
-        );
-        if (later.length > 0) return later;
-      } catch (error) {
-        signal.throwIfAborted();
-        // The steps go on without news, as long as the lock can be extended.
-        if (isSlctError(error, "not_found")) throw error;
-      }
-    }
+  news(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]> {
+    return this.#news.next(signal, oldest);
   }
 
   delivered(results: readonly ResultOut[]): void {
@@ -238,16 +212,10 @@ export class Lease implements Holder, Trial {
     return clock.now() + (LockUntil === undefined ? leaseMs : LockUntil - UpdatedAt);
   }
 
-  #untold({ Results }: StateOut): readonly ResultOut[] {
-    const news = Results.filter(({ Select }) => !this.#told.has(Select));
-    this.#told = new Set(Results.map(({ Select }) => Select));
-    return news;
-  }
-
-  #patch(patch: Patch, hold: boolean, wait?: Parameters<PutBack<unknown>>[0]) {
-    const signal = wait ? eitherOf(this.signal, wait.signal) : this.signal;
+  #patch(patch: Patch, hold: boolean, { waitMs, signal: own, requestId }: Partial<Wait & { requestId: string }> = {}) {
+    const signal = own ? eitherOf(this.signal, own) : this.signal;
     const { leaseMs: lease, worker } = this.#options;
-    const options = { lease, worker, signal, ...(wait && { wait: wait.waitMs }) };
+    const options = { lease, worker, signal, ...(requestId && { requestId }), ...(waitMs && { wait: waitMs }) };
     return this.#locked((Lock) =>
       this.#options.client.patchState(
         this.id,

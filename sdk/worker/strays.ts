@@ -1,27 +1,27 @@
 /**
- * Strays are states that the service has handed to a worker with an answer that never arrived. The worker has a pulse, so they
- * would wait for the end of their lease.
+ * Strays are states that the service has handed to a worker with an answer that never arrived. They would wait for the end
+ * of their lease, or of the worker's pulse.
  */
 import type { Client } from "../client.js";
-import { pages, type Page } from "../client/request.js";
+import { pages, type CallOptions, type Page } from "../client/request.js";
 
-export interface StraySearch {
+export interface StraySearch extends CallOptions {
   /** No other worker may have this name. */
   readonly worker: string;
   /** No poll of the worker may be under way for it. */
   readonly prefix: string;
   /** Whether the worker runs this state, or waits for it with a put-back. */
   readonly isKnown: (id: string) => boolean;
-  readonly signal: AbortSignal;
+  /** For each request. */
+  readonly timeoutMs: number;
 }
 
 const pageMax = 1000;
-/** For each request. The next poll waits meanwhile. */
-const timeoutMs = 5000;
 
 /** Never rejects. What cannot be given back is left to the end of its lease. */
-export async function giveBackStrays(client: Client, { worker, prefix, isKnown, signal }: StraySearch): Promise<void> {
-  const ask = (page: Page) => client.listLeases(worker, { ...page, prefix, limit: pageMax, timeoutMs, signal });
+export async function giveBackStrays(client: Client, { worker, prefix, isKnown, ...call }: StraySearch): Promise<void> {
+  const { timeoutMs } = call;
+  const ask = (page: Page) => client.listLeases(worker, { ...page, ...call, prefix, limit: pageMax });
   try {
     for await (const { Leases } of pages(ask, {})) {
       // The lock of a state that was put back meanwhile is refused.

@@ -8,6 +8,7 @@ import type { StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
 import { isSlctError } from "../client/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
+import type { CallOptions } from "../client/request.js";
 import type { PollOptions } from "../client/states.js";
 import { prefixOf } from "../client/names.js";
 import { activate } from "./activation.js";
@@ -39,6 +40,9 @@ const pollMax = 100;
 const drainMs = 200;
 /** Pause after a failed poll. */
 const pollPauseMs = 1000;
+/** Patience with a request about strays: between two polls, and at the stop. */
+const straysMs = 5000;
+const lastStrays = { timeoutMs: 2000, retry: false } as const;
 
 /**
  * Starts a worker, which polls for its processes and runs them until it is stopped.
@@ -119,6 +123,7 @@ class PollingWorker implements Worker {
     // Work may be on its way here. If nobody reads it, it waits for the end of its lease.
     if (clock === systemClock) await sleep(clock, Math.min(drainMs, graceMs));
     for (const wait of this.#waits) wait.abort(reason);
+    await Promise.all([...this.#runtime.registry.names].map((name) => this.#giveBackStrays(name, lastStrays)));
     while (this.#tasks.size > 0) await Promise.all(this.#tasks);
     cancel?.();
     this.#cancelBeat?.();
@@ -149,17 +154,16 @@ class PollingWorker implements Worker {
       this.#slots.release(slots - found);
       states.forEach((state, n) => this.#begin(state, n < slots));
       // Other polls have short leases.
-      if (isAnswerLost && isBusy) await this.#giveBackStrays(name);
+      if (isAnswerLost && isBusy && !this.#stop.signal.aborted)
+        await this.#untilStop((signal) => this.#giveBackStrays(name, { timeoutMs: straysMs, signal }));
     }
   }
 
-  async #giveBackStrays(name: string): Promise<void> {
+  /** Only a worker with a pulse has a name of its own. */
+  async #giveBackStrays(name: string, call: CallOptions & { readonly timeoutMs: number }): Promise<void> {
     const worker = this.#pulse && this.#name;
-    if (worker === undefined || this.#stop.signal.aborted) return;
     const isKnown = (id: string) => [...this.#leases].some((lease) => lease.id === id);
-    await this.#untilStop((signal) =>
-      giveBackStrays(this.#client, { worker, prefix: prefixOf(name), isKnown, signal }),
-    );
+    if (worker) await giveBackStrays(this.#client, { ...call, worker, prefix: prefixOf(name), isKnown });
   }
 
   #ask(
@@ -258,9 +262,9 @@ class PollingWorker implements Worker {
     try {
       return await this.#untilStop((signal) =>
         putBack({ waitMs: lingerMs, signal }).catch((error: unknown) => {
-          // The service answers a repeated put-back as before, so nothing is lost.
-          if (signal.aborted && !lease.signal.aborted) return putBack();
-          throw error;
+          if (!signal.aborted || lease.signal.aborted) throw error;
+          // The repetition gets what the first request was handed, or ends its wait. Virtual time may stand still.
+          return putBack({ waitMs: this.#runtime.clock === systemClock ? 1 : 0 });
         }),
       );
     } finally {
