@@ -16,6 +16,7 @@ import { Connections, type ConnectionLimits } from "./connections.js";
 import { checkDeclared } from "./wire/body.js";
 import { HttpRefusal, problemBody, retryAfterSeconds, toProblem } from "./problem.js";
 import type { ApiLimits } from "./rules.js";
+import { Stalls } from "./stalls.js";
 
 export interface HttpOptions extends Omit<ConnectionLimits, "keepAliveMs"> {
   /** All headers must have arrived within this time. */
@@ -70,6 +71,7 @@ export function hardenedServer(app: Express, options: Hardening): Server {
   // The parser silently drops headers beyond this number. One more than allowed lets checkForm notice them.
   server.maxHeadersCount = limits.headersMax + 1;
   const connections = new Connections(server, { ...options, keepAliveMs: limits.keepAliveMs });
+  const stalls = new Stalls(server);
   server.maxRequestsPerSocket = options.requestsPerSocketMax;
   server.on("checkContinue", (req: IncomingMessage, res: ServerResponse) => admit(req, res, true));
   server.on("checkExpectation", (req: IncomingMessage, res: ServerResponse) => {
@@ -93,7 +95,7 @@ export function hardenedServer(app: Express, options: Hardening): Server {
     }
     if (expectsContinue) res.writeContinue();
     // Express wants its own request type, which presetClasses provides.
-    (app as unknown as (req: IncomingMessage, res: ServerResponse) => void)(req, res);
+    stalls.unlessAbandoned(req, () => (app as unknown as RequestListener)(req, res));
   }
   return server;
 }

@@ -15,6 +15,19 @@ afterEach(async () => {
 });
 afterAll(() => cluster.close());
 
+async function followers() {
+  const leader = await cluster.leader();
+  const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
+  const [there = "", elsewhere = ""] = [frozen, other].map((id) => cluster.member(id).api);
+  return { frozen, there, elsewhere };
+}
+
+/** Resolves when the node has caught up, and what it did meanwhile is applied. */
+async function wake(id: string) {
+  await cluster.kill(id, "SIGCONT");
+  for (const chan of ["a", "b"]) await createClient(cluster.member(id).api).makeChannel(chan, 1);
+}
+
 test("a wait and a stream of events go on at another node", async () => {
   const leader = await cluster.leader();
   const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
@@ -59,9 +72,7 @@ test("a process that was handed to polls at that node runs elsewhere soon, and o
 });
 
 test("a node that wakes up leaves a lease alone that its client has got from another node", async () => {
-  const leader = await cluster.leader();
-  const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
-  const [there = "", elsewhere = ""] = [frozen, other].map((id) => cluster.member(id).api);
+  const { frozen, there, elsewhere } = await followers();
   const client = createClient({ endpoints: [there, elsewhere], random: () => 0 });
   const approved = client.putState(
     "payment",
@@ -73,8 +84,22 @@ test("a node that wakes up leaves a lease alone that its client has got from ano
   await cluster.kill(frozen, "SIGSTOP");
   await createClient(elsewhere).send("approved", true);
   const { Lock: lock = "" } = await approved;
-  await cluster.kill(frozen, "SIGCONT");
-  // After these, the node has caught up, and what it did meanwhile is applied.
-  for (const chan of ["a", "b"]) await createClient(there).makeChannel(chan, 1);
+  await wake(frozen);
   expect(await client.extendLock("payment", { lock })).toMatchObject({ Lock: lock });
+});
+
+test("a node that wakes up does not receive or send for a client that was told elsewhere that nothing happened", async () => {
+  const { frozen, there, elsewhere } = await followers();
+  const client = createClient({ endpoints: [there, elsewhere], random: () => 0 });
+  for (const chan of ["empty", "full"]) await client.makeChannel(chan, 1);
+  await client.send("full", "first");
+
+  await cluster.kill(frozen, "SIGSTOP");
+  const tried = await Promise.allSettled([client.recv("empty", { wait: 0 }), client.send("full", "late", { wait: 0 })]);
+  expect(tried).toMatchObject([{ reason: { code: "not_ready" } }, { reason: { code: "not_ready" } }]);
+  await client.send("empty", "kept");
+  await client.recv("full");
+  await wake(frozen);
+  const channels = await Promise.all(["empty", "full"].map((chan) => client.getChannel(chan)));
+  expect(channels.map(({ Values }) => Values)).toEqual([1, 0]);
 });

@@ -1,0 +1,44 @@
+/**
+ * Drops requests whose clients have left while this process was frozen. Such a client may have been told by another node that
+ * nothing happened, and a value that is received for it now would be lost.
+ *
+ * The end of a connection is read one turn of the event loop after its request. So requests wait for that turn, but only for a
+ * while after a stall.
+ */
+import type { IncomingMessage, Server } from "node:http";
+
+const beatMs = 250;
+/** Clients of the SDK have more patience than this. */
+const stallMsMin = 750;
+/** Time to accept and read the connections that have queued up. */
+const aftermathMs = 10_000;
+const taking = /\/(poll|recv|select)(\?|$)/;
+
+export class Stalls {
+  /** Undefined while the server has no port. One in memory must not depend on real time. */
+  #beatAtMs: number | undefined;
+  #endedAtMs = -Infinity;
+
+  constructor(server: Server) {
+    server.on("listening", () => {
+      this.#beatAtMs = performance.now();
+      const timer = setInterval(() => this.#beat(), beatMs).unref();
+      server.once("close", () => clearInterval(timer));
+    });
+  }
+
+  /** Calls `serve`, unless the client has left and the request takes something or can have been repeated. */
+  unlessAbandoned({ url = "", headers, socket }: IncomingMessage, serve: () => void): void {
+    if (!this.#beat() || !(taking.test(url) || "request-id" in headers)) return serve();
+    setImmediate(() => setImmediate(() => (socket.readable ? serve() : socket.destroy())));
+  }
+
+  /** Notes that this process runs. Returns whether it has stalled lately. */
+  #beat(): boolean {
+    if (this.#beatAtMs === undefined) return false;
+    const nowMs = performance.now();
+    if (nowMs - this.#beatAtMs >= stallMsMin) this.#endedAtMs = nowMs;
+    this.#beatAtMs = nowMs;
+    return nowMs - this.#endedAtMs < aftermathMs;
+  }
+}
