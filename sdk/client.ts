@@ -55,6 +55,7 @@ export type { FailedIteration, JournalEntry, LoopFrame } from "./client/process-
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
 export type { TellOptions, Topic } from "./client/inboxes.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
+export type { ListLeasesOptions } from "./client/operations.js";
 export type { RetryRunOptions } from "./client/retries.js";
 export type { RunOptions } from "./client/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";

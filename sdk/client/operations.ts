@@ -2,8 +2,17 @@
  * Calls about the cluster itself: nodes, members, workers, health, metrics, backup.
  */
 import type { ClusterOut, Json, LeasesOut } from "../../api/answers.js";
-import type { CallOptions, MutationOptions, Page, Requester } from "./request.js";
+import type { CallOptions, MutationOptions, Requester } from "./request.js";
 import type * as web from "./web.js";
+
+/** Options of `listLeases`. */
+export interface ListLeasesOptions extends CallOptions {
+  /** Only states whose ID begins with this. */
+  readonly prefix?: string;
+  readonly cursor?: string;
+  /** 1–1000, default 100. */
+  readonly limit?: number;
+}
 
 export type OperationCalls = ReturnType<typeof operationCalls>;
 
@@ -51,10 +60,7 @@ export function operationCalls(requester: Requester) {
     },
 
     /** Reads a page of the leases of `worker`, with their locks. A page can be empty and have a cursor. */
-    listLeases(
-      worker: string,
-      options: CallOptions & Page & { readonly prefix?: string; readonly limit?: number } = {},
-    ): Promise<LeasesOut> {
+    listLeases(worker: string, options: ListLeasesOptions = {}): Promise<LeasesOut> {
       const { prefix, cursor, limit } = options;
       return requester.call("GET", "/leases", { ...options, worker }, { query: { prefix, cursor, limit } });
     },
