@@ -1,6 +1,6 @@
 /**
- * Summary of a JSON report of vitest, for `.ci/run`: skipped tests, slow files, and the time of the unit tests and of the
- * tests with real processes. The last line is `passed failed`.
+ * Summary of a JSON report of vitest, for `.ci/run`: skipped and failed tests, slow files, and the time of the unit tests
+ * and of the tests with real processes. The last line is `passed failed`.
  */
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
@@ -29,4 +29,10 @@ for (const [kind, group] of [
 const broken = files.filter(
   ({ status, assertionResults }) => status === "failed" && !assertionResults.some((test) => test.status === "failed"),
 );
+const report = (file, name, message = "") =>
+  console.log("failed:", relative(".", file.name), name, message.split("\n")[0]);
+for (const file of broken) report(file, "as a whole:", file.message);
+for (const file of files)
+  for (const { status, fullName, failureMessages } of file.assertionResults)
+    if (status === "failed") report(file, `${fullName}:`, failureMessages[0]);
 console.log(numPassedTests, numFailedTests + broken.length);
