@@ -2,6 +2,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { encrypted, Failure, object, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { activity, flow, flowProcesses, flows, implement, step, type StepInput } from "../../../sdk/sdk.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -211,4 +212,51 @@ test("a queued run of a schedule starts when the run before it is deleted", asyn
   await cluster.client.deleteState(first, { force: true });
   await cluster.advance("1h");
   expect(await listOf(cluster.client.states({ type: "report" }))).toHaveLength(1);
+});
+
+test.for([undefined, "pay"])("a retry with new code migrates input and carry once, from %s", async (from) => {
+  const instalments = (options: Parameters<typeof process>[1]) =>
+    process<number, number>("test", options, (p, amount) =>
+      p.loop(0, async (paid, p) => {
+        await p.sleep("1s");
+        await p.step("pay", () => void (ran.push(`${paid}+${amount}`), paid > 0 && bank()));
+        return paid < 2 * amount ? paid + amount : p.done(paid + amount);
+      }),
+    );
+  const inEuros = instalments({ version: 1 });
+  const inCents = instalments({
+    version: 2,
+    migrate: ({ input, carry }) => ({ input: Number(input) * 100, carry: Number(carry) * 100 }),
+  });
+  const old = quietWorker({ processes: [inEuros] });
+  await cluster.client.start(inEuros, 5, { id: "1" });
+  await failureOf(result());
+  old.kill();
+
+  quietWorker({ processes: [inCents] });
+  [isDown, ran] = [false, []];
+  await cluster.client.retry("test/1", from ? { from } : {});
+  expect(await result()).toBe(1500);
+  expect(ran).toEqual(["500+500", "1000+500"]);
+});
+
+test("flows with the same ID stay in their namespaces, also while they are undone", async () => {
+  const [book, cancel, pay] = ["book", "cancel", "pay"].map((name) => activity<StepInput, string>("travel", name));
+  const booked = step("book", { endpoint: book!, compensate: cancel! });
+  const trip = flow("trip", [booked, step("pay", { endpoint: pay!, requires: [booked] })]);
+  const ends = ["shop", "bank"].map(async (namespace) => {
+    const activities = [book!, cancel!, pay!].map((one) =>
+      implement(one, () => (ran.push(`${namespace} ${one.activity}`), one === pay && namespace === "bank" && bank(), "")),
+    );
+    quietWorker({ processes: flowProcesses(), activities, namespace });
+    const client = cluster.newClient({ namespace });
+    const id = await flows(client).execute(trip, null, { id: "1" });
+    return client.result(id).then(
+      () => "done",
+      ({ code }: Failure) => code,
+    );
+  });
+  expect(await cluster.complete(Promise.all(ends))).toEqual(["done", "step_failed"]);
+  expect(ran.sort()).toEqual(["bank book", "bank cancel", "bank pay", "shop book", "shop pay"]);
+  expect((await listOf(cluster.client.states())).filter(({ ID }) => !/^(shop|bank):/.test(ID))).toEqual([]);
 });
