@@ -12,7 +12,8 @@ const beatMs = 250;
 const stallMsMin = 750;
 /** Time to accept and read the connections that have queued up. */
 const aftermathMs = 10_000;
-const taking = /\/(poll|recv|select)(\?|$)/;
+/** They take something for the client, or say that it is alive. */
+const needClient = /\/(poll|recv|select|pulse)(\?|$)/;
 
 export class Stalls {
   /** Undefined while the server has no port. One in memory must not depend on real time. */
@@ -27,9 +28,9 @@ export class Stalls {
     });
   }
 
-  /** Calls `serve`, unless the client has left and the request takes something or can have been repeated. */
+  /** Calls `serve`, unless the client has left and the request needs it or can have been repeated. */
   unlessAbandoned({ url = "", headers, socket }: IncomingMessage, serve: () => void): void {
-    if (!this.#beat() || !(taking.test(url) || "request-id" in headers)) return serve();
+    if (!this.#beat() || !(needClient.test(url) || "request-id" in headers)) return serve();
     setImmediate(() => setImmediate(() => (socket.readable ? serve() : socket.destroy())));
   }
 

@@ -86,8 +86,14 @@ function namedWorkerOf(req: Exchange["req"]): string {
   return workerOf(req);
 }
 
+/** A node that is not ready could not end the leases in time, so it sends the worker to another one. */
 export async function takePulse({ api, req }: Exchange): Promise<Reply> {
   await api.node.pulse(namedWorkerOf(req), [""]);
+  if (api.drain.begun || !(await api.node.ready()))
+    throw new SlctError(
+      "no_leader",
+      "The pulse counts, but this node is not ready. Send the next one to another node.",
+    );
   return { ...json(200, { Alive: true }, api.node.appliedIndex), changed: false };
 }
 

@@ -1,8 +1,8 @@
 /**
  * Ends the leases of a worker that has stopped sending pulses (docs/decisions/036-pulses.md).
  *
- * The node that got the last pulse watches the worker. It tells the others, which then stop watching. Nothing is stored: if a node
- * forgets a worker, its leases last for their whole time.
+ * The node that got the last pulse watches the worker. It tells the others, which stop watching when they are told a second time.
+ * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../src/errors.js";
 import type { Command } from "../../src/select/command.js";
@@ -28,6 +28,8 @@ interface Watch {
   readonly prefixes: readonly string[];
   /** Rounds since its last pulse. Unlike a clock, they stand still while this node is stalled. */
   rounds: number;
+  /** Another node has got one pulse since. That node may have read it late, and have given up its own watch for this one. */
+  readonly isShared?: true;
 }
 
 const roundMs = 250;
@@ -62,7 +64,11 @@ export class Pulses {
   }
 
   onHeardElsewhere(workers: readonly string[]): void {
-    for (const worker of workers) this.#watches.delete(worker);
+    for (const worker of workers) {
+      const watch = this.#watches.get(worker);
+      if (watch?.isShared) this.#watches.delete(worker);
+      else if (watch) this.#watches.set(worker, { prefixes: watch.prefixes, rounds: 0, isShared: true });
+    }
   }
 
   /** Called with every tick. */

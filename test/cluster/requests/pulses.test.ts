@@ -65,13 +65,20 @@ test("but only those that the token of the pulse may write", async () => {
 });
 
 test.each<[string, (opened: ReturnType<typeof open>) => unknown]>([
-  ["another node has heard it", ({ pulses }) => pulses.onHeardElsewhere(["w"])],
+  ["its pulses go to another node", ({ pulses }) => [1, 2].forEach(() => pulses.onHeardElsewhere(["w"]))],
   ["this node stops", ({ pulses }) => pulses.close()],
   ["the leader answers late", ({ world }) => (world.readMs = 1500)],
 ])("it keeps them if %s", async (_, happen) => {
   const opened = open();
   happen(opened);
   expect(await opened.after(10_000)).toEqual([]);
+});
+
+test("a single pulse at another node, which may be a late one, does not end the watch", async () => {
+  const { pulses, after } = open();
+  await after(1000);
+  pulses.onHeardElsewhere(["w"]);
+  expect([await after(3200), await after(300)]).toEqual([[], ["a/1", "b/1"]]);
 });
 
 test("a stall of the node is no silence of the worker", async () => {

@@ -103,3 +103,18 @@ test("a node that wakes up does not receive or send for a client that was told e
   const channels = await Promise.all(["empty", "full"].map((chan) => client.getChannel(chan)));
   expect(channels.map(({ Values }) => Values)).toEqual([1, 0]);
 });
+
+test("a node that wakes up does not take an old pulse for a sign of life", async () => {
+  const { frozen, there, elsewhere } = await followers();
+  const client = createClient(elsewhere);
+  await client.putState("held", {});
+  await client.takeLock("held", { for: "1m", worker: "packer" });
+
+  await cluster.kill(frozen, "SIGSTOP");
+  const pulse = { method: "POST", headers: { "slct-worker": "packer" }, signal: AbortSignal.timeout(1000) };
+  await expect(fetch(`${there}/pulse`, pulse)).rejects.toMatchObject({ name: "TimeoutError" });
+  await wake(frozen);
+  // A node that watched this worker would end the lease after 3.5 s.
+  const { Version } = await client.getState("held");
+  expect(await client.getState("held", { after: Version, wait: "5s" })).toMatchObject({ Status: "running" });
+});

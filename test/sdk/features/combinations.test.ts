@@ -1,8 +1,21 @@
 /** Features used together: no work and no message is lost or repeated. */
 import { beforeEach, expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { encrypted, Failure, object, process, type ProcessContext } from "../../../sdk/sdk.js";
-import { activity, flow, flowProcesses, flows, implement, step, type StepInput } from "../../../sdk/sdk.js";
+import {
+  activity,
+  encrypted,
+  Failure,
+  flow,
+  flowProcesses,
+  flows,
+  implement,
+  object,
+  process,
+  step,
+  type ProcessContext,
+  type ProcessOptions,
+  type StepInput,
+} from "../../../sdk/sdk.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -215,7 +228,7 @@ test("a queued run of a schedule starts when the run before it is deleted", asyn
 });
 
 test.for([undefined, "pay"])("a retry with new code migrates input and carry once, from %s", async (from) => {
-  const instalments = (options: Parameters<typeof process>[1]) =>
+  const instalments = (options: ProcessOptions<number>) =>
     process<number, number>("test", options, (p, amount) =>
       p.loop(0, async (paid, p) => {
         await p.sleep("1s");
@@ -246,7 +259,10 @@ test("flows with the same ID stay in their namespaces, also while they are undon
   const trip = flow("trip", [booked, step("pay", { endpoint: pay!, requires: [booked] })]);
   const ends = ["shop", "bank"].map(async (namespace) => {
     const activities = [book!, cancel!, pay!].map((one) =>
-      implement(one, () => (ran.push(`${namespace} ${one.activity}`), one === pay && namespace === "bank" && bank(), "")),
+      implement(
+        one,
+        () => (ran.push(`${namespace} ${one.activity}`), one === pay && namespace === "bank" && bank(), ""),
+      ),
     );
     quietWorker({ processes: flowProcesses(), activities, namespace });
     const client = cluster.newClient({ namespace });
