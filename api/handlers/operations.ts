@@ -12,12 +12,12 @@ export async function getCluster({ api }: Exchange): Promise<Reply> {
 }
 
 /**
- * The process is alive. `ready()` is called for the case that the node is another process: an answer, even `false`,
- * proves that it runs.
+ * The process is alive. If the node is another process, an answer of `ready()`, even `false`, proves that it runs.
+ * Clients read its readiness here, because those that keep asking `/readyz` count as balancers (drain.ts).
  */
 export async function getHealth({ api }: Exchange): Promise<Reply> {
-  await api.node.ready();
-  return json(200, { Alive: true }, api.node.appliedIndex);
+  const isReady = await api.node.ready();
+  return json(200, { Alive: true }, api.node.appliedIndex, { "Slct-Ready": String(isReady) });
 }
 
 /** The node knows a leader and is caught up. */

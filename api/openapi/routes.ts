@@ -272,7 +272,10 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     parameters: [...read],
     answers: { 200: "Archive" },
   },
-  "GET /healthz": { summary: "The process is alive.", answers: { 200: "Alive" } },
+  "GET /healthz": {
+    summary: "The process is alive. The header Slct-Ready says whether it knows a leader and is caught up.",
+    answers: { 200: "Alive" },
+  },
   "GET /readyz": { summary: "The node knows a leader and is caught up.", answers: { 200: "Ready" } },
   "GET /metrics": { summary: "Metrics for Prometheus.", answers: { 200: "MetricsText" } },
   "GET /openapi.json": { summary: "This document.", answers: { 200: "Document" } },

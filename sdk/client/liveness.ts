@@ -1,6 +1,6 @@
 /**
- * Notices a node that is frozen or cut off while a request waits there. Its connections stay open, so the request would wait to
- * its end.
+ * Notices that a node where requests wait is of no use. A frozen one keeps its connections open, and one that is cut off from
+ * the others learns nothing new. Without this, a wait there would last to its end.
  */
 import { sleep, type Clock } from "./clock.js";
 
@@ -15,7 +15,7 @@ const silenceMaxMs = 4000;
 interface Watch {
   readonly onSilent: Set<() => void>;
   readonly controller: AbortController;
-  /** Answers to any request. A busy node may answer those long before it accepts a new connection. */
+  /** Requests that it has served. A busy node may do so long before it accepts a new connection, or while it is a little behind. */
   answers: number;
 }
 
@@ -44,8 +44,8 @@ export class Liveness {
     };
   }
 
-  /** To be called with every answer. */
-  heard(endpoint: string): void {
+  /** To be called with every answer that is final. */
+  served(endpoint: string): void {
     const watch = this.#watches.get(endpoint);
     if (watch) watch.answers += 1;
   }
@@ -69,27 +69,50 @@ export class Liveness {
   /** @throws when the watch ends */
   async #untilSilent(endpoint: string, watch: Watch): Promise<void> {
     const { signal } = watch.controller;
-    for (let isAnswered = true; ;) {
-      if (isAnswered) await sleep(this.#clock, everyMs, signal);
+    for (let isFit = true; ;) {
+      if (isFit) await sleep(this.#clock, everyMs, signal);
       const { answers } = watch;
-      isAnswered = await this.#answersInTime(endpoint, signal);
+      isFit = await this.#isFit(endpoint, signal);
       signal.throwIfAborted();
-      if (!isAnswered && watch.answers === answers) return;
+      if (!isFit && watch.answers === answers) return;
     }
   }
 
-  async #answersInTime(endpoint: string, watching: AbortSignal): Promise<boolean> {
+  /** During an election no node is ready, and they learn its end at slightly different times. */
+  async #isFit(endpoint: string, watching: AbortSignal): Promise<boolean> {
+    const isReady = await this.#askInTime(endpoint, watching);
+    if (isReady !== false) return isReady === true;
+    const ready = async (other: string, signal: AbortSignal) => {
+      if (!(await this.#probe(other, signal))) throw new Error(`${other} is not ready`);
+      return true;
+    };
+    const others = this.#othersOf(endpoint);
+    if (!(await this.#limited(watching, (signal) => Promise.any(others.map((one) => ready(one, signal)))))) return true;
+    await sleep(this.#clock, doubtMs, watching);
+    return (await this.#askInTime(endpoint, watching)) === true;
+  }
+
+  /** Whether the node is ready. Undefined if it does not answer, or much later than another one. */
+  #askInTime(endpoint: string, watching: AbortSignal): Promise<boolean | undefined> {
+    return this.#limited(watching, (signal, end) => {
+      this.#untilOvertaken(endpoint, signal).then(end, () => undefined);
+      return this.#probe(endpoint, signal);
+    });
+  }
+
+  /** Undefined if the question fails or takes too long. */
+  async #limited<T>(
+    watching: AbortSignal,
+    ask: (signal: AbortSignal, end: () => void) => Promise<T>,
+  ): Promise<T | undefined> {
     const question = new AbortController();
-    const { signal } = question;
     const end = () => question.abort();
     const cancel = this.#clock.after(silenceMaxMs, end);
     watching.addEventListener("abort", end);
-    this.#untilOvertaken(endpoint, signal).then(end, () => undefined);
     try {
-      await this.#probe(endpoint, signal);
-      return true;
+      return await ask(question.signal, end);
     } catch {
-      return false;
+      return undefined;
     } finally {
       watching.removeEventListener("abort", end);
       cancel();
@@ -100,12 +123,18 @@ export class Liveness {
   /** @throws if no other node answers */
   async #untilOvertaken(endpoint: string, signal: AbortSignal): Promise<void> {
     await sleep(this.#clock, doubtMs, signal);
-    await Promise.any(this.#endpoints.filter((one) => one !== endpoint).map((one) => this.#probe(one, signal)));
+    await Promise.any(this.#othersOf(endpoint).map((one) => this.#probe(one, signal)));
     await sleep(this.#clock, doubtMs, signal);
   }
 
-  async #probe(endpoint: string, signal: AbortSignal): Promise<void> {
+  #othersOf(endpoint: string): readonly string[] {
+    return this.#endpoints.filter((one) => one !== endpoint);
+  }
+
+  /** Whether the node is ready. One of release 0.1.0 does not say, and counts as ready. */
+  async #probe(endpoint: string, signal: AbortSignal): Promise<boolean> {
     const response = await this.#ask(endpoint, signal);
     await response.body?.cancel();
+    return response.headers.get("slct-ready") !== "false";
   }
 }

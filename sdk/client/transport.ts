@@ -200,8 +200,9 @@ export class Transport {
       const url = `${endpoint}${call.path}${queryText(call.query)}`;
       const response = await this.#fetch(url, Object.assign({}, call.init, { signal: controller.signal }));
       this.#see(response);
-      this.#liveness?.heard(endpoint);
-      if (call.isRepeated && !retried.has(response.status)) this.#endpoints.prefer(endpoint);
+      const isServed = !retried.has(response.status);
+      if (isServed) this.#liveness?.served(endpoint);
+      if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
       const answer = await read(response, endpoint);
       kept = answer === response;
       return answer;
@@ -248,7 +249,7 @@ export class Transport {
   }
 }
 
-/** Why an attempt was broken off: its node was silent, its own time was over, or that of the call. */
+/** Why an attempt was broken off: its node was silent or behind, its own time was over, or that of the call. */
 type Cut = "silence" | "timeout" | "deadline";
 
 /** An error after which another attempt may succeed. */

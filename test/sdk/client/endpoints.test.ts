@@ -132,3 +132,24 @@ test("a wait gets its answer although it takes the last connection of a pool", a
   const { get } = await open([waits(6500), waits(6500)], { fetch: pooled });
   expect(await get("/wait", { waitMs: 6500, timeoutMs: 12_000 })).toMatchObject({ status: 200 });
 }, 30_000);
+
+const unready = (_: string, res: ServerResponse) => res.writeHead(200, { "slct-ready": "false" }).end();
+
+test("a node that is not ready is left for one that is, also if it refuses other calls", async () => {
+  const refusing: Behaviour = (path, res) =>
+    path === "/healthz" ? unready(path, res) : path === "/other" && res.writeHead(503).end();
+  const { get } = await open([refusing, 200, frozen]);
+  let isOver = false;
+  const wait = get("/wait", { timeoutMs: 10_000 }).finally(() => (isOver = true));
+  while (!isOver) await get("/other", { retry: false }).catch(() => undefined);
+  expect(await wait).toMatchObject({ status: 200 });
+});
+
+test.each<[string, Behaviour]>([
+  ["no other is ready", unready],
+  ["another one is ready a moment sooner", 200],
+])("a node that is not ready is not left if %s", async (_, other) => {
+  const { get, seen } = await open([untilAskedTwice(unready), other]);
+  await get("/wait");
+  expect(seen).toEqual([["/wait"], []]);
+});
