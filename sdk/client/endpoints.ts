@@ -9,9 +9,9 @@ export class Endpoints {
   #inOrder: readonly string[];
 
   /** @throws SlctError `bad_request` */
-  constructor(given: string | readonly string[], random: () => number) {
-    const all = (typeof given === "string" ? [given] : given).map(checkedEndpoint);
-    if (all.length === 0) throw new SlctError("bad_request", "A client needs an endpoint.");
+  constructor(given: string | readonly string[] | undefined, random: () => number) {
+    const all = [given ?? []].flat().map(checkedEndpoint);
+    if (all.length === 0) throw new SlctError("bad_request", "A client needs an endpoint: { endpoints: [url, …] }.");
     // Each client begins with a random endpoint, which spreads the load.
     this.#inOrder = rotated(all, Math.floor(random() * all.length));
   }

@@ -50,7 +50,7 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   const waits = Promise.all([
     client.result(started, { wait: "1m" }),
     client.recv(`asked-${role}`, { wait: "1m" }),
-    events.next().then(({ value }) => value),
+    events.next(),
   ]);
   await waitFor("the receive", () => elsewhere.getChannel(`asked-${role}`).catch(() => undefined));
 
@@ -59,7 +59,7 @@ test.each(["follower", "leader"] as const)("waits, streams and polls leave a %s"
   await elsewhere.send(`paid-${role}`, 30, { wait: "30s" });
   await elsewhere.send(`asked-${role}`, "answer", { wait: "30s" });
   await elsewhere.makeChannel(`news-${role}-2`, 1);
-  expect(await waits).toMatchObject([30, { value: "answer" }, { Chan: `news-${role}-2` }]);
+  expect(await waits).toMatchObject([30, { value: "answer" }, { value: { Chan: `news-${role}-2` } }]);
   expect(performance.now() - begunMs).toBeLessThan(15_000);
 });
 

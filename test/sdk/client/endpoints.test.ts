@@ -153,3 +153,7 @@ test.each<[string, Behaviour]>([
   await get("/wait");
   expect(seen).toEqual([["/wait"], []]);
 });
+
+test.for([{ endpoints: undefined }, { endpoints: [] }, ["http://127.0.0.1:8081"]])("%j has no endpoints", (options) => {
+  expect(() => new Transport(options as never)).toThrow("A client needs an endpoint: { endpoints: [url, …] }");
+});
