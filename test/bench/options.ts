@@ -27,6 +27,7 @@ how
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get'
   --seconds N        duration of each measurement (8; with --peer and --workers 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --peer and --workers 1)
+  --step-ms N        with --deployments: how long the service takes that the steps call (no time)
   --rounds N         with --peer, --workers, --security, --steps and --scale (5)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
@@ -65,6 +66,7 @@ export interface BenchOptions {
   readonly only: readonly string[];
   readonly seconds: number;
   readonly warmupSeconds: number;
+  readonly stepMs: number;
   readonly rounds: number;
   readonly runs: number;
   readonly data: string | undefined;
@@ -97,6 +99,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
     only: values.only?.split(/,(?! )/) ?? [],
     seconds: positive("--seconds", values.seconds ?? (inRounds ? "3" : "8")),
     warmupSeconds: positive("--warmup", values.warmup ?? (inRounds ? "1" : "2")),
+    stepMs: values["step-ms"] === undefined ? 0 : positive("--step-ms", values["step-ms"]),
     rounds: positive("--rounds", values.rounds ?? "5"),
     runs: positive("--runs", values.runs ?? "1"),
     data: values.data,
@@ -131,6 +134,7 @@ function parseFlags(argv: readonly string[]) {
     only: text,
     seconds: text,
     warmup: text,
+    "step-ms": text,
     rounds: text,
     runs: text,
     data: text,

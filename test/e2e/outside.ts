@@ -5,7 +5,7 @@
  * Every seventh request is refused without an effect. For every eleventh effect the answer is lost, so the client has
  * to repeat the request with the same key.
  */
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 
 const refusedEvery = 7;
@@ -22,10 +22,10 @@ export class Outside {
   readonly #server: Server;
   #waiting: { readonly count: number; readonly wake: () => void }[] = [];
 
-  private constructor(server: Server) {
+  private constructor(server: Server, answerMs: number) {
     this.#server = server;
     this.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    server.on("request", (request, response) => {
+    const answer = (request: IncomingMessage, response: ServerResponse) => {
       const { pathname, searchParams } = new URL(request.url ?? "/", this.url);
       this.attempts += 1;
       request.resume();
@@ -39,13 +39,15 @@ export class Outside {
         this.lost += 1;
         request.socket.destroy();
       } else response.end("done");
-    });
+    };
+    server.on("request", answerMs === 0 ? answer : (...args) => void setTimeout(answer, answerMs, ...args));
   }
 
-  static async open(): Promise<Outside> {
+  /** @param answerMs how long each request takes */
+  static async open(answerMs = 0): Promise<Outside> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    return new Outside(server);
+    return new Outside(server, answerMs);
   }
 
   /** Resolves when this many effects have happened. */

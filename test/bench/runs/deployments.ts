@@ -59,12 +59,13 @@ function kindsOf(client: Client): readonly Kind[] {
   ];
 }
 
-export async function deployments(cluster: SlctCluster, { count, seconds }: BenchOptions, found: Found): Promise<void> {
+export async function deployments(cluster: SlctCluster, options: BenchOptions, found: Found): Promise<void> {
+  const { count, seconds, stepMs } = options;
   // The client and every worker begin with the node that will freeze. By chance, some runs would have none of them there.
   const leader = cluster.ids.indexOf(await cluster.leader());
   const endpoints = [...cluster.apis.slice(leader), ...cluster.apis.slice(0, leader)];
   const client = createClient({ endpoints, random: () => 0 });
-  const outside = await Outside.open();
+  const outside = await Outside.open(stepMs);
   const kinds = kindsOf(client);
   const workers = [1, 2, 2].map((version) => startWorker(endpoints, version));
   let phase: "warmup" | "undisturbed" | "disturbed" | "over" = "warmup";
@@ -96,7 +97,7 @@ export async function deployments(cluster: SlctCluster, { count, seconds }: Benc
     // Undisturbed processes differ from their median too.
     const spread = [...usual.values()].flatMap((times) => times.map((ms) => ms - median(times)));
     const late = { ...summarize(delays), undisturbedP99Ms: summarize(spread).p99Ms };
-    found(`${count} minutes, every ${seconds} s`, {
+    found(`${count} minutes, every ${seconds} s, steps of ${stepMs} ms`, {
       processes: delays.length,
       paused,
       repeatedEffects,
