@@ -78,7 +78,10 @@ export class Liveness {
     }
   }
 
-  /** During an election no node is ready, and they learn its end at slightly different times. */
+  /**
+   * False if the node does not answer, or stays unready while another one is ready. It is asked twice, because the nodes learn the
+   * end of an election at slightly different times.
+   */
   async #isFit(endpoint: string, watching: AbortSignal): Promise<boolean> {
     const isReady = await this.#askInTime(endpoint, watching);
     if (isReady !== false) return isReady === true;
