@@ -60,7 +60,8 @@ export type { RetryRunOptions } from "./client/retries.js";
 export type { RunOptions } from "./client/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
-export type { Fetch, RetryOptions, TransportOptions } from "./client/transport.js";
+export type { Fetch } from "./client/exchange.js";
+export type { RetryOptions, TransportOptions } from "./client/transport.js";
 export type {
   CallbackBody,
   CaseBody,

@@ -1,17 +1,15 @@
 /**
- * Lets the changes of a busy client share requests (`POST /batch`). It stands in for `fetch`, so each change keeps its own
- * answer, retries and deadline.
+ * Lets the changes of a busy client share requests (`POST /batch`). It stands below the retries, so each change keeps its own
+ * answer, attempts and deadline.
  */
-import type * as web from "./web.js";
-
-type Fetch = (input: string, init: web.RequestInit) => Promise<web.Response>;
+import { isOk, type Answer, type Exchange, type Sent } from "./exchange.js";
 
 interface Waiting {
   readonly url: string;
-  readonly init: RequestInit;
+  readonly sent: Sent;
   /** Its text in a batch. */
   readonly item: string;
-  readonly resolve: (response: Response | Promise<Response>) => void;
+  readonly resolve: (answer: Answer | Promise<Answer>) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -39,30 +37,30 @@ const joinable =
   /^(?:PUT|PATCH) (.+)(\/state\/[^/?]+(?:\?lease=[\d.]+)?)$|^POST (.+)(\/channel\/[^/?]+\/send)(?:\?wait=0)?$/;
 
 export class Batcher {
-  readonly #fetch: Fetch;
+  readonly #single: Exchange;
   readonly #groups = new Map<string, Group>();
   #underWay = 0;
   /** The service is of release 0.1.0, or a gateway does not know the route. */
   #isUnknown = false;
 
-  constructor(fetch: Fetch) {
-    this.#fetch = fetch;
+  constructor(single: Exchange) {
+    this.#single = single;
   }
 
-  readonly fetch: Fetch = async (url, init) => {
-    const [, endpoint, path] = joinable.exec(`${init.method} ${url}`)?.filter(Boolean) ?? [];
-    const { body } = init;
-    const { "request-id": id, ...headers } = (init.headers ?? {}) as Record<string, string>;
+  readonly exchange: Exchange = async (url, sent) => {
+    const [, endpoint, path] = joinable.exec(`${sent.method} ${url}`)?.filter(Boolean) ?? [];
+    const { body } = sent;
+    const { "request-id": id, ...headers } = sent.headers;
     const isPlain = !("if-match" in headers || "slct-lock" in headers);
-    if (this.#isUnknown || path === undefined || !isPlain || typeof body !== "string" || body.length > bodyLengthMax)
-      return this.#fetch(url, init);
+    if (this.#isUnknown || path === undefined || !isPlain || body === undefined || body.length > bodyLengthMax)
+      return this.#single(url, sent);
     this.#underWay += 1;
     try {
-      if (this.#underWay <= singleMax) return await this.#fetch(url, init);
-      const item = `${JSON.stringify({ Method: init.method, Path: path, RequestId: id }).slice(0, -1)},"Body":${body}}`;
-      return await new Promise<Response>((resolve, reject) => {
-        init.signal?.addEventListener("abort", () => reject(init.signal?.reason as Error));
-        this.#collect(`${endpoint}/batch`, headers, { url, init, item, resolve, reject });
+      if (this.#underWay <= singleMax) return await this.#single(url, sent);
+      const item = `${JSON.stringify({ Method: sent.method, Path: path, RequestId: id }).slice(0, -1)},"Body":${body}}`;
+      return await new Promise<Answer>((resolve, reject) => {
+        sent.signal.addEventListener("abort", () => reject(sent.signal.reason as Error));
+        this.#collect(`${endpoint}/batch`, headers, { url, sent, item, resolve, reject });
       });
     } finally {
       this.#underWay -= 1;
@@ -84,25 +82,24 @@ export class Batcher {
   }
 
   async #send({ url, headers, waiting: all }: Group): Promise<void> {
-    const waiting = all.filter(({ init }) => init.signal?.aborted !== true);
-    const sendEach = () => waiting.forEach((one) => one.resolve(this.#fetch(one.url, one.init)));
+    const waiting = all.filter(({ sent }) => !sent.signal.aborted);
+    const sendEach = () => waiting.forEach((one) => one.resolve(this.#single(one.url, one.sent)));
     if (waiting.length < 2) return sendEach();
     const unwanted = new AbortController();
     let wanted = waiting.length;
-    for (const { init } of waiting) init.signal?.addEventListener("abort", () => --wanted === 0 && unwanted.abort());
+    for (const { sent } of waiting) sent.signal.addEventListener("abort", () => --wanted === 0 && unwanted.abort());
     const body = `{"Requests":[${waiting.map(({ item }) => item).join()}]}`;
-    const response = await this.#fetch(url, { method: "POST", headers, body, signal: unwanted.signal });
-    const text = await response.text();
-    if ([403, 404, 405].includes(response.status)) this.#isUnknown = true;
+    const answer = await this.#single(url, { method: "POST", headers, body, signal: unwanted.signal });
+    if ([403, 404, 405].includes(answer.status)) this.#isUnknown = true;
     // One bad body refuses a whole batch. Each change has a Request-Id, so it can be repeated alone.
-    if (!response.ok) return sendEach();
-    const { Answers } = JSON.parse(text) as Answers;
+    if (!isOk(answer)) return sendEach();
+    const { Answers } = JSON.parse(answer.text) as Answers;
     if (Answers.length !== waiting.length) return sendEach();
     for (const [n, { Status: status, Index, Body }] of Answers.entries()) {
       const type = status < 400 ? "application/json" : "application/problem+json";
       const later = [429, 503].includes(status) && { "retry-after": "1" };
       const own = { "content-type": type, "slct-index": `${Index}`, ...later };
-      waiting[n]?.resolve(new Response(JSON.stringify(Body), { status, headers: own }));
+      waiting[n]?.resolve({ status, headers: new Map(Object.entries(own)), text: JSON.stringify(Body) });
     }
   }
 }

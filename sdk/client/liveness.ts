@@ -3,6 +3,7 @@
  * the others learns nothing new. Without this, a wait there would last to its end.
  */
 import { sleep, type Clock } from "./clock.js";
+import type { Head } from "./exchange.js";
 
 /** While requests wait, their node is asked this often. */
 const everyMs = 1000;
@@ -20,7 +21,7 @@ interface Watch {
 }
 
 /** Asks an endpoint something cheap. Every answer counts, also one of a balancer. */
-export type Ask = (endpoint: string, signal: AbortSignal) => Promise<Response>;
+export type Ask = (endpoint: string, signal: AbortSignal) => Promise<Head>;
 
 export class Liveness {
   readonly #endpoints: readonly string[];
@@ -136,8 +137,7 @@ export class Liveness {
 
   /** Whether the node is ready. One of release 0.1.0 does not say, and counts as ready. */
   async #probe(endpoint: string, signal: AbortSignal): Promise<boolean> {
-    const response = await this.#ask(endpoint, signal);
-    await response.body?.cancel();
-    return response.headers.get("slct-ready") !== "false";
+    const { headers } = await this.#ask(endpoint, signal);
+    return headers.get("slct-ready") !== "false";
   }
 }

@@ -3,14 +3,14 @@
  */
 import type { ProblemOut } from "../../api/answers.js";
 import { SlctError } from "./errors.js";
+import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
-import type * as web from "./web.js";
 
-export function refusal(endpoint: string, response: web.Response, text: string, namespace: Namespace): SlctError {
-  const { status } = response;
-  const after = retryAfterMsOf(response);
+export function refusal(endpoint: string, answer: Answer, namespace: Namespace): SlctError {
+  const { status, headers, text } = answer;
+  const after = retryAfterMsOf(answer);
   const retryAfter = after > 0 ? { retryAfterMs: after } : {};
-  const problem = response.headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
+  const problem = headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
   if (problem === undefined) {
     const details = { ...retryAfter, text: text.slice(0, 200) };
     const message = `${endpoint} gave an answer of status ${status} that is not the service's`;
@@ -20,7 +20,7 @@ export function refusal(endpoint: string, response: web.Response, text: string, 
 }
 
 /** `Retry-After` is a number of seconds or a date. */
-function retryAfterMsOf({ headers }: Response): number {
+function retryAfterMsOf({ headers }: Answer): number {
   const text = headers.get("retry-after") ?? "";
   if (/^\d+$/.test(text)) return Number(text) * 1000;
   // The clocks of both sides may differ, so the date of the answer counts.

@@ -4,7 +4,8 @@
 import { parseDuration } from "../../src/duration.js";
 import { durationMs, limitMs, type Duration } from "./duration.js";
 import type { SlctError } from "./errors.js";
-import type { Answer, Call, Transport } from "./transport.js";
+import type { Answer } from "./exchange.js";
+import type { Call, Transport } from "./transport.js";
 import type * as web from "./web.js";
 
 /** Options of every call. */

@@ -6,16 +6,24 @@
  */
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
+import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
 import { isSlctError, SlctError } from "./errors.js";
+import {
+  answerOf,
+  exchangeBy,
+  isOk,
+  type Answer,
+  type Exchange,
+  type Fetch,
+  type Head,
+  type Sent,
+} from "./exchange.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
 import type { Target } from "./target.js";
 import type * as web from "./web.js";
-
-/** The part of the global `fetch` that a client needs. */
-export type Fetch = (input: string, init: web.RequestInit) => Promise<web.Response>;
 
 /** When a client tries again, and when it gives up. */
 export interface RetryOptions {
@@ -32,7 +40,7 @@ export interface RetryOptions {
 export interface TransportOptions {
   /** Base URLs of nodes. Any node answers every request. */
   readonly endpoints: string | readonly string[];
-  /** Default: the global `fetch`. */
+  /** Default: the global `fetch`; on Node.js the dispatcher below it, unless the program has replaced `fetch`. */
   readonly fetch?: Fetch;
   /** Many changes at the same time share requests. Default: true, unless `fetch` is given. */
   readonly batch?: boolean;
@@ -72,16 +80,11 @@ export interface Call {
   readonly onUnknown?: ((error: SlctError) => void) | undefined;
 }
 
-export interface Answer {
-  readonly status: number;
-  readonly headers: web.Headers;
-  readonly text: string;
-}
-
-type Read<T> = (response: Response, endpoint: string) => Promise<T>;
+/** Gives what the caller wants, or the answer that refuses the request. */
+type Ask<T extends Head> = (url: string, sent: Sent) => Promise<T | Answer>;
 
 interface Attempt extends Call {
-  readonly init: RequestInit;
+  readonly init: Omit<Sent, "signal">;
   /** Time until the deadline of the call. */
   readonly leftMs: number;
   readonly isRepeated: boolean;
@@ -100,6 +103,7 @@ export class Transport {
   readonly namespace: Namespace;
   readonly #endpoints: Endpoints;
   readonly #fetch: Fetch;
+  readonly #exchange: Exchange;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: Required<RetryOptions>;
   readonly #isDirect: boolean;
@@ -115,15 +119,17 @@ export class Transport {
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
     this.#random = random;
-    const { fetch: single = (input, init) => fetch(input, init), batch = options.fetch === undefined } = options;
-    this.#fetch = batch ? new Batcher(single).fetch : single;
+    const { fetch: own, batch = own === undefined } = options;
+    const single = own ? exchangeBy(own) : globalExchange;
+    this.#fetch = (input, init) => (own ?? fetch)(input, init);
+    this.#exchange = batch ? new Batcher(single).exchange : single;
     const { token = variable("SLCT_TOKEN"), headers } = options;
     this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...headers };
-    this.#isDirect = options.fetch === undefined;
+    this.#isDirect = own === undefined;
     this.#retry = { ...defaults, ...options.retry };
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
-      this.#fetch(`${endpoint}/healthz`, { method: "GET", signal });
+      single(`${endpoint}/healthz`, { method: "GET", headers: {}, signal });
     const { inOrder } = this.#endpoints;
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
   }
@@ -140,22 +146,18 @@ export class Transport {
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
   send(call: Call): Promise<Answer> {
-    return this.#persist(call, async (response, endpoint) => {
-      const text = await response.text();
-      if (!response.ok) throw refusal(endpoint, response, text, this.namespace);
-      return { status: response.status, headers: response.headers, text };
-    });
+    return this.#persist(call, this.#exchange);
   }
 
   /** Gives the response itself, to be read as a stream. Reading ends when `call.signal` aborts. */
   open(call: Call): Promise<web.Response> {
-    return this.#persist(call, async (response, endpoint) => {
-      if (!response.ok) throw refusal(endpoint, response, await response.text(), this.namespace);
-      return response;
+    return this.#persist<Response>(call, async (url, sent) => {
+      const response = await this.#fetch(url, sent);
+      return response.ok ? response : answerOf(response);
     });
   }
 
-  async #persist<T>(local: Call, read: Read<T>): Promise<T> {
+  async #persist<T extends Head>(local: Call, ask: Ask<T>): Promise<T> {
     const call = this.namespace.request(local);
     const { clock } = this;
     const init = this.#init(call);
@@ -167,7 +169,7 @@ export class Transport {
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
       const attempt = { ...call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
-      const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, read);
+      const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, ask);
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
       if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
@@ -182,7 +184,7 @@ export class Transport {
     }
   }
 
-  async #attempt<T>(endpoint: string, call: Attempt, read: Read<T>): Promise<T | Retryable> {
+  async #attempt<T extends Head>(endpoint: string, call: Attempt, ask: Ask<T>): Promise<T | Retryable> {
     const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), call.leftMs);
     const controller = new AbortController();
     const abort = () => controller.abort(call.signal?.reason);
@@ -198,14 +200,14 @@ export class Transport {
     let kept = false;
     try {
       const url = `${endpoint}${call.path}${queryText(call.query)}`;
-      const response = await this.#fetch(url, Object.assign({}, call.init, { signal: controller.signal }));
-      this.#see(response);
-      const isServed = !retried.has(response.status);
+      const answer = await ask(url, Object.assign({}, call.init, { signal: controller.signal }));
+      this.#see(answer);
+      const isServed = !retried.has(answer.status);
       if (isServed) this.#liveness?.served(endpoint);
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
-      const answer = await read(response, endpoint);
-      kept = answer === response;
-      return answer;
+      if (!isOk(answer)) throw refusal(endpoint, answer as Answer, this.namespace);
+      kept = "body" in answer;
+      return answer as T;
     } catch (error) {
       if (error instanceof SlctError) {
         if (error.status === undefined || !retried.has(error.status)) throw error;
@@ -225,17 +227,17 @@ export class Transport {
   }
 
   /** @throws SlctError `bad_request` for what cannot be sent. Later, `fetch` would report it like a broken connection */
-  #init({ method, headers: given = {}, body }: Call): RequestInit {
+  #init({ method, headers: given = {}, body }: Call): Omit<Sent, "signal"> {
     const headers: Record<string, string> = {};
     for (const [name, value] of [...Object.entries(this.#headers), ...Object.entries(given)])
       if (value !== undefined) headers[name.toLowerCase()] = value;
     if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
     if (body !== undefined) headers["content-type"] = "application/json";
     try {
-      new Headers(headers);
       return {
         method,
-        headers,
+        // This also removes white space around values, such as the line end of a token.
+        headers: Object.fromEntries(new Headers(headers)),
         ...(body !== undefined && { body: typeof body === "string" ? body : JSON.stringify(body) }),
       };
     } catch (cause) {
@@ -243,8 +245,8 @@ export class Transport {
     }
   }
 
-  #see(response: Response): void {
-    const index = Number(response.headers.get("slct-index"));
+  #see({ headers }: Head): void {
+    const index = Number(headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
   }
 }

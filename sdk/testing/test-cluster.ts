@@ -14,7 +14,7 @@ import { SlctError } from "../client/errors.js";
 import { eitherOf } from "../client/signals.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { cancelSelect } from "../client/process-data.js";
-import type { Fetch } from "../client/transport.js";
+import type { Fetch } from "../client/exchange.js";
 import { never } from "../process/step.js";
 import type { WorkerOptions } from "../worker/options.js";
 import { worker, type Worker } from "../worker/worker.js";

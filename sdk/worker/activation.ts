@@ -38,6 +38,9 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   return first ? holder.putBack(first) : new Activation(state, data, holder, runtime).run(data);
 }
 
+/** The default reason of an abort is a new error, with a stack that nobody reads. */
+const noLongerListening = new Error("no results are awaited");
+
 interface Running {
   readonly step: OpenStep;
   readonly controller: AbortController;
@@ -100,8 +103,8 @@ class Activation {
       }
     } finally {
       this.#stopListening();
-      const over = new SlctError("lock_error", `process ${ID} is no longer run here`);
-      for (const { controller } of this.#steps.values()) controller.abort(over);
+      for (const { controller } of this.#steps.values())
+        controller.abort(new SlctError("lock_error", `process ${ID} is no longer run here`));
       this.#outbox.release();
     }
   }
@@ -153,7 +156,7 @@ class Activation {
   #stopListening(): void {
     const listening = this.#listening;
     this.#listening = undefined;
-    listening?.abort();
+    listening?.abort(noLongerListening);
   }
 
   #begin({ step, attempt, lastDetails }: DueStep, execution: Execution): void {

@@ -1,0 +1,107 @@
+/**
+ * Does what the global `fetch` would do, with less CPU where that is the one of Node.js.
+ *
+ * That `fetch` spends most of its time on web streams, and leaves the network to the global dispatcher of undici. This
+ * file asks the same dispatcher, so proxies, certificates and tracers that a program has set up still apply.
+ */
+import { exchangeBy, type Answer, type Exchange, type Sent } from "./exchange.js";
+
+/** Version 1 of the interface, which later releases of undici keep under this key. */
+const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
+
+interface Dispatcher {
+  dispatch(request: Omit<Sent, "signal"> & { readonly origin: string; readonly path: string }, handler: Handler): void;
+}
+
+interface Handler {
+  onConnect(abort: (reason: unknown) => void): void;
+  /** Names and values take turns. Returning false would pause the answer. */
+  onHeaders(status: number, raw: readonly (Buffer | readonly Buffer[])[]): true;
+  onData(chunk: Buffer): true;
+  onComplete(): void;
+  onError(error: Error): void;
+}
+
+interface Received {
+  readonly status: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly bytes: Buffer;
+}
+
+/** Some gateways refuse requests without the first two. */
+const usualHeaders = { "user-agent": "node", accept: "*/*", "accept-encoding": "gzip" } as const;
+/** `fetch` has rules of its own for these. */
+const specialHeaders = ["host", "accept-encoding"] as const;
+const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
+const utf8 = new TextDecoder();
+const byFetch = exchangeBy((url, init) => fetch(url, init));
+
+export const globalExchange: Exchange = async (url, sent) => {
+  const dispatcher = globalDispatcher();
+  if (dispatcher === undefined || specialHeaders.some((name) => name in sent.headers)) return byFetch(url, sent);
+  const received = await dispatch(dispatcher, new URL(url), sent);
+  // Nothing was applied, so the request can begin again.
+  return redirects.has(received.status) ? byFetch(url, sent) : decoded(received);
+};
+
+/** Undefined in other runtimes, and if the program has replaced `fetch`, for example to record requests. */
+function globalDispatcher(): Dispatcher | undefined {
+  const isOfNode = String(globalThis.fetch).includes("internal/deps/undici");
+  return isOfNode ? (globalThis as { [dispatcherKey]?: Dispatcher })[dispatcherKey] : undefined;
+}
+
+function dispatch(dispatcher: Dispatcher, url: URL, { method, headers, body, signal }: Sent): Promise<Received> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const answer = { status: 0, headers: new Map<string, string>() };
+    const chunks: Buffer[] = [];
+    let breakOff: ((reason: unknown) => void) | undefined;
+    const onAbort = () => {
+      reject(signal.reason as Error);
+      breakOff?.(signal.reason);
+    };
+    signal.addEventListener("abort", onAbort, { once: true });
+    const request = {
+      origin: url.origin,
+      path: url.pathname + url.search,
+      method,
+      ...(body !== undefined && { body }),
+    };
+    dispatcher.dispatch(Object.assign(request, { headers: Object.assign({}, usualHeaders, headers) }), {
+      onConnect(abort) {
+        breakOff = abort;
+        if (signal.aborted) abort(signal.reason);
+      },
+      // It is also called for interim answers, such as 103.
+      onHeaders(status, raw) {
+        Object.assign(answer, { status, headers: headersOf(raw) });
+        return true;
+      },
+      onData(chunk) {
+        chunks.push(chunk);
+        return true;
+      },
+      onComplete() {
+        signal.removeEventListener("abort", onAbort);
+        resolve(Object.assign(answer, { bytes: Buffer.concat(chunks) }));
+      },
+      onError(cause) {
+        signal.removeEventListener("abort", onAbort);
+        reject(new TypeError("fetch failed", { cause }));
+      },
+    });
+  });
+}
+
+function headersOf(raw: Parameters<Handler["onHeaders"]>[1]): Map<string, string> {
+  const headers = new Map<string, string>();
+  for (let at = 0; at < raw.length; at += 2) headers.set(String(raw[at]).toLowerCase(), String(raw[at + 1]));
+  return headers;
+}
+
+async function decoded({ status, headers, bytes }: Received): Promise<Answer> {
+  const isPacked = bytes.length > 0 && /^(x-)?gzip$/i.test(headers.get("content-encoding") ?? "");
+  if (!isPacked) return { status, headers, text: utf8.decode(bytes) };
+  const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+  return { status, headers, text: await new Response(unpacked).text() };
+}
