@@ -19,6 +19,7 @@ import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import { serveNode, StartError } from "../cluster/start.js";
 import { WorkerPool } from "../api/workers/pool.js";
 import type { Node } from "../cluster/node.js";
+import { Acceptors } from "./acceptors.js";
 import { createApi } from "./create-api.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { helpText } from "./help.js";
@@ -90,12 +91,15 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
 async function serve(node: Node, { api }: Config, options: ApiOptions): Promise<Listener & { readonly port: number }> {
   const drain = new Drain();
   const server = createApi(node, api, { ...options, drain });
+  const acceptors = new Acceptors(server, (err) =>
+    options.logger.warn({ event: "acceptors", err }, "new connections may wait for long while this node is busy"),
+  );
   server.listen(api.port, api.host);
   await once(server, "listening");
   return {
     port: (server.address() as AddressInfo).port,
     beginDrain: () => drain.begin(),
-    close: () => closeServer(server),
+    close: () => closeServer(server, acceptors),
   };
 }
 

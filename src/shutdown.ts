@@ -74,14 +74,15 @@ async function quietTurn(): Promise<void> {
 }
 
 /** {@link Listener.close} for a server in this process. */
-export async function closeServer(server: Server): Promise<void> {
+export async function closeServer(server: Server, acceptors?: Pick<Listener, "close">): Promise<void> {
   const closed = once(server, "close");
   await quietTurn();
   server.close();
+  const othersClosed = acceptors?.close();
   // The server does not close while a client keeps a connection for its next request.
   const sweeper = setInterval(() => server.closeIdleConnections(), sweepMs);
   const patience = setTimeout(() => server.closeAllConnections(), requestsMs);
-  await closed;
+  await Promise.all([closed, othersClosed]);
   clearInterval(sweeper);
   clearTimeout(patience);
 }
