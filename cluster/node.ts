@@ -64,6 +64,8 @@ export interface Node {
    * @throws SlctError `overloaded`, `no_leader`
    */
   pulse(worker: string, prefixes: readonly string[]): void | Promise<void>;
+  /** The connection of its last pulse was closed, so the worker has less time for the next one. @throws SlctError `no_leader` */
+  hangUp(worker: string): void | Promise<void>;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */

@@ -123,6 +123,10 @@ export class RestartingNode implements Node {
     this.#serving().requests.pulses.hear(worker, prefixes);
   }
 
+  hangUp(worker: string): void {
+    this.#serving().requests.pulses.onHangUp(worker);
+  }
+
   /** It knows a leader, has applied what is committed, and the cluster has its settings. */
   ready(): boolean {
     if (this.#closing || this.#replica === undefined || this.#replica.needsSnapshot) return false;

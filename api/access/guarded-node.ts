@@ -114,6 +114,11 @@ export class GuardedNode implements Node {
     return this.#node.pulse(worker, admin ? prefixes : write);
   }
 
+  /** It follows pulses, which were checked. */
+  hangUp(worker: string): ReturnType<Node["hangUp"]> {
+    return this.#node.hangUp(worker);
+  }
+
   // The routes of the following need a right of their own. Handlers also ask for the cluster version.
 
   cluster(): ReturnType<Node["cluster"]> {

@@ -18,6 +18,7 @@ import {
   waitMsOf,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
+import { watchHangUp } from "../hang-ups.js";
 import { listChunks } from "../wire/json-writer.js";
 import { present } from "../wire/present.js";
 import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
@@ -88,7 +89,11 @@ function namedWorkerOf(req: Exchange["req"]): string {
 
 /** A node that is not ready could not end the leases in time, so it sends the worker to another one. */
 export async function takePulse({ api, req }: Exchange): Promise<Reply> {
-  await api.node.pulse(namedWorkerOf(req), [""]);
+  const worker = namedWorkerOf(req);
+  await api.node.pulse(worker, [""]);
+  const hangUp = async () => api.node.hangUp(worker);
+  // A node that cannot take the news has no watches either.
+  watchHangUp(req.socket, worker, () => void hangUp().catch(() => undefined));
   if (api.drain.begun || !(await api.node.ready()))
     throw new SlctError(
       "no_leader",

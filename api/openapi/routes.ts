@@ -96,7 +96,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Leases" },
   },
   "POST /pulse": {
-    summary: "The worker is alive. Repeat it every second: after 3.5 s without, its leases end.",
+    summary:
+      "The worker is alive. Repeat it every second: after 3.5 s without, its leases end; after 2 s if it closes the connection of its pulses.",
     parameters: ["SlctWorker"],
     answers: { 200: "Alive" },
   },

@@ -39,6 +39,7 @@ export type NodeCalls = {
   cluster: () => WithIndex<Value<"cluster">>;
   change: (...args: Parameters<Node["change"]>) => WithIndex<Value<"change">>;
   pulse: (...args: Parameters<Node["pulse"]>) => WithIndex<void>;
+  hangUp: (worker: string) => WithIndex<void>;
   ready: () => WithIndex<boolean>;
   metrics: () => WithIndex<string>;
   backup: () => WithIndex<OpenBackup>;

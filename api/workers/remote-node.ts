@@ -92,6 +92,10 @@ export class RemoteNode implements Node {
     return this.#ask("pulse", [worker, prefixes]);
   }
 
+  hangUp(worker: string): Promise<void> {
+    return this.#ask("hangUp", [worker]);
+  }
+
   ready(): Promise<boolean> {
     return this.#ask("ready", []);
   }

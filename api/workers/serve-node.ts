@@ -38,6 +38,7 @@ export function serveNode(node: Node): ServedNode {
     cluster: () => told(node.cluster()),
     change: (_, request) => told(node.change(request)),
     pulse: async (_, worker, prefixes) => told(node.pulse(worker, prefixes)),
+    hangUp: async (_, worker) => told(node.hangUp(worker)),
     ready: () => told(node.ready()),
     metrics: () => told(node.metrics()),
     backup: () => told(backups.add(node.backup())),

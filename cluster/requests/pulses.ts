@@ -30,10 +30,14 @@ interface Watch {
   rounds: number;
   /** Another node has got one pulse since. That node may have read it late, and have given up its own watch for this one. */
   readonly isShared?: true;
+  /** The connection of its last pulse was closed. */
+  hasHungUp?: true;
 }
 
 const roundMs = 250;
 const silentRounds = 3500 / roundMs;
+/** One that is alive may have lost its connection to a proxy. Its next pulse can be late by almost a second. */
+const hungUpRounds = 2000 / roundMs;
 /** If a read takes longer, this node may be cut off, and the worker may send its pulses to another one. */
 const freshMsMax = 1000;
 /** Workers that one node watches. */
@@ -63,6 +67,11 @@ export class Pulses {
     if (!this.#isClosed) this.#watches.set(worker, { prefixes, rounds: 0 });
   }
 
+  onHangUp(worker: string): void {
+    const watch = this.#watches.get(worker);
+    if (watch && !watch.isShared) watch.hasHungUp = true;
+  }
+
   onHeardElsewhere(workers: readonly string[]): void {
     for (const worker of workers) {
       const watch = this.#watches.get(worker);
@@ -80,7 +89,8 @@ export class Pulses {
     if (this.#untold.size > 0) tell([...this.#untold]);
     this.#untold.clear();
     const silent = new Set<Watch>();
-    for (const watch of this.#watches.values()) if (++watch.rounds >= silentRounds) silent.add(watch);
+    for (const watch of this.#watches.values())
+      if (++watch.rounds >= (watch.hasHungUp ? hungUpRounds : silentRounds)) silent.add(watch);
     if (silent.size === 0 || this.#isEnding) return;
     this.#isEnding = true;
     void this.#endLeases(silent)

@@ -149,6 +149,7 @@ export class MemoryNode implements Node {
 
   /** Leases last for their whole time here. */
   pulse: Node["pulse"] = () => undefined;
+  hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
   metrics: Node["metrics"] = () => Promise.resolve("");
 

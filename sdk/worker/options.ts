@@ -11,7 +11,7 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
   readonly concurrency?: number;
   /**
    * How long a process stays locked when its worker has crashed, is blocked or is cut off. Then another worker gets it.
-   * Default: 30 s, but only 3.5 s after the last pulse. A worker with a lease of its own sends no pulses.
+   * Default: 30 s, but only 3.5 s after the last pulse, or 2 s after a crash. A worker with a lease of its own sends no pulses.
    */
   readonly lease?: Duration;
   /** How long a put-back waits for the next result. 0: not at all. Default 1 s. */

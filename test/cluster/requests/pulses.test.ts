@@ -50,6 +50,24 @@ test("a worker loses its leases 3.5 s after its last pulse", async () => {
   expect(world).toMatchObject({ told: ["w", "w"], errors: 0 });
 });
 
+test("or 2 s after it, if the connection of that pulse was closed", async () => {
+  const { pulses, after } = open();
+  expect(await after(500)).toEqual([]);
+  pulses.onHangUp("w");
+  expect(await after(1200)).toEqual([]);
+  expect(await after(300)).toEqual(["a/1", "b/1"]);
+});
+
+test.each<[string, (pulses: Pulses) => unknown]>([
+  ["a pulse after it", (pulses) => (pulses.onHangUp("w"), pulses.hear("w", [""]))],
+  ["a pulse elsewhere after it", (pulses) => (pulses.onHangUp("w"), pulses.onHeardElsewhere(["w"]))],
+  ["a pulse elsewhere before it", (pulses) => (pulses.onHeardElsewhere(["w"]), pulses.onHangUp("w"))],
+])("a closed connection means nothing with %s", async (_, happen) => {
+  const { pulses, after } = open();
+  happen(pulses);
+  expect(await after(3200)).toEqual([]);
+});
+
 test("also many, and those that its poll gets meanwhile", async () => {
   const { hold, after } = open();
   for (let n = 0; n < 250; n++) hold(`c/${n}`, "w");
