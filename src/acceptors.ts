@@ -32,7 +32,7 @@ export class Acceptors {
   constructor(server: Server, onError: (error: unknown) => void) {
     this.#server = server as Server & Inner;
     this.#onError = onError;
-    // On Windows a handle accepts several connections at once.
+    // The limit is that of libuv for Unix.
     if (process.platform !== "win32") server.on("connection", this.#count);
   }
 
@@ -57,7 +57,7 @@ export class Acceptors {
   #copy(): void {
     this.#server.off("connection", this.#count);
     try {
-      // Without variables: the helper needs neither secrets nor the loaders and tracers of NODE_OPTIONS.
+      // Only what Node.js may need to start: no secrets, and no loaders or tracers of NODE_OPTIONS.
       const env = { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] };
       const helper = spawn(process.execPath, ["-e", helperSource], {
         env,

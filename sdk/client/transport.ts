@@ -206,6 +206,7 @@ export class Transport {
       if (isServed) this.#liveness?.served(endpoint);
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
       if (!isOk(answer)) throw refusal(endpoint, answer as Answer, this.namespace);
+      // Only a `Response` has a body that is still to be read.
       kept = "body" in answer;
       return answer as T;
     } catch (error) {
