@@ -7,6 +7,10 @@ import { flagOf, options, variableOf, type OptionName } from "./options.js";
 
 const names = Object.keys(options) as OptionName[];
 
+function isRequired(option: Option<unknown>): boolean {
+  return option.default === undefined || option.isNeeded === true;
+}
+
 // ------------------------------------------------------------------------------------------------------------ pages
 
 /** The text of `--help`. */
@@ -15,7 +19,7 @@ export function helpText(): string {
     const option: Option<unknown> = options[name];
     return [
       `--${flagOf(name)}`,
-      option.default === undefined ? "(required)" : option.default || "(none)",
+      isRequired(option) ? "(required)" : option.default || "(none)",
       option.unit,
       // Links are for the page only.
       option.about.replace(/\[(.+?)\]\(.+?\)/g, "$1"),
@@ -36,7 +40,7 @@ export function helpText(): string {
 export function configurationPage(): string {
   const rows = names.map((name) => {
     const option: Option<unknown> = options[name];
-    const value = option.default === undefined ? "required" : option.default === "" ? "none" : `\`${option.default}\``;
+    const value = isRequired(option) ? "required" : option.default === "" ? "none" : `\`${option.default}\``;
     return `| \`--${flagOf(name)}\` | \`${variableOf(name)}\` | ${value} | ${option.unit} | ${option.about} |`;
   });
   return [

@@ -9,6 +9,8 @@ export interface Option<T> {
   readonly read: (text: string) => T;
   /** The default as text. If absent, the option is required. */
   readonly default?: string;
+  /** It has a default, and yet a node with all other defaults needs it. */
+  readonly isNeeded?: true;
   /** Unit or format, for the table of options. */
   readonly unit: string;
   /** The flag may be written without a value, which means `yes`. */
@@ -107,6 +109,7 @@ export function flag(about: string): Option<boolean> {
 export function list<T>(declared: {
   item: (text: string) => T;
   default: string;
+  isNeeded?: true;
   unit: string;
   about: string;
 }): Option<readonly T[]> {

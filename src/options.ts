@@ -213,9 +213,10 @@ export const options = {
   callbackSecrets: list({
     item: secret,
     default: "",
+    isNeeded: true,
     unit: "whsec_<base64>, …",
     about:
-      "keys that sign callbacks, the current one first. Use the environment variable: flags are visible in the list of processes",
+      "keys that sign callbacks, the current one first; not needed with `--callback-slots 0` or a file. Use the environment variable: flags are visible in the list of processes",
   }),
   callbackSecretsFile: path({ about: "file with these keys, instead of the variable" }),
   callbackBackoffMs: integer("ms", {

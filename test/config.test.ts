@@ -224,6 +224,15 @@ describe("pages", () => {
     expect(help).toMatch(/^--election-timeout-ms +600 +ms /m);
   });
 
+  test("W20 the flags that --help calls required are enough, and each is needed", () => {
+    const flags = required.filter((word) => word.startsWith("--"));
+    expect(helpText().match(/^\S+(?= +\(required\))/gm)).toEqual(flags);
+    expect(problemsOf(required)).toEqual([]);
+    for (const flag of flags) {
+      expect(problemsOf(required.toSpliced(required.indexOf(flag), 2))).toEqual([expect.stringContaining(flag)]);
+    }
+  });
+
   test("docs/configuration.md is up to date (REWRITE=1 rewrites it)", () => {
     const file = join(import.meta.dirname, "..", configurationFile);
     if (process.env["REWRITE"] === "1") writeFileSync(file, configurationPage());
