@@ -8,7 +8,7 @@ import { Cron } from "croner";
 import { otherwise, type Client, type Duration, type Json } from "./client.js";
 import { durationMs, isLimit } from "./client/duration.js";
 import { Failure, unless } from "./client/errors.js";
-import { toJson } from "./client/json.js";
+import { copyOfInput, inputOf, storedInput, type StoredInput } from "./client/input.js";
 import { processId } from "./client/names.js";
 import type { ProcessRef } from "./client/process-data.js";
 import type { ProcessContext } from "./process/context.js";
@@ -64,9 +64,8 @@ export interface Schedules {
 /** The process to start, as JSON. */
 type Target = Pick<ProcessRef<Json, unknown>, "name" | "version" | "task" | "within" | "timeout" | "priority">;
 
-interface Plan {
+interface Plan extends StoredInput {
   readonly process: Target;
-  readonly input: Json;
   readonly times: Timetable;
 }
 
@@ -187,7 +186,8 @@ function runKey(name: string, at: number, trigger?: string): string {
 
 /** Starts a run, unless the rule for overlaps forbids it. */
 async function begin(o: Schedule, id: string): Promise<string | undefined> {
-  const { process: run, input, times } = planOf(o);
+  const { process: run, times } = planOf(o);
+  const input = inputOf(planOf(o)) as Json;
   const { overlap = "skip" } = times;
   const { last, before } = o.state;
   const isBusy = overlap !== "allow" && last !== undefined && (await runs(o, last));
@@ -249,8 +249,8 @@ export function schedules(client: Client): Schedules {
       for (const one of [target, queued]) processId(one.name, runKey(name, 0, crypto.randomUUID()));
       if ((target as { readonly to?: unknown }).to) throw new TypeError("A schedule starts processes, not messages.");
       const run = { name: target.name, version, task, within, priority, ...(isLimit(timeout) && { timeout }) };
-      const given = toJson(wrap === undefined ? input : wrap(input), "the input of a schedule");
-      await tell(schedule.of(name).set, { process: run, input: given, times });
+      const given = copyOfInput(wrap === undefined ? input : wrap(input), "the input of a schedule");
+      await tell(schedule.of(name).set, { process: run, ...storedInput(given), times });
     },
     pause: async (name) => void (await tell(schedule.of(name).pause)),
     resume: async (name) => void (await tell(schedule.of(name).resume)),

@@ -134,7 +134,7 @@ function channelRecords(requester: Requester) {
 
     /** Closes a channel. Current and later receivers get `value`. @throws SlctError `closed` if it is closed already */
     async closeChannel<E>(chan: ChannelLike<never, unknown, E>, value?: EndOf<E>, options: MutationOptions = {}) {
-      const body = value === undefined ? {} : { Value: value };
+      const body = value === undefined ? {} : { Value: toJson(value, "the value of a close") };
       return requester.call<ChannelOut>("POST", `${channelPath(chan)}/close`, options, { body });
     },
 

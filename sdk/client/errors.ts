@@ -6,7 +6,7 @@
  */
 import type { Json, ProblemOut } from "../../api/answers.js";
 import { joinCopies } from "./copies.js";
-import { Excerpt, wellFormed, type Fields } from "./excerpt.js";
+import { detailsOf, Excerpt, wellFormed, type Fields } from "./excerpt.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =
@@ -173,15 +173,9 @@ function textOf(thrown: object, { errors, ...fields }: Fields): string {
   return thrown instanceof Error ? "" : JSON.stringify(fields);
 }
 
-/** An error must not be lost because of its details. */
 function written(details: unknown): Json | undefined {
-  if (typeof details === "object" && details !== null && Object.keys(details).length === 0) return undefined;
-  try {
-    const text = JSON.stringify(details) as string | undefined;
-    return text === undefined ? undefined : (JSON.parse(text) as Json);
-  } catch (error) {
-    return `no JSON: ${(error as Error).message}`;
-  }
+  const json = detailsOf(details);
+  return typeof json === "object" && json !== null && Object.keys(json).length === 0 ? undefined : json;
 }
 
 /** Accepts any value, because a promise may be rejected by hand, for example with curl. */

@@ -35,8 +35,7 @@ export class Excerpt {
     if (value === null || typeof value === "boolean") return value;
     if (typeof value === "string") return this.text(value);
     if (typeof value === "bigint") return this.text(String(value));
-    // The service refuses integers that are not exact.
-    if (typeof value === "number") return Number.isInteger(value) && !Number.isSafeInteger(value) ? `${value}` : value;
+    if (typeof value === "number") return isUnsafe(value) ? `${value}` : value;
     if (typeof value !== "object" || depthLeft === 0) return undefined;
     if (value instanceof Error) return { message: this.text(value.message), ...this.fields(value, 0) };
     if ("toJSON" in value) return this.value((value as { toJSON: () => unknown }).toJSON(), depthLeft - 1);
@@ -57,6 +56,34 @@ export class Excerpt {
       return undefined;
     }
   }
+}
+
+/** Levels of details. The service takes 64, and an error may be the cause of a cause. */
+const detailsDepthMax = 48;
+
+/** The details of an error, which must not be lost because of them: whole if that is possible, otherwise in short. */
+export function detailsOf(details: unknown): Json | undefined {
+  try {
+    const text = JSON.stringify(details, (_, value: unknown): unknown => {
+      if (value instanceof Map || value instanceof Set) return [...value];
+      return typeof value === "bigint" || isUnsafe(value) ? `${value}` : value;
+    }) as string | undefined;
+    const json = text === undefined ? undefined : (JSON.parse(text) as Json);
+    if (!isDeeper(json, detailsDepthMax)) return json;
+  } catch {
+    // It has a circle, or a getter that throws.
+  }
+  return new Excerpt().fields({ details }, 3)["details"];
+}
+
+function isDeeper(json: unknown, levels: number): boolean {
+  if (typeof json !== "object" || json === null) return false;
+  return levels === 0 || Object.values(json).some((member) => isDeeper(member, levels - 1));
+}
+
+/** The service refuses integers that are not exact. From 1e21 on they are written with an exponent. */
+export function isUnsafe(value: unknown): value is number {
+  return Number.isInteger(value) && !Number.isSafeInteger(value) && Math.abs(value as number) < 1e21;
 }
 
 /** The service refuses halves of characters. */

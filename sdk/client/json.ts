@@ -6,10 +6,13 @@
  */
 import type { Json } from "../../api/answers.js";
 import { SlctError } from "./errors.js";
+import { isUnsafe } from "./excerpt.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
-const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer] as const;
-type Code = "bad_request" | "not_durable";
+const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;
+export type Code = "bad_request" | "not_durable";
+/** The names and positions that lead to a part of a value. */
+export type Path = readonly (string | number)[];
 
 /** The service takes 64 levels in a request. A process needs some of them around its values. */
 const depthMax = 58;
@@ -41,7 +44,7 @@ export function toJson(value: unknown, what: string, code: Code = "bad_request")
  */
 export function toPlainJson(value: unknown, what: string): Json {
   const json = toJson(value, what, "not_durable");
-  checkPlain(json, what, depthMax);
+  checkPlain(json, what);
   return json;
 }
 
@@ -72,8 +75,24 @@ function toText(value: unknown, what: string, code: Code): string | undefined {
   }
 }
 
-function checkPlain(json: Json, what: string, depthLeft: number): void {
-  if (typeof json === "number" && Number.isInteger(json) && !Number.isSafeInteger(json) && Math.abs(json) < 1e21) {
+/** Visits the parts of `value` that have a `toJSON`. `value` must have passed {@link toJson}, so it has no circle. */
+export function eachConverted(
+  value: unknown,
+  visit: (part: object, path: Path) => void,
+  path: (string | number)[] = [],
+): void {
+  if (typeof value !== "object" || value === null) return;
+  if (typeof (value as { toJSON?: unknown }).toJSON === "function") return visit(value, path);
+  for (const [key, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+    path.push(key);
+    eachConverted(member, visit, path);
+    path.pop();
+  }
+}
+
+/** @throws SlctError `not_durable` for JSON that the service refuses */
+export function checkPlain(json: unknown, what: string, depthLeft = depthMax): void {
+  if (isUnsafe(json)) {
     const message = `${what} has the integer ${json}, beyond 2^53, where numbers are not exact: use a string`;
     throw new SlctError("not_durable", message);
   }

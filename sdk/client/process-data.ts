@@ -5,6 +5,7 @@ import type { Json, ResultOut } from "../../api/answers.js";
 import type { StandardSchema } from "./channel.js";
 import type { Duration } from "./duration.js";
 import type { WrittenError } from "./errors.js";
+import type { StoredInput } from "./input.js";
 import type { Stored } from "./json.js";
 
 /**
@@ -110,7 +111,7 @@ export interface StepRetry {
   readonly details?: Json;
 }
 
-export interface RunningData {
+export interface RunningData extends StoredInput {
   readonly slct: (typeof layouts)[keyof typeof layouts];
   readonly process: string;
   readonly version: string;
@@ -123,11 +124,10 @@ export interface RunningData {
   readonly task?: true;
   /** IDs of the objects that wait for this process, the first caller first. */
   readonly callers?: readonly string[];
-  readonly input: Json;
-  /** The input is `undefined`, for which JSON has null. */
-  readonly none?: true | undefined;
   /** The input is as code has given it. {@link ingress} checks its own, and SDKs before 0.2 do not write it. */
   readonly raw?: true;
+  /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
+  readonly refusedValue?: true;
   /** How many times the process has been put back. */
   readonly turn: number;
   readonly journal: readonly JournalEntry[];

@@ -9,6 +9,7 @@ import { isSlctError, readError, SlctError, unless, writeError } from "./errors.
 import { fingerprint } from "./fingerprint.js";
 import { hasEnded, inboxCalls } from "./inboxes.js";
 import { intercept } from "./intercept.js";
+import { copyOfInput } from "./input.js";
 import { restore, store } from "./json.js";
 import { cancelChannel, heartbeatChannel, processId } from "./names.js";
 import { bugReason, isProcessData } from "./process-data.js";
@@ -109,7 +110,7 @@ function starts(access: Access) {
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
     const data = {
-      ...newData(process, newSeed(), restore(store(input, "the input of a process"))),
+      ...newData(process, newSeed(), copyOfInput(input)),
       ...(request !== undefined && { request }),
     };
     const headers = { ...options.headers };

@@ -1,12 +1,12 @@
 /**
  * New processes, as clients and other processes start them.
  */
-import type { Json } from "../../api/answers.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "../../api/requests.js";
 import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
+import { storedInput } from "./input.js";
 import { cancelChannel, ownChannels } from "./names.js";
 import { cancelSelect, layouts, startSelect } from "./process-data.js";
 import type { ProcessHeaders, ProcessRef, RunningData } from "./process-data.js";
@@ -46,10 +46,10 @@ export interface Recipient {
 /** A process that may be a message. `isChecked`: its input has been made by its schema. */
 export type MessageRef = ProcessRef<never, unknown> & { readonly to?: Recipient; readonly isChecked?: true };
 
-export function newData(ref: MessageRef, seed: string, given: Json | undefined): RunningData {
+/** @param given made by `copyOfInput` */
+export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
   const { name, version, wrap, task, isChecked } = ref;
-  const input = wrap === undefined ? given : wrap(given as never);
-  const stored = input === undefined ? ({ input: null, none: true } as const) : { input };
+  const stored = storedInput(wrap === undefined ? given : wrap(given as never));
   const head = { slct: layouts.whole, process: name, version, seed, ...(task && { task }) };
   return { ...head, ...stored, ...(!isChecked && { raw: true }), turn: 0, journal: [] };
 }

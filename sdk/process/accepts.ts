@@ -4,6 +4,7 @@
 import type { Json } from "../../api/answers.js";
 import { checked, type StandardSchema } from "../client/channel.js";
 import { Failure, isSlctError } from "../client/errors.js";
+import { copyOfInput } from "../client/input.js";
 
 /** What the caller of a handler gives. */
 export type HandlerInput<H> = H extends (context: never, ...rest: [infer Input, ...never[]]) => unknown ? Input : null;
@@ -17,7 +18,7 @@ export interface Accepting {
 
 /**
  * Adds a schema for the input to a process, or to a handler of a service or object. {@link ingress} gives the handler what
- * the schema makes of a request, which must be JSON. Callers in code give what the handler gets: the worker checks it and
+ * the schema makes of a request, which must be JSON or dates. Callers in code give what the handler gets: the worker checks it and
  * changes nothing. In an object, write down the type of the context: `accepts(count, (o: ObjectContext<number>, n) => …)`.
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
@@ -37,11 +38,11 @@ export function accepts<Context, Input, Output>(
  */
 export async function checkInput(schema: StandardSchema, input: unknown): Promise<void> {
   try {
-    await checked(schema, structuredClone(input), { what: "the input" });
+    await checked(schema, copyOfInput(input), { what: "the input" });
   } catch (error) {
     if (!isSlctError(error, "invalid_value")) throw error;
     const issues = error.details["Issues"] as readonly { readonly Path: readonly string[] }[];
-    const text = issues.reduce((value, { Path }) => withText(value, Path), structuredClone(input));
+    const text = issues.reduce((value, { Path }) => withText(value, Path), copyOfInput(input));
     const made = await schema["~standard"].validate(text);
     if (made.issues === undefined && JSON.stringify(made.value) === JSON.stringify(input)) return;
     throw new Failure(error.message, { code: error.code, details: error.details as { readonly Issues: Json } });
@@ -50,7 +51,7 @@ export async function checkInput(schema: StandardSchema, input: unknown): Promis
 
 /** `value` with text in place of what is at the path. */
 function withText(value: unknown, [key, ...rest]: readonly string[]): unknown {
-  if (key === undefined) return String(value);
+  if (key === undefined) return value instanceof Date ? value.toJSON() : String(value);
   if (typeof value !== "object" || value === null) return value;
   return Object.assign(value, { [key]: withText((value as Readonly<Record<string, unknown>>)[key], rest) });
 }

@@ -6,8 +6,8 @@
  */
 import type { Json } from "../../api/answers.js";
 import { Failure, SlctError, writeError, type WrittenError } from "../client/errors.js";
+import { inputOf } from "../client/input.js";
 import { intercept } from "../client/intercept.js";
-import { restore, store } from "../client/json.js";
 import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../client/process-data.js";
 import { checkInput } from "./accepts.js";
 import { bugOf, isOutcome } from "./bug.js";
@@ -24,7 +24,7 @@ import type { Records } from "./records.js";
 import type { ExecutionOptions } from "./settings.js";
 
 export class Code {
-  readonly program = new Program();
+  readonly program: Program;
   readonly operations: Operations;
   readonly #options: ExecutionOptions;
   readonly #driver: Driver;
@@ -33,15 +33,15 @@ export class Code {
 
   constructor(options: ExecutionOptions, records: Records) {
     const { id, warn, refused = new Map() } = options;
-    const { program } = this;
+    const program = (this.program = new Program(options));
     this.#options = options;
-    program.setHeaders(options.data.headers);
-    program.hasState = options.hasState;
-    program.interceptors = options.interceptors ?? [];
     this.#driver = new Driver({
       ...options,
       onBroken: (error) => void this.break(error),
-      afterTurn: () => program.warnOfUnused((message) => warn(`process ${id}: ${message}`)),
+      afterTurn: () => {
+        program.warnOfUnused((message) => warn(`process ${id}: ${message}`));
+        this.#checkVars();
+      },
       awaitsOther: () =>
         program.isLaunched && !program.isOver && program.phase !== "stopping" && this.operations.open.size === 0,
     });
@@ -110,7 +110,7 @@ export class Code {
 
   async #run(main: Thread, run: () => PromiseLike<unknown>): Promise<void> {
     try {
-      this.#end(store(await run(), "the result of the process", "not_durable"));
+      this.#end(this.program.values.stored(await run(), "the result of the process"));
     } catch (error) {
       // What the function has left behind, for example in Promise.all, does not know what the function knew.
       main.knowsOfEnd = false;
@@ -161,7 +161,7 @@ export class Code {
   #launch(): void {
     const { program, operations } = this;
     const main = newScope("", program.cancellation.newThread());
-    const { input: value, none, raw = false } = this.#options.data;
+    const { raw = false } = this.#options.data;
     const p = makeContext(main, {
       ...this.#options,
       startedAt: this.#nowMs,
@@ -170,7 +170,7 @@ export class Code {
       ask: (label) => this.#ask(label),
       now: () => this.#nowMs,
     });
-    const input = structuredClone(restore({ value, none })) as never;
+    const input = inputOf(this.#options.data) as never;
     program.isLaunched = true;
     program.isRaw = raw;
     const { id, process } = this.#options;
@@ -195,6 +195,17 @@ export class Code {
         : new Failure(text, { code: "cancelled", details: data });
     this.operations.interrupt(program.cancellation, failure, kept);
     if (!program.isLaunched) this.#end({ error: writeError(failure) });
+  }
+
+  /** An object checks its variables itself, and fails only the message. */
+  #checkVars(): void {
+    const { program } = this;
+    if (program.isReplay || program.broken || isPlumbing(this.#options.process)) return;
+    try {
+      program.values.checkVars(program.vars);
+    } catch (cause) {
+      this.break(new SlctError("not_durable", `${(cause as Error).message} (found ${this.#driver.last})`, { cause }));
+    }
   }
 
   #ask(label: string): void {

@@ -51,13 +51,13 @@ export function composeCommit(parts: Parts): Commit {
   const journal = records.journal.change;
   const selects = operations.newSelects();
   const checked = checkCalls([...records.effects.values()], selects);
-  const isSame = textOf(program.vars) === JSON.stringify(vars);
+  const text = textOf(program.vars);
   const common = {
     mustEnd: process.mustEnd === true || (process.eager === true && turns > 0),
     ...("refused" in checked ? { effects: [], circle: checked } : { effects: checked }),
     published: parts.outgoing.published,
     disown: [...records.disowned],
-    ...(!isSame && { vars: structuredClone(program.vars) }),
+    ...(text !== JSON.stringify(vars) && { vars: JSON.parse(text) as Vars }),
   };
   if (program.outcome !== undefined) {
     const run = program.hasFailed ? failedRun(parts) : undefined;
@@ -94,7 +94,7 @@ function headOf({ process: { name, version }, data: { request } }: Parts) {
 
 function runningData(parts: Parts): RunningData {
   const { records, program, outgoing } = parts;
-  const { seed, task, callers, input, none, timeoutMs, retried } = parts.data;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried } = parts.data;
   const isExtended = (timeoutMs ?? retried) !== undefined || records.journal.entries.some((entry) => "keyed" in entry);
   return {
     slct: records.journal.isApart ? layouts.apart : isExtended ? layouts.extended : layouts.whole,
@@ -104,6 +104,8 @@ function runningData(parts: Parts): RunningData {
     ...(callers && { callers }),
     input,
     ...(none && { none }),
+    ...(dates && { dates }),
+    ...(program.values.hasRefused && { refusedValue: true }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
     ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),

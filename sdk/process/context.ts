@@ -239,7 +239,10 @@ export interface ProcessContext {
    * Runs `body` until it returns `p.done(value)`. Only the returned value is kept from one iteration to the next, so
    * the journal does not grow with the number of iterations. `body` must use the `p` that it gets.
    */
-  loop<Carry, R = void>(carry: Carry, body: (carry: Carry, p: LoopContext) => Promise<Carry | LoopDone<R>>): Promise<R>;
+  loop<Carry, R = void>(
+    carry: Carry,
+    body: (carry: Carry, p: LoopContext) => PromiseLike<Carry | LoopDone<R>>,
+  ): Promise<R>;
 
   /** Log time of the last event that the process received, unix ms. It stands still while code runs. */
   now(): number;

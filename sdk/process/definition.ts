@@ -51,7 +51,7 @@ export function isPlumbing({ mustEnd, eager }: AnyProcess): boolean {
 
 /**
  * Defines a durable process: after a crash it continues on another worker. `run` may wait and act only through `p`.
- * Input and result are JSON.
+ * Input and result are JSON; the input may have dates too.
  * ```ts
  * const greet = process("greet", { version: 1 }, async (p, name: string) => {
  *   await p.sleep("1m");

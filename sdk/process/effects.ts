@@ -9,7 +9,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../client/duration.js";
 import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
 import { fingerprint } from "../client/fingerprint.js";
-import { restore, store, toPlainJson, type Stored } from "../client/json.js";
+import { restore, type Stored } from "../client/json.js";
 import { cancelChannel, ownChannels, processId, resultChannel } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
 import { newData, newSpawn, type MessageRef } from "../client/start.js";
@@ -38,7 +38,7 @@ function begin<Input, Output>(
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? secret(seed, "child", inRound(op, round)), before);
   const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", inRound(op, retried?.keys));
-  const own = restore(store(input, "the input of a process", "not_durable"));
+  const own = program.values.input(input, process.to !== undefined);
   const headers = { ...program.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
   const spawn = newSpawn(process, "", newData(process, "", own), { ...options, headers });
@@ -148,9 +148,9 @@ export function unlessClosed(close: () => void): void {
   }
 }
 
-function close(scope: Scope, { operations }: Host, chan: ChannelLike<never, unknown>, value?: unknown): void {
+function close(scope: Scope, { operations, program }: Host, chan: ChannelLike<never, unknown>, value?: unknown): void {
   const Chan = named(chan);
-  const Value = value === undefined ? {} : { Value: toPlainJson(value, "the value of a close") };
+  const Value = value === undefined ? {} : { Value: program.values.plain(value, "the value of a close") };
   operations.effect(scope, `close ${Chan}`, () => ({ kind: "close", close: { Chan, ...Value } }));
 }
 

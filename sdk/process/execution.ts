@@ -6,6 +6,7 @@
  */
 import type { ResultOut } from "../../api/answers.js";
 import type { WrittenError } from "../client/errors.js";
+import { inputOf } from "../client/input.js";
 import { isInboxOf } from "../client/names.js";
 import { cancelSelect, prioritySelect, startSelect } from "../client/process-data.js";
 import type { JournalEntry, RunningData } from "../client/process-data.js";
@@ -70,7 +71,7 @@ export class Execution {
 
   /** The activity and its input, if the process is a task. */
   get task(): { readonly activity: string; readonly input: unknown } | undefined {
-    return this.#options.process.task && (this.#options.data.input as { activity: string; input: null });
+    return this.#options.process.task && (inputOf(this.#options.data) as { activity: string; input: null });
   }
 
   /** The same for every attempt of a step, and different for all other steps of all processes. */
@@ -174,15 +175,27 @@ export class Execution {
    * now gets this refusal where it asked for the effect. Steps that have ended do not run again. If no effect matches,
    * the process fails, or an object its message.
    */
-  async rewind(isRefused: (effect: Effect) => boolean, error: WrittenError): Promise<Execution> {
+  rewind(isRefused: (effect: Effect) => boolean, error: WrittenError): Promise<Execution> {
     const refused = new Map(this.#options.refused);
     // If several effects match, the last one is blamed. If it was another one, the next put-back is refused too.
     const [op] = [...this.#records.effects].findLast(([, effect]) => isRefused(effect)) ?? [];
     if (op !== undefined) refused.set(op, error);
+    return this.#again(refused, op === undefined ? error : undefined);
+  }
+
+  /** As {@link rewind}, with an error in place of the result of a step. Undefined unless it has just ended with one. */
+  failStep(op: string, error: WrittenError): Promise<Execution> | undefined {
+    const entry = this.#ended.get(op);
+    if (entry === undefined || "error" in entry) return undefined;
+    this.#ended.set(op, { op, is: entry.is, error });
+    return this.#again(this.#options.refused);
+  }
+
+  async #again(refused: ExecutionOptions["refused"] = new Map(), error?: WrittenError): Promise<Execution> {
     const data = this.rescued ?? this.#stored.data;
     const again = await Execution.open({ ...this.#options, ...this.#stored, data, refused, migrating: undefined });
     again.program.attempt = this.program.attempt;
-    if (op === undefined) await again.#code.refuse(error);
+    if (error) await again.#code.refuse(error);
     await again.deliver(this.#results);
     return again;
   }

@@ -6,7 +6,6 @@ import { recv } from "../client/cases.js";
 import { validate } from "../client/channel.js";
 import { SlctError } from "../client/errors.js";
 import { delivery, hasEnded, lettersMax, topicName, type Letter } from "../client/inboxes.js";
-import { toPlainJson } from "../client/json.js";
 import { inboxChannel } from "../client/names.js";
 import { storedHeaders } from "../client/start.js";
 import type { ProcessContext } from "./context.js";
@@ -31,7 +30,7 @@ export function inboxes(scope: Scope, host: Host): Pick<ProcessContext, "inbox" 
     },
     tell: async (to, topic, given) => {
       const Chan = inboxChannel(to, topicName(topic));
-      const value = toPlainJson(given, "a message");
+      const value = program.values.plain(given, "a message");
       synchronous(validate(topic, value), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
       operations.effect(scope, `make ${Chan}`, () => ({ kind: "make", make }));

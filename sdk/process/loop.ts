@@ -1,7 +1,7 @@
 /**
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
-import { restore, store } from "../client/json.js";
+import { restore } from "../client/json.js";
 import type { FailedIteration, JournalEntry, LoopFrame } from "../client/process-data.js";
 import { readLoopError, writeLoopError } from "./bug.js";
 import type { LoopDone } from "./context.js";
@@ -55,7 +55,7 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
       throw readLoopError(error, thrown);
     }
     if (isLoopDone<R>(next)) {
-      const value = store(next.value, "what a loop ends with", "not_durable");
+      const value = program.values.stored(next.value, "what a loop ends with");
       end(iteration, { op, is: label, ...value });
       return restore(value) as R;
     }
@@ -76,7 +76,7 @@ function failedIteration(loop: string, { path }: Scope, { operations, program }:
 function frameOf(n: number, next: unknown, { thread }: Scope, { program }: Host): LoopFrame {
   const kept = { ...program.vars };
   const vars = Object.keys(kept).length > 0 && { vars: kept };
-  const { value: carry, ...none } = store(next, "the carry of a loop", "not_durable");
+  const { value: carry, ...none } = program.values.stored(next, "the carry of a loop");
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
   return { n, carry, ...none, ...vars, ...(thread.cancellation.signal.aborted && { cancelled }) };
 }

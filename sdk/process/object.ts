@@ -7,8 +7,8 @@
  */
 import type { Json } from "../../api/answers.js";
 import { Failure, isSlctError, readError, SlctError } from "../client/errors.js";
+import { inputOf, storedInput, type StoredInput } from "../client/input.js";
 import { intercept } from "../client/intercept.js";
-import { toJson } from "../client/json.js";
 import { checkProcessName, inboxChannel, processId } from "../client/names.js";
 import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/process-data.js";
 import { newData, storedHeaders, type Recipient } from "../client/start.js";
@@ -55,7 +55,8 @@ interface Message {
   readonly input: Json;
 }
 
-interface Delivered extends Omit<Message, "key"> {
+interface Delivered extends Partial<StoredInput> {
+  readonly handler: string;
   /** ID of the promise that gets the answer. */
   readonly reply: string;
   /** The version that the sender knows. */
@@ -100,7 +101,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     try {
       const { isRaw: raw } = (p as OwnContext).program;
       const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
-      await p.send<Delivered>(inboxChannel(id), { handler, input, reply: answer.id, version, ...more });
+      await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: answer.id, version, ...more });
     } catch (error) {
       if (isSlctError(error, "closed")) throw new Failure(`object ${id} has ended`, { code: "ended" });
       throw error;
@@ -111,14 +112,15 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   const { version } = messages;
   /** The first turn of a message. It leaves the input to the select. */
   const send: Recipient["send"] = (id, data) => {
-    const { key, handler, input } = data.input as unknown as Message;
+    const { key, handler, input } = inputOf(data) as Message;
     const { seed, callers = [], raw } = data;
     const object = processId(name, key);
     const begun = { op: startSelect, is: startSelect, at: 0, case: 0 };
     const journal = [begun, { op: "1", is: `spawn ${name}`, did: true as const }];
-    const Data: Delivered = { handler, input, reply: promiseId(id, seed, "2"), version, callers, ...(raw && { raw }) };
+    const reply = promiseId(id, seed, "2");
+    const Data: Delivered = { handler, ...sent(input), reply, version, callers, ...(raw && { raw }) };
     return {
-      data: { ...data, input: { key, handler }, turn: 1, journal },
+      data: { ...data, input: { key, handler }, dates: undefined, turn: 1, journal },
       select: {
         ID: "3",
         Cases: [{ Op: 2, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
@@ -142,6 +144,11 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
       return Object.fromEntries(refs) as unknown as Messages<H>;
     },
   };
+}
+
+/** A message leaves out an input that is `undefined`. */
+function sent(input: unknown): Partial<StoredInput> {
+  return input === undefined ? {} : storedInput(input);
 }
 
 /**
@@ -173,7 +180,8 @@ async function receive<State>(
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
-  const { handler: name, input, reply, version = p.info.version, callers = [], raw = false } = message;
+  const { handler: name, reply, version = p.info.version, callers = [], raw = false } = message;
+  const input = inputOf(message);
   // A replay has those that were stored, with the changes of interceptors.
   if (!program.isReplay) program.setHeaders(message.headers);
   program.callers = [...callers, p.info.id];
@@ -193,7 +201,8 @@ async function receive<State>(
     const handled = intercept(interceptors, "process", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
-    const next = toJson(o.state, `the state of ${p.info.id}`, "not_durable") as State;
+    const next = program.values.stored(o.state, `the state of ${p.info.id}`).value as State;
+    program.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
     return next;
   } catch (error) {

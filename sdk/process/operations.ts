@@ -296,5 +296,5 @@ function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean 
 
 function refusal(error: WrittenError): Error {
   if (error.code === "deadlock") return readError(error);
-  return new SlctError(error.code === "exists" ? "exists" : "closed", error.message);
+  return new SlctError(error.code === "exists" || error.code === "not_durable" ? error.code : "closed", error.message);
 }

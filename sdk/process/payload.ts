@@ -1,7 +1,16 @@
 /**
- * The size of a put-back and its largest part, for a warning before the service refuses it.
+ * The size of a put-back and its largest part, for a warning, and for when the service refuses it.
  */
 import type { Commit } from "./commit.js";
+import type { Effect } from "./records.js";
+
+interface Part {
+  readonly name: string;
+  readonly value: unknown;
+  /** The operation, if it is an entry of the journal. */
+  readonly op?: string;
+  readonly effect?: Effect;
+}
 
 /** Sizes above which the worker warns, once for each. The service refuses more than 4 MiB by default. */
 const warningSizes = [3, 2, 1, 0.5].map((mib) => mib * 1024 * 1024);
@@ -23,26 +32,44 @@ export function warningSize(bytes: number): number | undefined {
 
 /** `612 KiB, most of it step "fetch" (operation 3) with 580 KiB` */
 export function describeSize(bytes: number, commit: Commit): string {
-  const [largest] = partsOf(commit)
-    .map(([name, value]) => ({ name, bytes: bytesOf(value) }))
-    .sort((a, b) => b.bytes - a.bytes);
-  return largest === undefined ? kib(bytes) : `${kib(bytes)}, most of it ${largest.name} with ${kib(largest.bytes)}`;
+  const { name, size } = largest(commit, bytesOf);
+  return `${kib(bytes)}, most of it ${name} with ${kib(size)}`;
 }
 
-function partsOf({ data, journal, vars, add, effects }: Commit): [string, unknown][] {
-  const parts: [string, unknown][] = [
-    ["vars", vars],
-    ...add.map((one): [string, unknown] => [`what ${one.ID} sends`, one]),
+/** The part that has the most values. */
+export function fullestPart(commit: Commit): Part & { readonly values: number } {
+  const { size, ...part } = largest(commit, valuesOf);
+  return { ...part, values: size };
+}
+
+function largest(commit: Commit, sizeOf: (value: unknown) => number): Part & { readonly size: number } {
+  const parts = partsOf(commit).map((part) => ({ ...part, size: sizeOf(part.value) }));
+  return parts.reduce((most, part) => (part.size > most.size ? part : most));
+}
+
+function valuesOf(value: unknown): number {
+  if (typeof value !== "object" || value === null) return 1;
+  return Object.values(value).reduce((sum: number, member) => sum + valuesOf(member), 1);
+}
+
+function partsOf({ data, journal, vars, add, effects }: Commit): Part[] {
+  const parts: Part[] = [
+    { name: "vars", value: vars },
+    ...add.map((value) => ({ name: `what ${value.ID} sends`, value })),
   ];
   for (const effect of effects) {
-    if (effect.kind === "spawn") parts.push([`the input of ${effect.spawn.id}`, effect.spawn.data]);
-    if (effect.kind === "close") parts.push([`the value of channel ${effect.close.Chan}`, effect.close]);
+    if (effect.kind === "spawn")
+      parts.push({ name: `the input of ${effect.spawn.id}`, value: effect.spawn.data, effect });
+    if (effect.kind === "close")
+      parts.push({ name: `the value of channel ${effect.close.Chan}`, value: effect.close, effect });
   }
-  if ("result" in data) return [...parts, ["its result", data.result]];
-  parts.push(["its input", data.input]);
-  for (const entry of journal?.add ?? data.journal) parts.push([`${entry.is} (operation ${entry.op})`, entry]);
-  for (const [op, frame] of Object.entries(data.loops ?? {})) parts.push([`the carry of loop ${op}`, frame]);
-  for (const [op, retry] of Object.entries(data.retries ?? {})) parts.push([`${retry.is} (operation ${op})`, retry]);
+  if ("result" in data) return [...parts, { name: "its result", value: data.result }];
+  parts.push({ name: "its input", value: data.input });
+  for (const value of journal?.add ?? data.journal)
+    parts.push({ name: `${value.is} (operation ${value.op})`, value, op: value.op });
+  for (const [op, value] of Object.entries(data.loops ?? {})) parts.push({ name: `the carry of loop ${op}`, value });
+  for (const [op, value] of Object.entries(data.retries ?? {}))
+    parts.push({ name: `${value.is} (operation ${op})`, value });
   return parts;
 }
 

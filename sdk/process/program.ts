@@ -9,6 +9,8 @@ import type { Completion, ProcessHeaders } from "../client/process-data.js";
 import type * as web from "../client/web.js";
 import { Cancellation } from "./cancellation.js";
 import type { Interceptor } from "./interceptor.js";
+import type { ExecutionOptions } from "./settings.js";
+import { Values } from "./values.js";
 
 /** The end of a warning about something that will never be done. */
 export const endsWithout = "the process ends without it";
@@ -23,8 +25,9 @@ interface ThreadError {
 
 export class Program {
   readonly vars: Record<string, Json> = {};
+  readonly values: Values;
   readonly headers: ProcessHeaders = {};
-  interceptors: readonly Interceptor[] = [];
+  readonly interceptors: readonly Interceptor[];
   /** False if it cannot be retried: it undoes its work in its own way, or the service refuses its journal. */
   keepsRun = true;
   readonly cancellation = new Cancellation();
@@ -49,7 +52,7 @@ export class Program {
   /** Ends a process that the service refuses to store. An object fails its message instead. */
   refuse = (error: WrittenError): void => void (this.outcome ??= { error: { ...error, maybeDone: true } });
   /** For steps of the SDK. A program without endpoints cannot ask. */
-  hasState: ((id: string) => Promise<boolean>) | undefined;
+  readonly hasState: ((id: string) => Promise<boolean>) | undefined;
   isLaunched = false;
   /** The code gets what its journal has. */
   isReplay = true;
@@ -60,6 +63,13 @@ export class Program {
   /** An error that every further run of this code would meet. Nothing may be stored then. */
   broken: SlctError | undefined;
   outcome: Completion | undefined;
+
+  constructor(options: ExecutionOptions) {
+    this.values = new Values(options, () => this.isReplay);
+    this.interceptors = options.interceptors ?? [];
+    this.hasState = options.hasState;
+    this.setHeaders(options.data.headers);
+  }
 
   get signal(): web.AbortSignal {
     return this.cancellation.signal;

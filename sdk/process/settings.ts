@@ -34,7 +34,10 @@ export interface ExecutionOptions {
   /** Selects of the earlier version that are withdrawn. */
   readonly left?: Left;
   readonly guard: Guard | undefined;
-  readonly warn: (message: string) => void;
+  /** A codec writes `Data` and the journal. */
+  readonly isEncoded: boolean;
+  /** @param key identifies the warning if its text varies */
+  readonly warn: (message: string, key?: string) => void;
   readonly log: ProcessLog;
   readonly foreignMs: number;
   readonly onBroken: (error: SlctError) => void;

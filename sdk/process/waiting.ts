@@ -7,7 +7,6 @@ import { nameOf } from "../client/channel.js";
 import { durationMs } from "../client/duration.js";
 import { Failure, readError, SlctError, writeError } from "../client/errors.js";
 import { isOutcome } from "./bug.js";
-import { toPlainJson } from "../client/json.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
 import type { Thread } from "./cancellation.js";
 import { callSite, placeOf, withOrigin } from "./guard.js";
@@ -33,7 +32,7 @@ export function waiting(scope: Scope, host: Host): Waiting {
       }),
     send: (chan, value, options) => {
       const one: Sending = alone(
-        cases.send(chan, toPlainJson(value, "what is sent") as typeof value, options),
+        cases.send(chan, host.program.values.plain(value, "what is sent") as typeof value, options),
         nothing,
       );
       host.program.unusedSends.set(one, one.label);

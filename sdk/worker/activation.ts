@@ -9,19 +9,18 @@ import { decode, encode } from "../client/codec.js";
 import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
 import { isProcessData, type JournalEntry, type StoredData } from "../client/process-data.js";
 import { storedData } from "../client/stored.js";
-import type { Commit } from "../process/commit.js";
 import { Execution } from "../process/execution.js";
 import { gate } from "../process/gate.js";
 import { Outbox } from "../process/outbox.js";
-import { bytesOf, describeSize, warningSize } from "../process/payload.js";
 import type { Effect } from "../process/records.js";
 import type { DueStep, OpenStep } from "../process/step.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
-import { Retake, type Holder, type Patch } from "./holder.js";
+import { Retake, type Holder } from "./holder.js";
 import { Inbox } from "./inbox.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
+import { explained, warnOfSize, withoutFullest } from "./oversize.js";
 import { batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
@@ -160,6 +159,12 @@ class Activation {
   }
 
   #begin({ step, attempt, lastDetails }: DueStep, execution: Execution): void {
+    // After a refused put-back the code runs again, and asks again for the steps that still run.
+    const running = this.#steps.get(step.op);
+    if (running) {
+      if (step.aborted) running.controller.abort(step.aborted);
+      return void this.#steps.set(step.op, { ...running, step });
+    }
     const { LastDetails: last } = this.#state;
     // Of an attempt whose worker died. After a failed attempt they are stored with its error.
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
@@ -187,7 +192,8 @@ class Activation {
     const { circle } = commit;
     if (circle) return execution.rewind((effect) => effect === circle.refused, circle.error);
     let patch = await patchOf(commit, this.#state, this.#runtime.codecs);
-    this.#warnOfSize(patch, commit);
+    const whole = { id: this.#state.ID, patch, commit };
+    warnOfSize(whole, this.#runtime);
     for (;;) {
       try {
         const next = hold ? await this.#holder.checkpoint(patch) : await this.#holder.putBack(patch);
@@ -196,12 +202,13 @@ class Activation {
         this.#refused = false;
         return { next: next ?? undefined };
       } catch (error) {
-        const isTooLarge = isSlctError(error, "too_large");
-        const why = isTooLarge ? tooLarge(this.#state.ID, describeSize(bytesOf(patch), commit), error) : error;
+        const why = explained(error, whole);
         if (isLasting(why) && "run" in commit.data) {
           execution.program.keepsRun = false;
           return execution;
         } else if (isLasting(why)) {
+          const lighter = why.code === "too_many" && withoutFullest(execution, commit);
+          if (lighter) return lighter;
           if (!commit.mustEnd || this.#refused) throw why;
           this.#refused = true;
           return execution.rewind(() => false, writeError(why));
@@ -232,15 +239,6 @@ class Activation {
     }
   }
 
-  #warnOfSize(patch: Patch, commit: Commit): void {
-    const bytes = bytesOf(patch);
-    const step = warningSize(bytes);
-    if (step === undefined) return;
-    const { ID } = this.#state;
-    const message = `process ${ID} puts back ${describeSize(bytes, commit)}; ${advice}`;
-    this.#runtime.warn(message, `size of ${ID} beyond ${step}`);
-  }
-
   async #leave(execution: Execution, next: StateOut | undefined): Promise<StateOut | undefined> {
     if (execution.program.outcome) this.#runtime.reports.ended(this.#holder.subject, execution.program);
     else this.#runtime.keep(this.#state.ID, execution, this.#life);
@@ -262,14 +260,6 @@ class Activation {
       }),
     );
   }
-}
-
-const advice =
-  "the service takes 4 MiB unless it is configured otherwise: keep what is big elsewhere, and its name here";
-
-function tooLarge(id: string, size: string, cause: SlctError): SlctError {
-  const { status = 413, details } = cause;
-  return new SlctError("too_large", `process ${id} cannot be put back: ${size}; ${advice}`, { status, details, cause });
 }
 
 function effectChan(effect: Effect): string | undefined {

@@ -4,9 +4,10 @@
  * The select that starts the process is replaced by a send to the next gate. So the journal knows nothing of limits, and they
  * can change without a new version.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { Json, StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
 import { encode } from "../client/codec.js";
+import { inputOf } from "../client/input.js";
 import { permitChannel, processId } from "../client/names.js";
 import { layouts, prioritySelect, startSelect, type StoredData } from "../client/process-data.js";
 import { newData, newStates } from "../client/start.js";
@@ -51,7 +52,7 @@ export async function admission(state: StateOut, data: StoredData, runtime: Runt
 function limitsFor(stored: StoredData, { registry }: Runtime) {
   const { process, data } = registry.find({ journal: [], ...stored });
   try {
-    return process.limits?.(data.input) ?? [];
+    return process.limits?.(inputOf(data) as Json) ?? [];
   } catch (error) {
     throw bugOf(error);
   }

@@ -6,7 +6,7 @@ import { durationMs, isLimit, type Duration } from "../client/duration.js";
 import { Failure, SlctError, writeError } from "../client/errors.js";
 import { topicName } from "../client/inboxes.js";
 import { intercept } from "../client/intercept.js";
-import { lostKind, store, toJson, toPlainJson } from "../client/json.js";
+import { lostKind, toPlainJson } from "../client/json.js";
 import type { StepContext } from "../process/context.js";
 import type { Execution } from "../process/execution.js";
 import type { Log } from "../process/log.js";
@@ -94,7 +94,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     const more = { retryAfter, retryAt, publish, headers: { ...execution.program.headers } };
     const context = { attempt, signal: controller.signal, idempotencyKey, heartbeat, lastDetails, ...more, log };
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
-    return checked(value, step, runtime);
+    return checked(value, step, execution);
   } catch (thrown) {
     return { thrown, ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
@@ -156,16 +156,14 @@ class Limits {
  * The result as JSON. `() => seen.add(key)` returns a whole Set, which nobody needs: it is an error only if it is used.
  * @throws Failure, because another attempt would not give JSON either
  */
-function checked(value: unknown, { label }: OpenStep, { codecs }: Runtime): StepResult {
+function checked(value: unknown, { label }: OpenStep, { program }: Execution): StepResult {
   const what = `the result of ${label}`;
-  if (value === undefined) return store(value, what);
   const kind = lostKind(value);
   if (kind !== undefined && typeof value === "object") {
     return { value: {}, lost: `${what} is ${kind}, which JSON cannot hold` };
   }
   try {
-    // The service does not read what a codec has written.
-    return { value: codecs.length === 0 ? toPlainJson(value, what) : toJson(value, what, "not_durable") };
+    return program.values.stored(value, what);
   } catch (cause) {
     throw new Failure((cause as Error).message, { code: "not_durable", maybeDone: true, cause });
   }

@@ -64,7 +64,17 @@ async function optionsOf(
   const migrating = isMigrated && Selects;
   const log = runtime.reports.logOf(subjectOf(id, found.process.version));
   const hasState = holder.client?.hasState.bind(holder.client);
-  return { id, ...found, vars, registered, migrating, guard, warn, log, foreignMs, onBroken, interceptors, hasState };
+  const around = {
+    guard,
+    warn,
+    log,
+    foreignMs,
+    onBroken,
+    interceptors,
+    hasState,
+    isEncoded: runtime.codecs.length > 0,
+  };
+  return { id, ...found, vars, registered, migrating, ...around };
 }
 
 /** During a deployment another worker may be able to run the process already, or still. */

@@ -3,6 +3,8 @@
  */
 import type { Json } from "../../api/answers.js";
 import { SlctError } from "../client/errors.js";
+import { copyOfInput, inputOf, storedInput, type StoredInput } from "../client/input.js";
+import { toJson } from "../client/json.js";
 import type { RunningData } from "../client/process-data.js";
 import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
@@ -83,9 +85,13 @@ function hasBegun({ journal, loops = {}, retries = {}, ended = [] }: RunningData
 }
 
 /** @throws SlctError `bug` */
-function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): Partial<MigrationValues<unknown>> {
+function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { input?: StoredInput; carry?: Json } {
   try {
-    return migrate?.(structuredClone(old)) ?? {};
+    const { input, carry } = migrate?.(old) ?? {};
+    return {
+      ...(input !== undefined && { input: storedInput(copyOfInput(input, "the input from `migrate`")) }),
+      ...(carry !== undefined && { carry: toJson(carry, "the carry from `migrate`") }),
+    };
   } catch (error) {
     throw bugOf(error);
   }
@@ -93,19 +99,13 @@ function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): Pa
 
 function migrated(process: AnyProcess, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
-  const old = { version: data.version, input: data.input, ...(frame && { carry: frame.carry }) };
-  const made = migratedValues(process, old);
-  const carry = made.carry === undefined ? frame?.carry : made.carry;
+  const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
+  const { input, carry } = migratedValues(process, { ...old, ...(frame && { carry: structuredClone(frame.carry) }) });
+  const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
   return {
     ...data,
     version: process.version,
-    ...(made.input !== undefined && { input: made.input as Json, none: undefined }),
-    ...(op !== undefined &&
-      frame && {
-        loops: {
-          ...data.loops,
-          [op]: { ...frame, carry: carry ?? null, ...(made.carry !== undefined && { none: undefined }) },
-        },
-      }),
+    ...(input && { none: undefined, dates: undefined, ...input }),
+    ...(isMoved && { loops: { ...data.loops, [op]: { ...frame, carry, none: undefined } } }),
   };
 }

@@ -89,6 +89,7 @@ export async function replay(
     id: state.ID,
     ...found,
     vars: state.Vars ?? {},
+    isEncoded: codecList(codec).length > 0,
     guard: { mode: "warn", report: warn },
     warn,
     log: new ProcessLog(() => undefined),

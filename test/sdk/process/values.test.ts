@@ -11,41 +11,53 @@ useTestCluster();
 const deep = (levels: number): unknown => (levels === 0 ? 1 : [deep(levels - 1)]);
 const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
 
+/** What a process is told that gives `value` to a step, a send, a call, a close and a loop, and then ends with it. */
+async function errorsOf(value: unknown) {
+  const places: ((p: ProcessContext) => PromiseLike<unknown>)[] = [
+    (p) => p.step("make", () => value),
+    async (p) => p.send("out", value),
+    async (p) => p.call(echo, value),
+    (p) => Promise.resolve().then(() => p.close("out", value as Json)),
+    (p) => p.loop<unknown>(0, (n, p) => Promise.resolve(n === 0 ? value : p.done())),
+  ];
+  let errors: Failure[] = [];
+  const { result } = await start(
+    async (p) => {
+      errors = [];
+      for (const place of places) errors.push(await failureOf(place(p)));
+      return value;
+    },
+    { warn: () => undefined },
+  );
+  const last = await failureOf(cluster.complete(result()));
+  return [...errors, last].map(({ code, message }) => ({ code, message }));
+}
+
 describe("refused", () => {
   test.each<[string, unknown, RegExp]>([
     ["a Map in an object", { totals: new Map() }, /a Map \(at "totals"\)/],
     ["a Set in a list", [new Set()], /a Set/],
     ["a Promise that lacks an await", { total: Promise.resolve(1) }, /a Promise/],
+    ["a regular expression", { pattern: /x/ }, /a RegExp/],
     ["bytes", { photo: new Uint8Array(3) }, /a Uint8Array/],
     ["NaN", { share: 0 / 0 }, /NaN \(at "share"\)/],
     ["Infinity", 1 / 0, /Infinity/],
     ["an invalid date", { at: new Date(NaN) }, /an invalid Date/],
-  ])("%s, in steps, sends, calls, carries, and by clients", async (_, value, message) => {
+  ])("W14 W33 %s, in steps, sends, calls, carries, results, and by clients", async (_, value, message) => {
     const error = { code: "not_durable", message: expect.stringMatching(message) as string };
-    const places: ((p: ProcessContext) => PromiseLike<unknown>)[] = [
-      (p) => p.step("make", () => value),
-      async (p) => p.send("out", value),
-      async (p) => p.call(echo, value),
-      (p) => Promise.resolve().then(() => p.close("out", value as Json)),
-      (p) => p.loop<unknown>(0, (n, p) => Promise.resolve(n === 0 ? value : p.done())),
-    ];
-    const { result } = await start(async (p) => {
-      const seen = [];
-      for (const place of places) seen.push(await failureOf(place(p)).then(({ code, message }) => ({ code, message })));
-      return seen;
-    });
-    expect(await result()).toEqual(places.map(() => error));
+    expect(await errorsOf(value)).toEqual(Array(6).fill(error));
     const byClient = { ...error, code: "bad_request" };
     await expect(cluster.client.start(echo, value)).rejects.toMatchObject(byClient);
     await expect(cluster.client.send("out", value)).rejects.toMatchObject(byClient);
+    await expect(cluster.client.closeChannel("out", value as Json)).rejects.toMatchObject(byClient);
   });
 
   test.each<[string, unknown, RegExp]>([
     ["integers beyond 2^53", { id: 2 ** 60 }, /beyond 2\^53/],
     ["what is nested too deeply", deep(60), /deeper than 58 levels/],
-  ])("%s, which the service refuses", async (_, value, message) => {
-    const { result } = await start((p) => failureOf(p.step("make", () => value)).then((error) => error.message));
-    expect(await result()).toMatch(message);
+  ])("W30 %s, which the service refuses", async (_, value, message) => {
+    const error = { code: "not_durable", message: expect.stringMatching(message) as string };
+    expect(await errorsOf(value)).toEqual(Array(6).fill(error));
   });
 });
 
@@ -57,12 +69,12 @@ test("kept: what is ordinary, dates as text, errors with their message", async (
     deep: deep(55),
     error: new TypeError("no"),
   };
-  const { result } = await start((p) => p.step("make", () => value));
+  const { result } = await start((p) => p.step("make", () => value), { warn: () => undefined });
   const kept = { list: [null, null], at: "1970-01-01T00:00:00.000Z", deep: deep(55) };
   expect(await result()).toEqual({ ...kept, error: { name: "TypeError", message: "no" } });
 });
 
-test("a step may return a whole Set that nobody needs; to use it is an error, also after a crash", async () => {
+test("W33 a step may return a whole Set that nobody needs; to use it is an error, also after a crash", async () => {
   const seen = new Set<string>();
   const { result } = await start(async (p) => {
     const value = await p.step("see", () => seen.add("a"));
@@ -73,7 +85,7 @@ test("a step may return a whole Set that nobody needs; to use it is an error, al
   expect(await result()).toBe("the result of step see is a Set, which JSON cannot hold");
 });
 
-test("a failure arrives, whatever its details are", async () => {
+test("a failure of a step arrives, whatever its details are", async () => {
   const circle: Record<string, unknown> = { status: 500 };
   circle["self"] = circle;
   const { result } = await start((p) => {
@@ -87,7 +99,7 @@ test.each<[string, (p: ProcessContext) => unknown, RegExp]>([
   ["an invalid date", (p) => p.at(new Date(NaN)), /not a time: Invalid Date/],
   ["a time without a zone", (p) => p.at("2031-03-30T02:30:00"), /not a time: 2031-03-30T02:30:00; .*zone/],
   ["no duration", (p) => p.after("soon"), /not a duration: "soon"/],
-])("%s pauses the process at its line", async (_, wrong, message) => {
+])("W30 %s pauses the process at its line", async (_, wrong, message) => {
   const { id } = await start(async (p) => void (await (wrong(p) as Promise<void>)), { warn: () => undefined });
   await cluster.untilQuiescent();
   const { Status, PausedReason } = await cluster.client.getState(id);
@@ -96,7 +108,7 @@ test.each<[string, (p: ProcessContext) => unknown, RegExp]>([
   expect(PausedReason).toMatch(/\(values\.test\.ts:\d+\)/);
 });
 
-test("Infinity means no limit, for activities, steps and workers", async () => {
+test("W34 Infinity means no limit, for activities, steps and workers", async () => {
   const endless = { timeout: Infinity, heartbeat: Infinity, retry: { attempts: Infinity, max: Infinity } };
   const flaky = activity<number, number>("limits", "flaky", endless);
   let attempts = 0;
@@ -112,7 +124,7 @@ test("Infinity means no limit, for activities, steps and workers", async () => {
   expect(() => cluster.worker({ lease: Infinity })).toThrow("not a duration: Infinity");
 });
 
-test("undefined is undefined, also after a replay", async () => {
+test("W14 undefined is undefined, also after a replay", async () => {
   const take = activity<{ a: 1 } | undefined, number | undefined>("lists", "take");
   const slot = object("slot", { version: 1 }, { initial: () => 0, handlers: { get: (_, input?: number) => input } });
   const seen: unknown[] = [];

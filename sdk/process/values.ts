@@ -1,0 +1,107 @@
+/**
+ * Checks the values that the code of one process gives to be stored, at the line that gives them.
+ */
+import type { Json } from "../../api/answers.js";
+import { copyOfInput } from "../client/input.js";
+import { checkPlain, eachConverted, store, toPlainJson, type Stored } from "../client/json.js";
+import { unwatched } from "./guard.js";
+import type { ExecutionOptions, Vars } from "./settings.js";
+
+export class Values {
+  /** See {@link RunningData.refusedValue}. */
+  hasRefused: boolean;
+  readonly #options: Pick<ExecutionOptions, "process" | "isEncoded" | "warn">;
+  readonly #isReplay: () => boolean;
+  /** The text of each variable that is stored or was found right. */
+  #vars: ReadonlyMap<string, string | undefined>;
+
+  constructor({ process, isEncoded, warn, vars, data }: ExecutionOptions, isReplay: () => boolean) {
+    this.hasRefused = data.refusedValue ?? false;
+    this.#options = { process, isEncoded, warn };
+    this.#isReplay = isReplay;
+    this.#vars = textsOf(vars);
+  }
+
+  /** For `Data` and the journal. The service does not read what a codec has written. @throws SlctError `not_durable` */
+  stored(given: unknown, what: string): Stored {
+    const stored = this.#checked(given, (value) => {
+      const made = store(value, what, "not_durable");
+      if (!this.#options.isEncoded) checkPlain(made.value, what);
+      return made;
+    });
+    this.#warnOfConversion(given, what);
+    return stored;
+  }
+
+  /** For a channel. @throws SlctError `not_durable` */
+  plain(given: unknown, what: string): Json {
+    const json = this.#checked(given, (value) => toPlainJson(value, what));
+    this.#warnOfConversion(given, what);
+    return json;
+  }
+
+  /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
+  input(given: unknown, isMessage: boolean): unknown {
+    const what = "the input of a process";
+    return this.#checked(given, (value) => {
+      const copy = copyOfInput(value, what, "not_durable");
+      if (isMessage || !this.#options.isEncoded) checkPlain(copy, what);
+      return copy;
+    });
+  }
+
+  /** Checks the variables that have changed, and removes a wrong one. @throws SlctError `not_durable` */
+  checkVars(vars: Record<string, unknown>): void {
+    const texts = textsOf(vars);
+    for (const [name, text] of texts) {
+      if (text !== undefined && text === this.#vars.get(name)) continue;
+      try {
+        toPlainJson(vars[name], `p.vars.${name}`);
+      } catch (error) {
+        delete vars[name];
+        throw error;
+      }
+    }
+    this.#vars = texts;
+  }
+
+  /** A replay lets pass what release 0.1.0 has let pass, or the code would take another way than it did. */
+  #checked<T>(value: unknown, check: (value: unknown) => T): T {
+    try {
+      return check(value);
+    } catch (error) {
+      const isReplay = this.#isReplay();
+      const text = isReplay && !this.hasRefused ? textOf(value) : undefined;
+      if (text !== undefined) return check(JSON.parse(text));
+      this.hasRefused ||= !isReplay;
+      throw error;
+    }
+  }
+
+  /** To refuse it would break programs that work with the text of a `Date`. */
+  #warnOfConversion(value: unknown, what: string): void {
+    if (this.#isReplay()) return;
+    const { process, warn } = this.#options;
+    const kinds = new Set<string>();
+    eachConverted(value, (one, path) => {
+      const kind = (one.constructor as { name: string } | undefined)?.name ?? "Object";
+      if (kind === "Object" || kinds.has(kind)) return;
+      kinds.add(kind);
+      const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
+      const text = `process ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
+      unwatched(() => warn(text, `${kind} in ${process.name}`));
+    });
+  }
+}
+
+function textsOf(vars: Vars | Record<string, unknown>): ReadonlyMap<string, string | undefined> {
+  return new Map(Object.entries(vars).map(([name, value]) => [name, textOf(value)]));
+}
+
+function textOf(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    return undefined;
+  }
+}
