@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, "..", "..");
 
 test.each([
   [scenarios, "A11 B16 C14 D17 E19 F12 G9 H19 I23 J12 K11 L16 M12 N20"],
-  [sdkRows, "R26 T24 P26 F12"],
+  [sdkRows, "R26 T24 P26 F12 W54"],
 ])("the catalogue $page has all rows, numbered and with different titles", (catalogue, sizes) => {
   const groups = readCatalogue(root, catalogue);
   expect(groups.map((group) => `${group.letter}${group.rows.length}`).join(" ")).toBe(sizes);

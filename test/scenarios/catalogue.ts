@@ -10,8 +10,8 @@ export interface Catalogue {
   readonly page: string;
   /** The letters of the groups, in the form of a character class: `A-N`. */
   readonly letters: string;
-  /** Whether the IDs in the titles of this test file belong to this catalogue. */
-  readonly covers: (file: string) => boolean;
+  /** Whether this ID in a title of this test file belongs to this catalogue. */
+  readonly covers: (file: string, id: string) => boolean;
 }
 
 export interface Row {
@@ -46,8 +46,8 @@ export const scenarios: Catalogue = {
 
 export const sdkRows: Catalogue = {
   page: "test/scenarios/sdk-rows.md",
-  letters: "RTPF",
-  covers: (file) => /^test\/(sdk\/|e2e\/sdk)/.test(file),
+  letters: "RTPFW",
+  covers: (file, id) => id.startsWith("W") || /^test\/(sdk\/|e2e\/sdk)/.test(file),
 };
 
 /** @param root folder of the project */
@@ -76,14 +76,14 @@ export function findTitles(root: string, { letters, covers }: Catalogue): readon
   const isOwn = new RegExp(`^[${letters}]`);
   const files = readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
     .map((path) => join("test", path))
-    .filter((path) => path.endsWith(".test.ts") && covers(path))
+    .filter((path) => path.endsWith(".test.ts"))
     .sort();
   return files.flatMap((file) => {
     const lines = readFileSync(join(root, file), "utf8").split("\n");
     return lines.flatMap((text, at) =>
       [...text.matchAll(/(["`])([A-Z][1-9]\d? .*?)(?:\1|$)/g)].flatMap(([, , title = ""]) =>
         idsOf(title)
-          .filter((id) => isOwn.test(id))
+          .filter((id) => isOwn.test(id) && covers(file, id))
           .map((id) => ({ id, file, line: at + 1, title })),
       ),
     );

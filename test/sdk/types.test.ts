@@ -14,7 +14,7 @@ test("programs for released versions compile", () => {
   ).toEqual([]);
 });
 
-test("a library can export what is made with the SDK, with its declarations", () => {
+test("W15 a library can export what is made with the SDK, with its declarations", () => {
   const program = `
     import { createClient, recv, type Client } from "slct/client";
     import { accepts, act, end, flowProcesses, flows, machine, object, service, type ProcessContext, type StandardSchema } from "slct/sdk";
@@ -52,7 +52,7 @@ test("a library can export what is made with the SDK, with its declarations", ()
   expect(declarations).not.toContain("node_modules");
 });
 
-test("the types take what the service takes", () => {
+test("W44 W45 W47 W48 the types take what the service takes", () => {
   const program = `
     import { channel, encrypted, type Client } from "slct/client";
     import { process, type ProcessContext } from "slct/sdk";
@@ -104,7 +104,7 @@ test("the types take what the service takes", () => {
   }
 });
 
-test("a machine knows its states", () => {
+test("W46 a machine knows its states", () => {
   const program = `
     import { act, after, end, goto, machine, recv, wait, type MachineState, type States } from "slct/sdk";
     type Door = States<{ closed: { knocks: number }; open: { by: string }; broken: null }>;
@@ -165,7 +165,7 @@ test("a machine knows its states", () => {
   expect(compile({ "program.ts": program }, bundler).errors).toEqual([]);
 });
 
-test("without type arguments, a machine knows the names of its states", () => {
+test("W46 without type arguments, a machine knows the names of its states", () => {
   const program = `
     import { act, after, end, goto, machine, wait } from "slct/sdk";
     const run = act({ step: (n: number) => n, done: (n) => (n > 1 ? goto("pause", n) : end(n)) });
@@ -206,4 +206,14 @@ describe("the types of the platform are those of the project", () => {
     const settings = { module: "nodenext", lib, types, declaration: true, emitDeclarationOnly: true };
     expect(compile(files, settings).errors).toEqual([]);
   });
+});
+
+test("W49 no declaration has a typed array with a type argument, which TypeScript knows since 5.7", () => {
+  const dist = new URL("../../dist/", import.meta.url);
+  const files = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((name) =>
+    /^(sdk\/.*|api\/(answers|requests))\.d\.ts$/.test(name),
+  );
+  const having = (pattern: RegExp) => files.filter((name) => pattern.test(readFileSync(new URL(name, dist), "utf8")));
+  expect(having(/Uint8Array/)).not.toEqual([]);
+  expect(having(/(\dArray|Buffer|DataView)</)).toEqual([]);
 });

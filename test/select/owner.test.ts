@@ -64,7 +64,7 @@ test("a channel has at most 100 owners; those that are gone do not count", () =>
   engine.answer(own(100));
 });
 
-test("a shorter retention time counts for states that have ended, and for their channels", () => {
+test("W54 a shorter retention time counts for states that have ended, and for their channels", () => {
   const engine = open(2, 10 * dayMs);
   const shorten = (settingsNow: object) =>
     engine.run({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, ...settingsNow } });

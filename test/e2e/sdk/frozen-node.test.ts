@@ -28,7 +28,7 @@ async function wake(id: string) {
   for (const chan of ["a", "b"]) await createClient(cluster.member(id).api).makeChannel(chan, 1);
 }
 
-test("a wait and a stream of events go on at another node", async () => {
+test("W27 a wait and a stream of events go on at another node", async () => {
   const leader = await cluster.leader();
   const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
   const endpoints = [frozen, other].map((id) => cluster.member(id).api);
@@ -48,7 +48,7 @@ test("a wait and a stream of events go on at another node", async () => {
   over.abort();
 });
 
-test("a process that was handed to polls at that node runs elsewhere soon, and one attempt is lost", async () => {
+test("W27 a process that was handed to polls at that node runs elsewhere soon, and one attempt is lost", async () => {
   const leader = await cluster.leader();
   const [frozen = "", other = ""] = cluster.ids.filter((id) => id !== leader);
   const [first = "", ...others] = [frozen, other, leader].map((id) => cluster.member(id).api);

@@ -64,7 +64,7 @@ test.each([
   ["poll", /poll/, {}],
   ["put-back", /^PATCH .*wait=/, {}],
   ["put-back-without-pulse", /^PATCH .*wait=/, { lease: "30s" }],
-])("a worker that stops gives back what was on its way: %s", async (namespace, which, options) => {
+])("W25 a worker that stops gives back what was on its way: %s", async (namespace, which, options) => {
   const { api } = cluster.member("n1");
   const client = createClient({ endpoints: api, namespace });
   const job = process("job", { version: 1 }, (p) => p.recv("ready"));

@@ -43,7 +43,7 @@ test.each<[string, unknown, object]>([
     new Failure("no", { details: [1], cause: "x" }),
     { details: [1], cause: { message: "x" } },
   ],
-])("an error keeps %s", (_, thrown, kept) => {
+])("W36 an error keeps %s", (_, thrown, kept) => {
   expect(stored(thrown)).toMatchObject(kept);
   expect(writeError(stored(stored(thrown)))).toEqual(writeError(stored(thrown)));
 });

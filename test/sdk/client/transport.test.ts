@@ -127,7 +127,7 @@ describe("failover", () => {
   });
 });
 
-describe("what cannot be sent is the caller's mistake, and is not tried again", () => {
+describe("W10 W35 what cannot be sent is the caller's mistake, and is not tried again", () => {
   test.each<[string, (client: Client) => Promise<unknown>]>([
     ["a BigInt", (client) => client.send("c", 10n)],
     ["a Request-Id that is no header", (client) => client.putState("c", {}, { requestId: "коробка" })],
@@ -234,4 +234,16 @@ describe("freshness", () => {
     const client = cluster.newClient({ retry: { timeoutMs: 0 } });
     await expect(client.getState("a", { minIndex: 1e9 })).rejects.toMatchObject({ code: "timeout", status: 504 });
   });
+});
+
+test.each([
+  ["no_leader", { value: { Chan: "news" } }],
+  ["compacted", { code: "compacted" }],
+])("W27 a stream in which a node sends the error %s ends only if that lasts", async (code, expected) => {
+  const ended = new Response(`event: error\ndata: ${JSON.stringify({ code, status: 503, detail: code })}\n\n`);
+  const { client } = clientOf({ a: (attempt) => (attempt === 1 ? ended : undefined) });
+  await cluster.client.closeChannel("news");
+  const events = client.events({ after: 0 });
+  expect(await events.next().catch((error: unknown) => error)).toMatchObject(expected);
+  await events.return(undefined);
 });

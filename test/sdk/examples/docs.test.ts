@@ -25,7 +25,7 @@ test("each block of code is part of an example", () => {
   expect(parts.filter((part) => !code.some((text) => text.includes(part)))).toEqual([]);
 });
 
-test("the ESLint rule for loops finds changes of variables outside, and no others", async () => {
+test("W9 the ESLint rule for loops finds changes of variables outside, and no others", async () => {
   const [, rule = ""] = /```js\n([\s\S]*?)```/.exec(read("docs/sdk/guide.md")) ?? [];
   const config = (await import(`data:text/javascript,${encodeURIComponent(rule)}`)) as { default: Linter.Config[] };
   const code = `

@@ -17,7 +17,7 @@ const poll = process("poll", { version: 1 }, async (p) => {
 });
 const codeOf = async (call: Promise<unknown>) => (await failureOf(call)).code;
 
-test("messages wait in order without a worker, encrypted, and a repeated one counts once", async () => {
+test("W43 messages wait in order without a worker, encrypted, and a repeated one counts once", async () => {
   const codec = encrypted(new Uint8Array(16));
   const client = cluster.newClient({ codec });
   const { id } = await client.start(poll);
@@ -27,7 +27,7 @@ test("messages wait in order without a worker, encrypted, and a repeated one cou
   expect(await client.result(id)).toEqual([1, 2]);
 });
 
-test("the sender learns what is wrong, and a new run finds no old messages", async () => {
+test("W43 the sender learns what is wrong, and a new run finds no old messages", async () => {
   const { client } = cluster;
   quietWorker({ processes: [poll] });
   expect(await codeOf(client.tell("poll/1", votes, 1))).toBe("not_found");
@@ -78,4 +78,8 @@ test("an inbox that was never read goes with its process, and a request ID count
     await client.deleteState(id, { force: true });
     expect(await codeOf(client.getChannel(`${id}/~in/other`))).toBe("not_found");
   }
+});
+
+test("W43 a send that nobody takes names its channel and its wait", async () => {
+  await expect(cluster.client.send("approve-17", true)).rejects.toThrow(/wait of 0 ms: send approve-17.*`wait`/);
 });

@@ -39,7 +39,7 @@ async function mend(code: (p: ProcessContext, length: () => number) => PromiseLi
   return { paused, warnings, result, charges };
 }
 
-describe("an error that is no Failure pauses the process, and no step runs again when it is mended", () => {
+describe("W19 an error that is no Failure pauses the process, and no step runs again when it is mended", () => {
   test.each<[string, (p: ProcessContext, length: () => number) => PromiseLike<unknown>]>([
     ["at once after a step", (_, length) => Promise.resolve().then(length)],
     ["later", (p, length) => p.sleep("1m").then(length)],

@@ -33,7 +33,7 @@ const pages = process("pages", { version: 1 }, async (p) => {
 });
 const expected = [...Array.from({ length: steps }, (_, at) => page(at)), "now", "end", "over"];
 
-test("each put-back sends only the new steps, and another worker continues", async () => {
+test("W18 each put-back sends only the new steps, and another worker continues", async () => {
   watch();
   const first = cluster.worker({ processes: [pages] });
   const { id } = await cluster.client.start(pages);

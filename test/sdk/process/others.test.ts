@@ -152,7 +152,7 @@ describe("promises", () => {
   });
 });
 
-test("what is awaited has catch and finally, and a start needs no input if the process takes none", async () => {
+test("W44 W48 what is awaited has catch and finally, and a start needs no input if the process takes none", async () => {
   const failing = process("failing", { version: 1 }, () =>
     Promise.reject<string>(new Failure("no", { code: "refused" })),
   );
@@ -167,7 +167,7 @@ test("what is awaited has catch and finally, and a start needs no input if the p
   expect(await cluster.complete(cluster.client.result(started))).toEqual(["refused", "waited"]);
 });
 
-test("an activity is given up when its time is over, also if nobody has its queue", async () => {
+test("W17 an activity is given up when its time is over, also if nobody has its queue", async () => {
   const stamp = activity<number, number>("nobody", "stamp", { within: "1m" });
   const { result, id } = await start(async (p) => {
     const { code, message, details = null } = await failureOf(p.call(stamp, 1));

@@ -2,7 +2,7 @@
  * The channels of a process belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
-import { process } from "../../../sdk/sdk.js";
+import { object, process, type ObjectContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -14,7 +14,7 @@ const echo = process("echo", { version: 1 }, async (p, word: string) => {
   return word;
 });
 
-test("an ID that is used again gets the new result, and no old cancellation", async () => {
+test("W2 an ID that is used again gets the new result, and no old cancellation", async () => {
   const weekly = process("weekly", { version: 1 }, (p, word: string) => p.call(echo, word, { id: "a" }));
   cluster.worker({ processes: [echo, weekly] });
   for (const word of ["first", "second"]) {
@@ -33,7 +33,7 @@ test("an ID that is used again gets the new result, and no old cancellation", as
   expect(await cluster.client.result(fourth)).toBe("fourth");
 });
 
-test("a parent that calls the same ID again gets the new result, though it could still read the old one", async () => {
+test("W24 a parent that calls the same ID again gets the new result, though it could still read the old one", async () => {
   const parent = process("parent", { version: 1 }, async (p) => {
     const first = p.spawn(echo, "first", { id: "a" });
     await p.sleep("30 days");
@@ -46,7 +46,7 @@ test("a parent that calls the same ID again gets the new result, though it could
   expect(await cluster.client.result(started)).toEqual(["first", "second"]);
 });
 
-test("an endless process keeps no channels of old iterations, except those that it knows", async () => {
+test("W50 an endless process keeps no channels of old iterations, except those that it knows", async () => {
   const endless = process("endless", { version: 1 }, (p) =>
     p.loop("", async (kept, p) => {
       const promise = p.promise<string>();
@@ -76,7 +76,7 @@ test("an endless process keeps no channels of old iterations, except those that 
   expect(await chans()).toEqual([]);
 });
 
-test("a cancellation of nobody says so, and does not meet a later process unless it is told to", async () => {
+test("W11 W39 a cancellation of nobody says so, and does not meet a later process unless it is told to", async () => {
   cluster.worker({ processes: [echo] });
   const { client } = cluster;
   expect(await client.cancel("echo/a", "typing error")).toBe(false);
@@ -87,4 +87,32 @@ test("a cancellation of nobody says so, and does not meet a later process unless
   expect(await client.cancel("echo/b", "too late", { ahead: true })).toBe(true);
   const refused = await client.start(echo, "refused", { id: "b" });
   await expect(client.result(refused)).rejects.toMatchObject({ code: "cancelled", message: "too late" });
+});
+
+test("W50 W51 messages to an object, and the promises of their handlers, leave no channels", async () => {
+  const ask = async (o: ObjectContext<number>) => {
+    const promise = o.promise<number>();
+    o.resolve(promise.id, 1);
+    return (o.state += await promise);
+  };
+  const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { ask } });
+  cluster.worker({ processes: [...counter.processes] });
+  for (const n of [1, 2, 3]) {
+    expect(await cluster.client.result(await cluster.client.start(counter.of("a").ask))).toBe(n);
+  }
+  expect((await chans()).length).toBeGreaterThan(6);
+  await cluster.advance("30 days");
+  expect((await cluster.client.listChannels()).Channels).toMatchObject([{ Receivers: 1 }, { Receivers: 1 }]);
+});
+
+test("W52 a buffer goes with its process, although nobody has taken its values", async () => {
+  const fills = process("fills", { version: 1 }, async (p) => {
+    const buffered = p.chan<number>(3);
+    for (const n of [1, 2]) await p.send(buffered, n);
+  });
+  cluster.worker({ processes: [fills] });
+  await cluster.client.result(await cluster.client.start(fills, null, { id: "a" }));
+  expect(await cluster.client.getChannel("fills/a/c/1")).toMatchObject({ Values: 2 });
+  await cluster.advance("30 days");
+  expect(await chans()).toEqual([]);
 });

@@ -145,7 +145,7 @@ describe("channels", () => {
     await waiting;
   });
 
-  test("make gives a buffer to those who wait already", async () => {
+  test("W5 make gives a buffer to those who wait already", async () => {
     const receiver = cluster.client.recv("late", { wait: "1h" });
     const senders = ["a", "b"].map((value) => cluster.client.send("late too", value, { wait: "1h" }));
     await cluster.untilQuiescent();

@@ -1,7 +1,7 @@
 /**
  * The test cluster itself: nothing in it goes on for ever.
  */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { process } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../sdk/testing.js";
 
@@ -73,5 +73,16 @@ test("time moves on by itself until something is complete, and what waits for no
   await expect(cluster.complete(client.recv("never", { wait: Infinity }), { within: "1h" })).rejects.toThrow(
     "within 1h",
   );
+  await cluster.close();
+});
+
+test("W41 it works in a test that has faked the timers of the machine", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const cluster = createTestCluster();
+  cluster.worker({ processes: [greet] });
+  const started = await cluster.client.start(greet, "you");
+  await cluster.advance("3 days");
+  expect(await cluster.client.result(started)).toBe("Hello you");
   await cluster.close();
 });

@@ -56,7 +56,7 @@ describe("an activity", () => {
     expect(await result()).toMatchObject({ code: "unknown_activity", message: "queue math has no activity subtract" });
   });
 
-  describe("of a queue that is named like a process", () => {
+  describe("W1 of a queue that is named like a process", () => {
     const pay = activity<{ amount: number }, string>("expense", "pay");
     const expense = process("expense", { version: 1, migrate: () => ({}) }, async (p, amount: number) =>
       p.call(pay, { amount }),
@@ -87,7 +87,7 @@ describe("an activity", () => {
     });
   });
 
-  test("that only new workers know comes to one of them during a deployment", async () => {
+  test("W6 that only new workers know comes to one of them during a deployment", async () => {
     const refund = activity<number, string>("math", "refund");
     const before = implement(add, () => 0);
     for (let n = 0; n < 2; n++) cluster.worker({ activities: [before], warn: () => undefined });

@@ -5,7 +5,7 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-test("a process that crashes its worker is paused, and those beside it get their results", async () => {
+test("W37 a process that crashes its worker is paused, and those beside it get their results", async () => {
   const work = process<null, number>("work", { version: 1 }, async (p) => {
     await p.step("slow", async () => {
       for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));

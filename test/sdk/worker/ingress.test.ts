@@ -100,7 +100,7 @@ describe("R4 a handler is called by HTTP", () => {
     expect(await post("/account/alice/add", 1)).toMatchObject({ status: 200, body: 6 });
   });
 
-  test("R6 once under one idempotency key, for each handler of each key", async () => {
+  test("W42 R6 once under one idempotency key, for each handler of each key", async () => {
     const key = { "idempotency-key": "r1" };
     const answers = [await post("/mail/welcome", { to: "a" }, key), await post("/mail/welcome", { to: "a" }, key)];
     expect(answers.map(({ body }) => body)).toEqual(["1 sent", "1 sent"]);

@@ -48,7 +48,7 @@ const addOrCheckOut: Body = async (n, p) => {
   return r.tag === "add" && r.ok ? n + r.value : p.done(n);
 };
 
-test.each(Object.entries(places))("%s that waits takes new code, and loses no event", async (_, cart) => {
+test.each(Object.entries(places))("W4 %s that waits takes new code, and loses no event", async (_, cart) => {
   await cluster.client.makeChannel("go on", 1);
   const old = cluster.worker({ processes: [cart(1, add)] });
   const started = await cluster.client.start(cart(1, add), null);
@@ -160,7 +160,7 @@ describe("an event of the old code", () => {
   });
 });
 
-describe("an object", () => {
+describe("W3 an object", () => {
   const add = (o: ObjectContext<number>, n: number) => (o.state += n);
   const slow = async (o: ObjectContext<number>) => {
     await o.sleep("1h");

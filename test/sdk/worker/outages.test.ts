@@ -31,7 +31,7 @@ function slowProcess(options = {}) {
   return { slow, steps, finish: (value: string) => finish(value) };
 }
 
-describe("a worker that gets no work because the service", () => {
+describe("W16 a worker that gets no work because the service", () => {
   const refused = () => Promise.reject(new TypeError("fetch failed", { cause: new Error("connect ECONNREFUSED") }));
   const unauthorized = () => Promise.resolve(new Response("who are you?", { status: 401 }));
 
@@ -74,7 +74,7 @@ describe("a worker that gets no work because the service", () => {
 });
 
 describe("a worker stops", () => {
-  test("soon after its grace when the service is gone", async () => {
+  test("W40 soon after its grace when the service is gone", async () => {
     let isGone = false;
     const fetch: typeof cluster.fetch = (...args) =>
       isGone ? Promise.reject(new TypeError("fetch failed")) : cluster.fetch(...args);
@@ -90,7 +90,7 @@ describe("a worker stops", () => {
     expect(isStopped).toBe(true);
   });
 
-  test("at once while its processes wait, and the next worker has them", async () => {
+  test("W12 at once while its processes wait, and the next worker has them", async () => {
     const waits = process("waits", { version: 1 }, (p) => p.recv("word"));
     const first = cluster.worker({ processes: [waits] });
     const started = await cluster.client.start(waits, null);
@@ -140,7 +140,7 @@ test("a step that is known to be quick begins without another request", async ()
   expect(paths.filter((path) => path.endsWith("/lock"))).toEqual(["POST /state/quick%2F1/lock"]);
 });
 
-describe("a lock that has run out while the program was blocked", () => {
+describe("W32 a lock that has run out while the program was blocked", () => {
   test.each([
     ["is taken again by the worker's own poll", 100],
     ["is taken again by hand, without a free slot", 1],
@@ -180,7 +180,7 @@ test("a step that follows a refused put-back keeps its process", async () => {
   expect(await cluster.client.result(started)).toBe("done");
 });
 
-describe("a step whose worker died", () => {
+describe("W7 a step whose worker died", () => {
   test.each([
     ["is told that this is its second attempt", {}, [1, 2], { value: "done" }],
     ["does not run again with `attempts: 1`", { retry: { attempts: 1 } }, [1], { error: { code: "worker_died" } }],
@@ -200,7 +200,7 @@ describe("a step whose worker died", () => {
 });
 
 describe("heartbeats", () => {
-  test("in great numbers are one request each second, with the last details", async () => {
+  test("W38 in great numbers are one request each second, with the last details", async () => {
     const { slow, steps } = slowProcess();
     const sent: string[] = [];
     cluster.onRequest = ({ method, path, body }) =>
@@ -217,7 +217,7 @@ describe("heartbeats", () => {
     expect(sent.at(-1)).toContain('{"1":500}');
   });
 
-  test("that the service would refuse are told, and the lock is kept", async () => {
+  test("W28 that the service would refuse are told, and the lock is kept", async () => {
     const warnings: string[] = [];
     const { slow, steps, finish } = slowProcess();
     cluster.worker({ processes: [slow], lease: "2s", warn: (text) => void warnings.push(text) });

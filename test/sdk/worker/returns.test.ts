@@ -29,7 +29,7 @@ function countHandOuts(): number[] {
 describe("a codec", () => {
   const key = (fill: number) => encrypted(new Uint8Array(32).fill(fill));
 
-  test("whose key service does not answer for an hour", async () => {
+  test("W29 whose key service does not answer for an hour", async () => {
     let isOut = true;
     const own = key(1);
     const codec: Codec = {
@@ -54,7 +54,7 @@ describe("a codec", () => {
   test.each<[string, Codec[]]>([
     ["with another key", [key(2)]],
     ["that is missing", []],
-  ])("%s, in one of two workers", async (_, codec) => {
+  ])("W13 %s, in one of two workers", async (_, codec) => {
     cluster.worker({ processes: [nap], codec, warn });
     const client = cluster.newClient({ codec: key(1) });
     const all = await Promise.all([1, 2, 3].map((n) => client.start(nap, n)));
@@ -66,7 +66,7 @@ describe("a codec", () => {
   });
 });
 
-test("old and new workers side by side: a process comes to one that knows it without delay", async () => {
+test("W31 old and new workers side by side: a process comes to one that knows it without delay", async () => {
   const wake = process("wake", { version: 1 }, async (p) => {
     for (let n = 0; n < 10; n++) await p.sleep("1500ms");
     return p.now() - p.info.startedAt;
@@ -89,7 +89,7 @@ test("two workers that get each other's processes again and again delay none for
   expect(States.filter(({ Status }) => Status === "done")).toHaveLength(40);
 });
 
-test("a reason with emoji pauses the process, however it is cut", async () => {
+test("W23 a reason with emoji pauses the process, however it is cut", async () => {
   const mail = (name: string) =>
     process("mail", { version: 1 }, async (p) => (await p.step(name, () => 1), await p.recv(`go-${p.info.key}`)));
   const before = cluster.worker({ processes: [mail(`newsletter ${"🎉".repeat(600)}`)], warn });
@@ -103,7 +103,7 @@ test("a reason with emoji pauses the process, however it is cut", async () => {
   expect(States.map(({ Status }) => Status)).toEqual(["paused", "paused"]);
 });
 
-test("a process that cannot be paused now is paused later, and not handed out all the time", async () => {
+test("W23 a process that cannot be paused now is paused later, and not handed out all the time", async () => {
   const handOuts = countHandOuts();
   const count = cluster.onRequest;
   let isRefused = true;

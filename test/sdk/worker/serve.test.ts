@@ -187,7 +187,7 @@ test("as a handler for node:http, and what is built on it", async () => {
   memory.close();
 });
 
-test("behind a body parser, the handler for node:http says what is wrong", async () => {
+test("W8 behind a body parser, the handler for node:http says what is wrong", async () => {
   const { handler } = await served(() => Promise.resolve("never"));
   const handle = nodeHandler(handler);
   const server = createServer((req, res) => void req.resume().once("end", () => handle(req, res)));

@@ -10,7 +10,7 @@ useTestCluster();
 const named = (count: number, run: (p: ProcessContext, n: number) => PromiseLike<unknown>) =>
   Array.from({ length: count }, (_, n) => process<null, unknown>(`name-${n}`, { version: 1 }, (p) => run(p, n)));
 
-test("an idle worker begins at once", async () => {
+test("W22 an idle worker begins at once", async () => {
   const processes = named(10, (_, n) => Promise.resolve(n));
   cluster.worker({ processes, concurrency: 2 });
   const begin = cluster.time.now();
