@@ -17,7 +17,7 @@ const echo = sdk.process("echo", { version: 1 }, (_, input: unknown) => Promise.
 test.each<[string, (p: sdk.ProcessContext) => unknown]>([
   ["call", (p) => p.call(echo, value)],
   ["send", (p) => p.send("out", value)],
-  ["close", (p) => p.close("out", value as never)],
+  ["close", (p) => p.close("out", value)],
   ["variable", (p) => Object.assign(p.vars, value)],
 ])("a %s that has lost a Set and a NaN does not fail when it is replayed", async (_, lose) => {
   const order = sdk.process("order", { version: 1 }, async (p) => {
