@@ -6,6 +6,7 @@ import { isSlctError, SlctError, writeError } from "../client/errors.js";
 import type { Commit } from "../process/commit.js";
 import type { Execution } from "../process/execution.js";
 import { bytesOf, describeSize, fullestPart, warningSize } from "../process/payload.js";
+import type { Effect } from "../process/records.js";
 import type { Patch } from "./holder.js";
 import type { Runtime } from "./runtime.js";
 
@@ -40,7 +41,11 @@ export function explained(error: unknown, { id, patch, commit }: PutBack): unkno
 export function withoutFullest(execution: Execution, commit: Commit): Promise<Execution> | undefined {
   const part = fullestPart(commit);
   const error = writeError(new SlctError("not_durable", tooMany(part)));
-  if (part.effect) return execution.rewind((effect) => effect === part.effect, error);
+  const { effect } = part;
+  // A commit may have a copy of a start.
+  const isSame = (one: Effect) =>
+    one.kind === "spawn" && effect?.kind === "spawn" ? one.spawn.id === effect.spawn.id : one === effect;
+  if (effect) return execution.rewind(isSame, error);
   return part.op === undefined ? undefined : execution.failStep(part.op, { ...error, maybeDone: true });
 }
 

@@ -114,6 +114,10 @@ describe("W30 more values than the service takes", () => {
       "the input of echo/1",
       async (p, make) => (await p.step("count", () => make().length), p.call(echo, many, { id: "1" })),
     ],
+    [
+      "the input of echo/2",
+      async (p, make) => (await p.step("count", () => make().length), p.spawn(echo, many, { id: "2" })),
+    ],
   ])("are thrown where the code asked, also in a replay: %s", async (part, run) => {
     let made = 0;
     const { result } = await start(async (p) => {
