@@ -10,6 +10,7 @@ import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import { createClient, type Client, type ClientOptions, type StateOut } from "../client.js";
 import { labelOfBodies } from "../client/cases.js";
+import { codecList, type Codec } from "../client/codec.js";
 import { SlctError } from "../client/errors.js";
 import { eitherOf } from "../client/signals.js";
 import { durationMs, type Duration } from "../client/duration.js";
@@ -79,9 +80,10 @@ export class TestCluster {
   readonly #memory: ReturnType<typeof memoryFetch>;
   readonly #workers = new Set<TestWorker>();
   readonly #options: TestClusterOptions;
+  /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
   #held = 0;
-  /** Requests so far. */
-  #sent = 0;
+  /** Such calls so far. */
+  #begun = 0;
   #seeds = 0;
   /** Calls of {@link advance} that have not ended. */
   #advancing = 0;
@@ -108,9 +110,12 @@ export class TestCluster {
 
   /** Makes another client of this cluster. */
   newClient(options: Partial<ClientOptions> = {}): Client {
-    const newSeed = () => chanceOf(this.#options.seed ?? 1, `process ${++this.#seeds}`).hex();
-    const own = { endpoints: endpoint, fetch: this.fetch, clock: this.time, retry: patience, newSeed };
-    return createClient({ ...own, ...options });
+    const awaited = (codec: Codec): Codec => ({
+      name: codec.name,
+      encode: (text) => this.#hold(() => codec.encode(text)),
+      decode: (bytes) => this.#hold(() => codec.decode(bytes)),
+    });
+    return this.#client({ ...options, codec: codecList(options.codec).map(awaited) });
   }
 
   /** Starts a worker of this cluster. It throws if process code does something that a replay cannot repeat. */
@@ -118,7 +123,7 @@ export class TestCluster {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
     const { codec, namespace } = options;
-    const client = this.newClient({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
+    const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const inner = worker({ guard: "throw", ...replayed, ...options, client, clock: this.time });
     const started: TestWorker = {
@@ -186,9 +191,9 @@ export class TestCluster {
     while (!isOver) {
       await this.untilQuiescent();
       // Do nothing while `advance` runs, or if the cluster has become active again.
-      const sent = this.#sent;
+      const begun = this.#begun;
       for (let turn = 0; turn < idleTurns && !isOver; turn++) await nextTurn();
-      if (isOver || this.#advancing > 0 || this.#sent !== sent) continue;
+      if (isOver || this.#advancing > 0 || this.#begun !== begun) continue;
       const next = this.time.nextMs;
       if (next !== undefined && next <= end) this.time.step(next);
       else throw new Error(`nothing more happens within ${within}: ${await this.#waits()}`);
@@ -205,6 +210,22 @@ export class TestCluster {
     await Promise.resolve();
   }
 
+  #client(options: Partial<ClientOptions>): Client {
+    const newSeed = () => chanceOf(this.#options.seed ?? 1, `process ${++this.#seeds}`).hex();
+    const own = { endpoints: endpoint, fetch: this.fetch, clock: this.time, retry: patience, newSeed };
+    return createClient({ ...own, ...options });
+  }
+
+  async #hold<T>(call: () => T | Promise<T>): Promise<T> {
+    this.#begun += 1;
+    this.#held += 1;
+    try {
+      return await call();
+    } finally {
+      this.#held -= 1;
+    }
+  }
+
   /** @throws SlctError after too many failures. Clients do not retry it */
   #failure(message: string): TypeError {
     const atMs = this.time.now();
@@ -218,14 +239,7 @@ export class TestCluster {
     const url = new URL(input);
     const { method = "GET", body } = init;
     const request = { method, path: url.pathname + url.search, body: body as string | undefined };
-    this.#sent += 1;
-    this.#held += 1;
-    let fault: Fault;
-    try {
-      fault = await this.onRequest({ ...request, ...(worker && { worker }) });
-    } finally {
-      this.#held -= 1;
-    }
+    const fault = await this.#hold(() => this.onRequest({ ...request, ...(worker && { worker }) }));
     if (fault === "drop") throw this.#failure("dropped by the test");
     const response = await this.#memory.fetch(input, init);
     if (response.status >= 500) this.#failure(`status ${response.status}`);

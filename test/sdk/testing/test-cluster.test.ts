@@ -1,6 +1,7 @@
 /**
  * The test cluster itself: nothing in it goes on for ever.
  */
+import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { process } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../sdk/testing.js";
@@ -85,4 +86,47 @@ test("W41 it works in a test that has faked the timers of the machine", async ()
   await cluster.advance("3 days");
   expect(await cluster.client.result(started)).toBe("Hello you");
   await cluster.close();
+});
+
+/** Takes many turns of the event loop, as WebCrypto does on a busy machine. */
+class SlowCodec {
+  name = "slow";
+  #turns = 100;
+  encode(text: string) {
+    return this.#later(new TextEncoder().encode(text));
+  }
+  decode(bytes: Uint8Array) {
+    return this.#later(new TextDecoder().decode(bytes));
+  }
+  async #later<T>(value: T) {
+    for (let turn = 0; turn < this.#turns; turn++) await setImmediate();
+    return value;
+  }
+}
+
+test.each([new SlowCodec(), [new SlowCodec()]].map((codec) => ({ codec })))(
+  "time stands still while a codec works: $codec",
+  async ({ codec }) => {
+    const cluster = createTestCluster();
+    onTestFinished(() => cluster.close());
+    cluster.worker({ processes: [greet], codec });
+    cluster.time.every(86_400_000, () => undefined);
+    const client = cluster.newClient({ codec });
+    const begin = cluster.time.now();
+    const started = await cluster.complete(client.start(greet, "you"));
+    expect(cluster.time.now()).toBe(begin);
+    expect(await cluster.complete(client.result(started))).toBe("Hello you");
+    expect(cluster.time.now() - begin).toBe(3 * 86_400_000);
+  },
+);
+
+test("advance lets a start arrive first that is still being encoded", async () => {
+  const cluster = createTestCluster();
+  onTestFinished(() => cluster.close());
+  const codec = new SlowCodec();
+  cluster.worker({ processes: [greet], codec });
+  const client = cluster.newClient({ codec });
+  const starting = client.start(greet, "you");
+  await cluster.advance("3 days");
+  expect(await client.result(await starting, { wait: 0 })).toBe("Hello you");
 });
