@@ -12,6 +12,7 @@ import { intercept } from "./intercept.js";
 import { copyOfInput } from "./input.js";
 import { restore, store } from "./json.js";
 import { cancelChannel, heartbeatChannel, processId } from "./names.js";
+import { awaitedBy, notReady } from "./not-ready.js";
 import { bugReason, isProcessData } from "./process-data.js";
 import type { Completion, ProcessRef } from "./process-data.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
@@ -239,7 +240,10 @@ async function ended(
     if (state.Status === "done") return state;
     // A worker that has lost its lock takes the state for a moment, also just after its end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;
-    if ((leftMs <= lookMs && !isHeld) || state.PausedReason?.startsWith(bugReason)) throw notReady(state);
+    if (state.PausedReason?.startsWith(bugReason)) throw notReady(state);
+    // Who does not wait asks often, and expects this answer.
+    if (leftMs <= lookMs && !isHeld)
+      throw notReady(state, limitMs(wait) > 0 ? await awaitedBy(state, states, options) : []);
   }
 }
 
@@ -247,11 +251,4 @@ async function ended(
 export function completionValue(completion: Completion): Json | undefined {
   if ("error" in completion) throw readError(completion.error);
   return restore(completion);
-}
-
-function notReady({ ID, Status, PausedReason, LastError }: StateOut): SlctError {
-  const why = Status === "paused" ? `: ${LastError ?? PausedReason ?? ""}` : "";
-  return new SlctError("not_ready", `process ${ID} is ${Status}${why}`, {
-    details: { Status, PausedReason, LastError },
-  });
 }

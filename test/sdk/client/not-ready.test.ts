@@ -1,0 +1,58 @@
+/**
+ * A caller whose wait for a result is over learns what holds the process up.
+ */
+import { expect, test } from "vitest";
+import { activity, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+const stamp = activity("office", "stamp", { timeout: "1s" });
+const nap = process("nap", { version: 1 }, (p) => p.sleep("1d"));
+const broken = process("broken", { version: 1 }, () => Promise.reject(new TypeError("a bug")));
+
+async function errorAfter(wait: number, run: (p: ProcessContext) => PromiseLike<unknown>) {
+  const caller = process("caller", { version: 1 }, run);
+  quietWorker({ processes: [caller, nap, broken] });
+  await cluster.client.start(caller, null, { id: "1" });
+  await cluster.untilQuiescent();
+  return errorOfResult(wait);
+}
+
+async function errorOfResult(wait: number) {
+  const error = cluster.client.result("caller/1", { wait }).then(null, (error: unknown) => error);
+  await cluster.advance(wait);
+  return error;
+}
+
+test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
+  [' for office/1, which is pending: no worker for "office" has taken it', (p) => p.call(stamp, null, { id: "1" })],
+  [
+    ' for office/2, which is pending: no worker for "office" has taken it',
+    (p) => Promise.all([p.call(nap), p.call(stamp, null, { id: "2" })]),
+  ],
+  [" for broken/1, which is paused: .*TypeError: a bug", (p) => p.call(broken, null, { id: "1" })],
+  ["$", (p) => p.call(nap)],
+  ["$", (p) => p.recv("nobody/1/result")],
+])("W17 not_ready: process caller/1 is waiting%s", async (why, run) => {
+  const message = expect.stringMatching(`^process caller/1 is waiting${why}`) as string;
+  expect(await errorAfter(15_000, run)).toMatchObject({ code: "not_ready", message, details: { Status: "waiting" } });
+});
+
+test("a process that no worker takes", async () => {
+  const started = await cluster.client.start(nap, null, { id: "1" });
+  await expect(cluster.client.result(started, { wait: 0 })).rejects.toThrow(
+    'process nap/1 is pending: no worker for "nap" has taken it',
+  );
+});
+
+test("without a wait, or if the other state cannot be read, the error is plain", async () => {
+  const asked: string[] = [];
+  cluster.onRequest = ({ method, path }) =>
+    method === "GET" && path.startsWith("/state/office") ? (asked.push(path), "drop") : undefined;
+  const plain = { code: "not_ready", message: "process caller/1 is waiting" };
+  expect(await errorAfter(0, (p) => p.call(stamp))).toMatchObject(plain);
+  expect(asked).toEqual([]);
+  expect(await errorOfResult(1000)).toMatchObject(plain);
+  expect(asked).not.toEqual([]);
+});
