@@ -14,7 +14,7 @@ interface Manifest extends Readonly<Record<string, unknown>> {
 
 /** Of each build, `dist` and `commonjs`. The files `answers` and `requests` have the types of what travels over HTTP. */
 const parts =
-  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel)\..*)?|src(\/(duration|errors)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
+  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel|eslint)\..*)?|src(\/(duration|errors)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
 
 const readme = `# slct-sdk
 
@@ -65,8 +65,7 @@ function removeOrphans(build: string): void {
 }
 
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
-  const { "./client": client, "./sdk": sdk, "./otel": otel } = exports;
-  const { client: clientTypes, sdk: sdkTypes, otel: otelTypes } = typesVersions["*"];
+  const modules = ["client", "sdk", "otel", "eslint"];
   return {
     name: "slct-sdk",
     version,
@@ -74,8 +73,8 @@ function manifest({ version, license, type, engines, exports, typesVersions, ...
     license,
     type,
     engines,
-    exports: { "./client": client, "./sdk": sdk, "./otel": otel },
-    typesVersions: { "*": { client: clientTypes, sdk: sdkTypes, otel: otelTypes } },
+    exports: Object.fromEntries(modules.map((name) => [`./${name}`, exports[`./${name}`]])),
+    typesVersions: { "*": Object.fromEntries(modules.map((name) => [name, typesVersions["*"][name]])) },
     peerDependencies: rest["peerDependencies"],
     peerDependenciesMeta: rest["peerDependenciesMeta"],
   };

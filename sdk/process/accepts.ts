@@ -5,6 +5,7 @@ import type { Json } from "../../api/answers.js";
 import { checked, type StandardSchema } from "../client/channel.js";
 import { Failure, isSlctError } from "../client/errors.js";
 import { copyOfInput } from "../client/input.js";
+import { wrapping } from "./wrapping.js";
 
 /** What the caller of a handler gives. */
 export type HandlerInput<H> = H extends (context: never, ...rest: [infer Input, ...never[]]) => unknown ? Input : null;
@@ -28,7 +29,8 @@ export function accepts<Context, Input, Output>(
   schema: StandardSchema<unknown, Input>,
   run: (context: Context, input: Input) => Output,
 ): ((context: Context, input: Input) => Output) & Accepting {
-  return Object.assign((context: Context, input: Input) => run(context, input), { accepts: schema });
+  const own = wrapping([run], (context: Context, input: Input) => run(context, input));
+  return Object.assign(own, { accepts: schema });
 }
 
 /**

@@ -18,6 +18,7 @@ import type { LoopContext, ProcessContext } from "./context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
 import { promiseId, secret, unlessClosed } from "./effects.js";
 import { extended, type OwnContext } from "./host.js";
+import { wrapping } from "./wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends ProcessContext {
@@ -88,11 +89,12 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   checkProcessName(name);
   const move = ({ version, carry: state }: MigrationValues<Json>) =>
     state === undefined || migrate === undefined ? {} : { carry: migrate({ version, state }) as Json };
-  const live = (p: ProcessContext): Promise<never> =>
+  const live = wrapping(Object.values(handlers), (p: ProcessContext): Promise<never> =>
     closing(
       p,
       p.loop<State, never>(initial(p.info.key), (state, inner) => receive(inner, state, handlers)),
-    );
+    ),
+  );
   const own = { ...process<null, never>(name, { version: given, migrate: move }, live), eager: true as const };
   const options = { version: given, migrate: () => ({}) };
   const run = async (p: ProcessContext, { key, handler, input }: Message): Promise<Json> => {

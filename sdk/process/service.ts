@@ -8,6 +8,7 @@ import { checkProcessName } from "../client/names.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { process, type ProcessDefinition, type ProcessOptions } from "./definition.js";
+import { wrapping } from "./wrapping.js";
 
 /** A function of a service. */
 export type ServiceHandler = ((p: ProcessContext, input: never) => unknown) & Accepting;
@@ -38,9 +39,8 @@ export function service<H extends { readonly [name: string]: ServiceHandler }>(
 ): ServiceDefinition<H> {
   checkProcessName(name);
   const made = Object.entries(handlers).map(([handler, run]) => {
-    const definition = process<never, unknown>(`${name}.${handler}`, options, (p, input) =>
-      Promise.resolve(run(p, input)),
-    );
+    const own = wrapping([run], (p: ProcessContext, input: never) => Promise.resolve(run(p, input)));
+    const definition = process<never, unknown>(`${name}.${handler}`, options, own);
     return [handler, { ...definition, ...(run.accepts && { accepts: run.accepts }) }] as const;
   });
   return {

@@ -18,7 +18,9 @@ import { cancelSelect } from "../client/process-data.js";
 import type { Fetch } from "../client/exchange.js";
 import { never } from "../process/step.js";
 import type { WorkerOptions } from "../worker/options.js";
+import { Reports } from "../worker/reports.js";
 import { worker, type Worker } from "../worker/worker.js";
+import { codeWarnings } from "./code-check.js";
 import { memoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
@@ -118,11 +120,16 @@ export class TestCluster {
     return this.#client({ ...options, codec: codecList(options.codec).map(awaited) });
   }
 
-  /** Starts a worker of this cluster. It throws if process code does something that a replay cannot repeat. */
+  /**
+   * Starts a worker of this cluster. It throws if process code does something that a replay cannot repeat, and warns of
+   * variables whose changes a crash would lose.
+   */
   worker(options: Omit<WorkerOptions, "endpoints" | "client" | "clock">): TestWorker {
     const life = new AbortController();
     const fetch: Fetch = (input, init) => this.#whileAlive(life.signal, () => started, input, init);
-    const { codec, namespace } = options;
+    const { codec, namespace, processes = [], logger, warn, guard } = options;
+    const reports = new Reports({ logger, warn, metrics: undefined, clock: this.time });
+    if (guard !== "off") for (const text of processes.flatMap(codeWarnings)) reports.advise(text);
     const client = this.#client({ fetch, ...(codec && { codec }), ...(namespace !== undefined && { namespace }) });
     const replayed = this.#options.alwaysReplay ? { cached: 0 } : {};
     const inner = worker({ guard: "throw", ...replayed, ...options, client, clock: this.time });

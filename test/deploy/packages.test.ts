@@ -93,6 +93,11 @@ test("slct dev runs from the package, the lines that it prints work, and slct-sd
   expect(await ended).toEqual([0, null]);
 });
 
+test.each(["slct", "slct-sdk"])("the lint rule loads from %s, without ESLint", async (name) => {
+  const program = `console.log(Object.keys(require("${name}/eslint").recommended.plugins.slct.rules).join())`;
+  expect(await inApp(name, process.execPath, "--eval", program)).toBe("no-lost-change");
+});
+
 test("slct/testing runs a process that was defined with slct-sdk", async () => {
   const program = `
     import { createTestCluster } from "slct/testing";

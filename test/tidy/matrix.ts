@@ -15,6 +15,7 @@ const anything = /^/;
 const builtin = /^node:/;
 const errors = /^src\/(errors|invariant)\.ts$/;
 const duration = /^src\/duration\.ts$/;
+const syntax = /^(estree|eslint-scope)$/;
 /** What travels over HTTP. */
 const wire = /^(api\/(answers|requests)|src\/select\/inspect\/answers)\.ts$/;
 /** What the parts of a node promise each other, each with a production and a simulated side. */
@@ -87,10 +88,11 @@ export const matrix: readonly Row[] = [
       /^api\/(server|rules)\.ts$/,
       /^cluster\/requests\/(waits|feed|queries)\.ts$/,
       builtin,
-      /^(pino|prom-client)$/,
+      /^(pino|prom-client|acorn|eslint-scope)$/,
     ],
-    mayTypes: [seams, wire],
+    mayTypes: [seams, wire, syntax],
   },
+  { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
   { from: /^sdk\/otel\.ts$/, may: [/^sdk\/(?!testing)/, /^@opentelemetry\/api$/] },
   { from: /^sdk\/schedules\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
   { from: /^sdk\//, may: [/^sdk\/(?!testing)/, duration], mayTypes: [wire] },

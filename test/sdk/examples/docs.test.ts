@@ -3,7 +3,6 @@
  * a file of the tutorial, which test/e2e/sdk/tutorial.test.ts follows.
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { Linter } from "eslint";
 import { expect, test } from "vitest";
 
 const root = new URL("../../../", import.meta.url);
@@ -23,23 +22,6 @@ test("each block of code is part of an example", () => {
   // Paragraphs may leave out what is between them.
   const parts = blocks.flatMap((block) => block.trimEnd().split("\n\n"));
   expect(parts.filter((part) => !code.some((text) => text.includes(part)))).toEqual([]);
-});
-
-test("W9 the ESLint rule for loops finds changes of variables outside, and no others", async () => {
-  const [, rule = ""] = /```js\n([\s\S]*?)```/.exec(read("docs/sdk/guide.md")) ?? [];
-  const config = (await import(`data:text/javascript,${encodeURIComponent(rule)}`)) as { default: Linter.Config[] };
-  const code = `
-    let sum = 0;
-    p.loop(0, async (n, p) => {
-      let own = n;
-      own += 1;
-      sum += own;
-      [own].forEach(() => sum++);
-      return own;
-    });
-    sum = 1;
-  `;
-  expect(new Linter().verify(code, config.default).map(({ line }) => line)).toEqual([6, 7]);
 });
 
 test("each code of the SDK is explained", () => {

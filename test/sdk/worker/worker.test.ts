@@ -261,11 +261,11 @@ test("a process of quick steps asks for nothing but to be stored", async () => {
 test("one that has a long step beside quick ones looks for news twice a second at most", async () => {
   const looks = countLooks();
   const cancelAt = 80;
+  let n = 0;
   const quick = make(async (p) => {
     const long = p.go((p) =>
       p.step("long", ({ signal }) => new Promise((end) => signal.addEventListener("abort", () => end(null)))),
     );
-    let n = 0;
     while (!p.signal.aborted) {
       await p.step("quick", () => {
         if (++n === cancelAt) void cluster.client.cancel("test/1");

@@ -1,0 +1,105 @@
+/**
+ * Finds in source code the variables of a process that a loop or step changes. A replay runs neither finished
+ * iterations nor finished steps, so such a variable has another value after a crash.
+ */
+import type { Reference, Scope, ScopeManager, Variable } from "eslint-scope";
+import type { Expression, Node } from "estree";
+
+/** A node of a syntax tree, as ESLint has it. */
+export type Linked = Node & { readonly parent?: Linked };
+
+export interface LostChange {
+  readonly node: Node;
+  readonly message: string;
+}
+
+/** A function that is given to a method of `p`. */
+interface Part {
+  readonly scope: Scope;
+  readonly method: string;
+  /** The function that has this `p` as a parameter. */
+  readonly owner: Scope;
+}
+
+const partMethods = /^(loop|step|go|scope|defer)$/;
+const listMethods = /^(push|pop|shift|unshift|splice)$/;
+const collectionMethods = /^(add|set|delete|clear)$/;
+
+const advice = {
+  loop: "is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry",
+  step: "is changed in a step and read outside of it. A crash loses the change: return the value from the step",
+};
+
+export function lostChanges({ scopes }: ScopeManager): LostChange[] {
+  return scopes.flatMap(({ variables }) =>
+    variables.flatMap((variable) =>
+      variable.references.flatMap((reference) => {
+        const place = isChange(reference, variable) && placeOf(reference, variable);
+        return place ? [{ node: reference.identifier as Node, message: `"${variable.name}" ${advice[place]}` }] : [];
+      }),
+    ),
+  );
+}
+
+function placeOf({ from }: Reference, variable: Variable): keyof typeof advice | undefined {
+  const around = outwards(from);
+  const parts = around.slice(0, around.indexOf(variable.scope)).flatMap((scope) => partOf(scope) ?? []);
+  const inProcess = parts.filter((part) => outwards(variable.scope).includes(processOf(part)));
+  if (inProcess.some(({ method }) => method === "loop")) return "loop";
+  const reads = variable.references.filter((one) => one.isRead() && !isChange(one, variable));
+  const isReadOutside = ({ scope }: Part) => reads.some((one) => !outwards(one.from).includes(scope));
+  return inProcess.some((part) => part.method === "step" && isReadOutside(part)) ? "step" : undefined;
+}
+
+function outwards(scope: Scope): Scope[] {
+  return scope.upper ? [scope, ...outwards(scope.upper)] : [scope];
+}
+
+function partOf(scope: Scope): Part | undefined {
+  const call = (scope.block as Linked).parent;
+  if (scope.type !== "function" || call?.type !== "CallExpression" || call.callee.type !== "MemberExpression") return;
+  const method = nameOf(call.callee.property);
+  const { object } = call.callee;
+  const p = outwards(scope)
+    .flatMap(({ references }) => references)
+    .find(({ identifier }) => identifier === object)?.resolved;
+  return partMethods.test(method) && p?.defs[0]?.type === "Parameter" ? { scope, method, owner: p.scope } : undefined;
+}
+
+/** The outermost function that gets a `p`. Variables outside of it do not belong to a process. */
+function processOf({ owner }: Part): Scope {
+  const outer = partOf(owner);
+  return outer ? processOf(outer) : owner;
+}
+
+function isChange(reference: Reference, variable: Variable): boolean {
+  if (reference.isWrite()) return !reference.init && !isLazy((reference.identifier as Linked).parent);
+  const kind = kindOf(variable);
+  let member = reference.identifier as Linked;
+  while (member.parent?.type === "MemberExpression" && member.parent.object === member) member = member.parent;
+  const use = member.parent;
+  if (kind === undefined || member.type !== "MemberExpression" || use === undefined) return false;
+  if (use.type === "AssignmentExpression") return use.left === member && !isLazy(use);
+  if (use.type === "UnaryExpression") return use.operator === "delete";
+  if (use.type !== "CallExpression" || use.callee !== member) return use.type === "UpdateExpression";
+  return (kind === "collection" ? collectionMethods : listMethods).test(nameOf(member.property));
+}
+
+/** `connection ??= connect()` is done again when it is needed. */
+function isLazy(node: Node | undefined): boolean {
+  return node?.type === "AssignmentExpression" && node.operator === "??=";
+}
+
+/** Only data that the process has made counts. `redis.set(…)` and `p.vars.n++` lose nothing. */
+function kindOf({ defs: [definition] }: Variable): "literal" | "collection" | undefined {
+  const node = definition?.node as Node | undefined;
+  let made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? node.init : undefined;
+  // TypeScript's `as` and `satisfies`.
+  while (made?.type.startsWith("TS") && "expression" in made) made = made.expression as Expression;
+  if (made?.type === "ArrayExpression" || made?.type === "ObjectExpression") return "literal";
+  return made?.type === "NewExpression" && /^(Map|Set)$/.test(nameOf(made.callee)) ? "collection" : undefined;
+}
+
+function nameOf(node: Node): string {
+  return node.type === "Identifier" ? node.name : "";
+}

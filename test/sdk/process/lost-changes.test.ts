@@ -1,0 +1,104 @@
+/**
+ * Variables whose changes a crash would lose: the lint rule finds them, and a test cluster warns of them.
+ */
+import { Linter } from "eslint";
+import { parser } from "typescript-eslint";
+import { describe, expect, test } from "vitest";
+import type { StandardSchema } from "../../../sdk/client/channel.js";
+import { recommended } from "../../../sdk/eslint.js";
+import { accepts, object, process, service, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { cluster, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+type Run = (p: ProcessContext) => Promise<unknown>;
+
+function warningsOf(options: Omit<WorkerOptions, "client">) {
+  const warnings: string[] = [];
+  cluster.worker({ warn: (text) => void warnings.push(text), ...options });
+  return warnings;
+}
+
+const found = (message: string) => /"(.+)" is changed in a (\w+)/.exec(message)?.slice(1).join(" in ") ?? message;
+const inLoop = (before: string, body: string) => `${before}; await p.loop(0, async (n, p) => { ${body}; return n; })`;
+
+describe.each<[string, string[]]>([
+  [inLoop("let sum = 0", "sum += n"), ["sum in loop"]],
+  [inLoop("var 合计", "[n].forEach(() => 合计++)"), ["合计 in loop"]],
+  [inLoop("let a, b", "[a, { b }] = n"), ["a in loop", "b in loop"]],
+  [inLoop("", "input--"), ["input in loop"]],
+  [inLoop("const list = []", "list.push(n)"), ["list in loop"]],
+  [inLoop("const seen = new Set()", "seen.add(n)"), ["seen in loop"]],
+  [inLoop("const all = { list: [] }", "all.list.push(n)"), ["all in loop"]],
+  [inLoop("const all = {}", "all[n] = 1"), ["all in loop"]],
+  [inLoop("const all = {}", "all.a.b++"), ["all in loop"]],
+  [inLoop("const all = {}", "delete all.a"), ["all in loop"]],
+  [inLoop("let sum = 0", "await p.step('add', () => sum++)"), ["sum in loop"]],
+  [inLoop("", inLoop("let own = 0", "own++")), ["own in loop"]],
+  [`let sum = 0; await p.go(async (p) => { ${inLoop("", "sum++")} })`, ["sum in loop"]],
+  ["let last; await p.loop(0, async function body(n, q) { last = n; })", ["last in loop"]],
+  ["let id; await p.step('book', async () => { id = await book(); }); return id", ["id in step"]],
+  ["const ids = []; await p.step('book', () => ids.push(book())); return ids.length", ["ids in step"]],
+  [inLoop("", "let own = n; own += 1; n++; const list = []; list.push(n)"), []],
+  [`${inLoop("let sum = 0; sum++", "use(sum)")}; sum = 1`, []],
+  [inLoop("let sum = 0", "let sum = 1; sum++"), []],
+  [inLoop("const list = []; const all = {}", "list.includes(n); n = all.a; use(all.push, !all.a)"), []],
+  [inLoop("const { vars } = p", "vars.n = n; p.vars.m++"), []],
+  [inLoop("const redis = new Redis()", "await p.step('set', () => redis.set(n))"), []],
+  [inLoop("let db", "await p.step('read', () => (db ??= connect()).read())"), []],
+  [inLoop("", "outside++; await p.step('count', () => outside++)"), []],
+  ["let tries = 0; await p.step('try', () => { tries++; if (tries < 3) throw new Error(); })", []],
+  ["let sum = 0; await p.go(async (p) => { sum += await p.step('one', () => 1); }); return sum", []],
+  ["let page; await suite.step('open', () => { page = 1; }); return page", []],
+])("W9 %s", (body, expected) => {
+  const source = `async (p, input) => { ${body} }`;
+
+  test.each([{}, { parser }])("for ESLint, parser %#", (languageOptions) => {
+    const code = `export function make() { let outside = 0; return [${source}, () => outside]; }`;
+    const problems = new Linter().verify(code, [{ languageOptions }, recommended]);
+    expect(problems.map(({ message }) => found(message))).toEqual(expected);
+  });
+
+  test("for a test cluster", async () => {
+    const url = `data:text/javascript,${encodeURIComponent(`export default ${source}`)}`;
+    const { default: run } = (await import(url)) as { default: Run };
+    expect(warningsOf({ processes: [process("sum", { version: 1 }, run)] }).map(found)).toEqual(expected);
+  });
+});
+
+test("the rule names the line, and sees through types", () => {
+  const code = `async function helper(p: ProcessContext) {
+    const list = [] as number[];
+    await p.loop<number>(0, async (n: number) => list.push(n));
+  }`;
+  expect(new Linter().verify(code, [{ languageOptions: { parser } }, recommended])).toMatchObject([
+    { ruleId: "slct/no-lost-change", line: 3, column: 50 },
+  ]);
+});
+
+const handlers = {
+  async sum(this: void, p: ProcessContext) {
+    let sum = 0;
+    await p.loop(0, (n, p) => Promise.resolve(n < 5 ? ((sum += n), (sum += 1), n + 1) : p.done()));
+    return sum;
+  },
+};
+const anything: StandardSchema = { "~standard": { version: 1, vendor: "test", validate: (value) => ({ value }) } };
+const checked = accepts(anything, handlers.sum);
+const options = { version: 1 };
+
+test.each<[string, WorkerOptions["processes"]]>([
+  ["plain", [process("plain", options, handlers.sum)]],
+  ["checked", [process("checked", options, checked)]],
+  ["shop.sum", service("shop", options, { sum: checked }).processes],
+  ["box", object("box", options, { initial: () => 0, handlers }).processes],
+])("a test cluster reads methods and handlers, and warns once: %s", (name, processes = []) => {
+  expect(warningsOf({ processes })).toEqual([
+    `process ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
+  ]);
+});
+
+test("it says nothing without a source, or with the guard off", () => {
+  expect(warningsOf({ processes: [process("bound", options, handlers.sum.bind(undefined))] })).toEqual([]);
+  expect(warningsOf({ processes: [process("sum", options, handlers.sum)], guard: "off" })).toEqual([]);
+});
