@@ -93,11 +93,17 @@ function isLazy(node: Node | undefined): boolean {
 /** Only data that the process has made counts. `redis.set(…)` and `p.vars.n++` lose nothing. */
 function kindOf({ defs: [definition] }: Variable): "literal" | "collection" | undefined {
   const node = definition?.node as Node | undefined;
-  let made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? node.init : undefined;
-  // TypeScript's `as` and `satisfies`.
-  while (made?.type.startsWith("TS") && "expression" in made) made = made.expression as Expression;
+  const made = node?.type === "VariableDeclarator" && node.id.type === "Identifier" ? bare(node.init) : undefined;
   if (made?.type === "ArrayExpression" || made?.type === "ObjectExpression") return "literal";
   return made?.type === "NewExpression" && /^(Map|Set)$/.test(nameOf(made.callee)) ? "collection" : undefined;
+}
+
+/** Without TypeScript's `as` and `satisfies`, and without the counter of a coverage tool: `(count++, [])`. */
+function bare(node: Expression | null | undefined): Expression | undefined {
+  if (node?.type === "SequenceExpression") return bare(node.expressions.at(-1));
+  return node?.type.startsWith("TS") && "expression" in node
+    ? bare(node.expression as Expression)
+    : (node ?? undefined);
 }
 
 function nameOf(node: Node): string {

@@ -28,6 +28,7 @@ describe.each<[string, string[]]>([
   [inLoop("let a, b", "[a, { b }] = n"), ["a in loop", "b in loop"]],
   [inLoop("", "input--"), ["input in loop"]],
   [inLoop("const list = []", "list.push(n)"), ["list in loop"]],
+  [inLoop("const list = (coverage().s[1]++, [])", "coverage().s[2]++; list.push(n)"), ["list in loop"]],
   [inLoop("const seen = new Set()", "seen.add(n)"), ["seen in loop"]],
   [inLoop("const all = { list: [] }", "all.list.push(n)"), ["all in loop"]],
   [inLoop("const all = {}", "all[n] = 1"), ["all in loop"]],
