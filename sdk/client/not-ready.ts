@@ -7,9 +7,9 @@ import { ownerOf, resultChannel } from "./names.js";
 import type { ReadOptions } from "./request.js";
 import type { StateCalls } from "./states.js";
 
-/** How many of the processes that it awaits are looked at. */
+/** The most awaited processes that one error looks up. */
 const looksMax = 3;
-/** The caller's wait is over already. */
+/** Timeout of each lookup. It is short, because it delays a caller whose wait is over. */
 const lookMs = 1000;
 
 /** @param awaited states of processes whose results it waits for */
@@ -22,7 +22,7 @@ export function notReady(state: StateOut, awaited: readonly StateOut[] = []): Sl
   });
 }
 
-/** Leaves out what cannot be read: it only serves a message. */
+/** Reads the processes whose results `state` waits for. Skips a failed lookup: it only adds to a message. */
 export async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptions): Promise<StateOut[]> {
   const open = state.Status === "waiting" ? state.Selects.filter(({ Result }) => Result === undefined) : [];
   const ids = open

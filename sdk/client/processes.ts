@@ -241,7 +241,7 @@ async function ended(
     // A worker that has lost its lock takes the state for a moment, also just after its end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;
     if (state.PausedReason?.startsWith(bugReason)) throw notReady(state);
-    // Who does not wait asks often, and expects this answer.
+    // A caller with `wait: 0` is polling, so skip the extra requests.
     if (leftMs <= lookMs && !isHeld)
       throw notReady(state, limitMs(wait) > 0 ? await awaitedBy(state, states, options) : []);
   }
