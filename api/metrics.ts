@@ -24,7 +24,7 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
   });
   const answers = new Counter({
     name: "slct_http_answers_total",
-    help: "Answers by error code; ok for all that are none",
+    help: "Answers by error code; ok for those without an error",
     labelNames: ["route", "method", "code"] as const,
     registers,
   });

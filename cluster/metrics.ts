@@ -25,7 +25,7 @@ export interface Gauges {
 const gauges = {
   slct_raft_term: "Current Raft term",
   slct_raft_leader: "1 on the leader, else 0",
-  slct_raft_first_index: "First index that is still in the log: who needs an earlier one gets a snapshot",
+  slct_raft_first_index: "First index that is still in the log: a member that needs an earlier one gets a snapshot",
   slct_raft_last_index: "Last index of the log",
   slct_raft_commit_index: "Commit index",
   slct_raft_applied_index: "Last index applied here",
@@ -33,12 +33,12 @@ const gauges = {
   slct_raft_voters: "Members that vote, as this node knows it",
   slct_raft_learners: "Members that catch up and do not vote yet",
   slct_flushed_index: "Last index whose effects are in the applied store on disk",
-  slct_proposals_open: "Requests of this node that wait to be committed",
-  slct_proposal_bytes_open: "Bytes of the requests that wait to be committed",
+  slct_proposals_open: "Requests of this node that wait for their Raft commit",
+  slct_proposal_bytes_open: "Bytes of the requests that wait for their Raft commit",
   slct_waits_open: "Requests of this node that wait: polls, sends, receives",
-  slct_demands: "Polls and callback dispatchers parked in the log, all nodes",
-  slct_states_pending: "States that wait to be handed out",
-  slct_channels_closed: "Closed channels that are kept; without those closed before cluster version 2",
+  slct_demands: "Polls and callback dispatchers that wait in the log, on all nodes",
+  slct_states_pending: "States that wait for delivery to a worker",
+  slct_channels_closed: "Closed channels that are kept",
   slct_callback_hosts_down: "Hosts that callbacks of this node cannot reach",
   slct_clock_skew_seconds: "Largest difference between this wall clock and that of a peer",
   slct_peer_queue_bytes: "Bytes queued to peers",
@@ -162,7 +162,7 @@ function buildGauges(registers: Registry[], source: Gauges): void {
   });
   new Gauge({
     name: "slct_alarm",
-    help: "1 while the alarm stands on this node, else 0",
+    help: "1 while the alarm is raised on this node, else 0",
     labelNames: ["kind"],
     registers,
     collect() {
@@ -192,7 +192,7 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     ),
     applyCpuSeconds: histogram(
       "slct_apply_cpu_seconds",
-      "CPU of one step of applying, at most: what is missing to slct_apply_seconds was waiting, for a core or the disk",
+      "Upper bound of the CPU time of one step of applying: the rest of slct_apply_seconds is waiting for a core or the disk",
       stepBuckets,
     ),
     silenceSeconds: histogram(
@@ -212,11 +212,11 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     leaderChanges: counter("slct_leader_changes_total", "Leaders seen by this node"),
     entries: counter("slct_entries_applied_total", "Entries applied here"),
     statesResolved: counter("slct_states_resolved_total", "Entries that gave a state a result"),
-    statesHandedOut: counter("slct_states_handed_out_total", "Hand-outs"),
+    statesHandedOut: counter("slct_states_handed_out_total", "Task deliveries"),
     statesPaused: counter("slct_states_paused_total", "States that were paused"),
     callbacks: new Counter({
       name: "slct_callbacks_total",
-      help: "Callbacks of this node, by how they ended: put (the answer was stored), accepted (202, 204), gone (410), failed, lost (the lease ended first), givenBack (the node stopped, or had no room)",
+      help: "Callbacks of this node, by how they ended: put (the answer was stored), accepted (202, 204), gone (410), failed, lost (the lease ended first), givenBack (released: the node stopped, or had no free slot)",
       labelNames: ["end"],
       registers,
     }),

@@ -70,19 +70,19 @@ export const options = {
   }),
   tokensFile: path({
     about:
-      "file with the tokens of clients and their rights ([security.md](security.md#tokens)), read again when it changes. Without it everybody may do everything",
+      "file with the tokens of clients and their rights ([security.md](security.md#tokens)), read again when it changes. Without it anyone may do everything",
   }),
   tlsCert: path({
     about: "certificate of the API with its chain (PEM): it speaks HTTPS then. Read again when it changes",
   }),
   tlsKey: path({ about: "key of this certificate (PEM)" }),
-  open: flag("everybody in the network may use the API without a token: no warning and no alarm"),
+  open: flag("anyone in the network may use the API without a token: no warning and no alarm"),
   ingressWorkers: integer("count", {
     default: 0,
     min: 0,
     max: 16,
     about:
-      "extra processes that serve HTTP on the port of the node, for machines with more than two cores per node ([operations.md](operations.md)); 0: the node serves it itself",
+      "HTTP worker processes that share the port of the node, for machines with more than two cores per node ([operations.md](operations.md)); 0: the node serves HTTP itself",
   }),
   logLevel: choice(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     default: "info",
@@ -139,20 +139,20 @@ export const options = {
     min: 1,
     max: 1_000_000,
     about:
-      "a state is paused after this many hand-outs without a put-back. For states with a callback `--callback-retry-ms` counts; only if that is not set and this is, they are counted too",
+      "a state is paused after this many task deliveries without a commit. States with a callback use `--callback-retry-ms` instead; this limit applies to them only if you set it and not the other",
   }),
   retentionMs: integer("ms", {
     default: 168 * hourMs,
     min: 0,
     max: 100_000 * hourMs,
     about:
-      "how long a `done` state is kept. A shorter time counts also for states that have ended, a longer one only for those that end later",
+      "how long a `done` or `failed` state is kept. A shorter time also applies to states that have ended, a longer one only to those that end later",
   }),
   requestMemoryMs: integer("ms", {
     default: 24 * hourMs,
     min: 1000,
     max: 100_000 * hourMs,
-    about: "how long the answer to a Request-Id is remembered. Another value counts for later requests",
+    about: "how long the answer to a Request-Id is remembered. A new value applies to later requests",
   }),
   selectsMax: integer("count", {
     default: defaultLimits.selectsMax,
@@ -190,7 +190,7 @@ export const options = {
     min: 0,
     max: 100_000 * hourMs,
     about:
-      "how long a failing callback is tried before its state is paused. A process can have a time of its own ([callbacks](api/callbacks.md#retries))",
+      "how long a failing callback is tried before its state is paused. A state can set its own limit ([callbacks](api/callbacks.md#retries))",
   }),
   callbackTimeoutMs: integer("ms", {
     default: 10_000,
@@ -223,25 +223,25 @@ export const options = {
     default: 1000,
     min: 10,
     max: hourMs,
-    about: "pause after the first failed callback of a state",
+    about: "backoff after the first failed callback of a state",
   }),
   callbackBackoffMaxMs: integer("ms", {
     default: 300_000,
     min: 10,
     max: 24 * hourMs,
-    about: "longest pause between two callbacks of a state",
+    about: "longest backoff between two callbacks of a state",
   }),
   callbackBackoffFactor: decimal({
     default: 2,
     min: 1,
     max: 10,
-    about: "each pause is this many times as long as the one before",
+    about: "each backoff is this many times as long as the one before",
   }),
   callbackJitter: decimal({
     default: 0.2,
     min: 0,
     max: 1,
-    about: "random part of a pause: with 0.2 it is up to 20 % shorter or longer",
+    about: "random part of a backoff: with 0.2 it is up to 20 % shorter or longer",
   }),
 
   logSegmentBytes: bytes({

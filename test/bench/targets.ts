@@ -48,7 +48,7 @@ const targets: Readonly<Record<string, Target>> = {
     bounds: [ratio("Restate's awakeable", 10)],
   },
   V4: {
-    measure: "process step: taken by poll, put back with 10 KB",
+    measure: "workflow step: delivered by poll, committed with 10 KB",
     figure: "restate process step : object call 10 KB, c=64",
     bounds: [ratio("Restate's object call", 8)],
   },
@@ -71,7 +71,7 @@ const targets: Readonly<Record<string, Target>> = {
     bounds: [ratio("etcd's get", 2.1)],
   },
   V8: {
-    measure: "an operation at 10 M parked selects against 10 k",
+    measure: "an operation at 10 M blocked selects against 10 k",
     figure: "scale parked selects 10000000",
     bounds: [
       limit("costRatio", "× the CPU", "", 1.3),
@@ -90,12 +90,12 @@ const targets: Readonly<Record<string, Target>> = {
     bounds: [limit("p99Ms", "p99", " ms", 1500, 0), limit("lost", "lost", "", 0, 0)],
   },
   V11: {
-    measure: "idle with 1 M parked selects",
+    measure: "idle with 1 M blocked selects",
     figure: "scale parked selects 1000000",
     bounds: [limit("idlePercent", "busiest node", " % of a core", 3, 1), limit("idleEntries", "entries", "", 0, 0)],
   },
   V12: {
-    measure: "poll and put-back at 1 M pending states against 100",
+    measure: "poll and commit at 1 M pending states against 100",
     figure: "scale pending states 1000000",
     bounds: [limit("costRatio", "× the CPU", "", 1.3)],
   },
@@ -105,7 +105,8 @@ const targets: Readonly<Record<string, Target>> = {
     bounds: [{ ...ratio("V2", 4), value: "singleRatio" }, ratio("etcd's transactions", 1)],
   },
   V14: {
-    measure: "a process with 1,000 steps of 4 KiB: the last hundred against the first, and bytes that each node writes",
+    measure:
+      "a workflow run with 1,000 steps of 4 KiB: the last hundred against the first, and bytes that each node writes",
     figure: "process steps of a long process 1000",
     bounds: [limit("costRatio", "× the CPU", "", 1.2), limit("bytesRatio", "× the bytes of the steps", "", 3)],
   },
