@@ -1,15 +1,29 @@
 /**
- * A process as somebody saved it, traced.
+ * docs/sdk/debugging.md: what `slct why` says of a run, and the trace of a saved run.
  */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { createTestCluster } from "slct/testing";
+import { whyText } from "../../../cli/commands/why-text.js";
 import { trace } from "../../../examples/debugging.js";
 import { order } from "../../../examples/order.js";
 
-test("a saved process shows what it waits for", async () => {
+test("`slct why` prints what the page shows", async () => {
+  const cluster = createTestCluster();
+  cluster.worker({ processes: [order] });
+  await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });
+  await cluster.advance("41 min");
+  const why = await cluster.client.why("order/17");
+  await cluster.close();
+  vi.setSystemTime(cluster.time.now());
+  onTestFinished(() => void vi.useRealTimers());
+  const page = await readFile(new URL("../../../docs/sdk/debugging.md", import.meta.url), "utf8");
+  expect(/\$ slct why order\/17\n([^`]*)/.exec(page)?.[1]).toBe(whyText(why));
+});
+
+test("a saved run shows what it waits for", async () => {
   const cluster = createTestCluster();
   cluster.worker({ processes: [order] });
   await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });

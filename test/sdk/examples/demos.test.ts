@@ -19,6 +19,7 @@ import * as pizza from "../../../examples/pizza.js";
 import * as pool from "../../../examples/pool.js";
 import * as expense from "../../../examples/expense.js";
 import * as queues from "../../../examples/queues.js";
+import * as refund from "../../../examples/refund.js";
 import * as retry from "../../../examples/retry.js";
 import * as streaming from "../../../examples/streaming.js";
 import * as tracing from "../../../examples/tracing.js";
@@ -125,6 +126,7 @@ test.each<[string, Example, string[]]>([
   ],
   ["expense", expense, ["form for 30 EUR: 30 EUR paid, approved by accounting", "a later decision: ended"]],
   ["queues", queues, ["shop: orders", "shop: taxes", "shop: archive"]],
+  ["refund", refund, ["30 EUR paid back for order 17"]],
   ["retry", retry, ["account A7 is closed", "invoice 1 is paid"]],
   ["streaming", streaming, ["live: All is well with the cluster", "from word 4: the cluster"]],
   [
