@@ -34,7 +34,7 @@ interface Batch {
   readonly begun: number;
 }
 
-/** Stores items in batches. An unfinished batch is the carry of the loop, so a crash does not lose it. */
+/** Stores items in batches. An unfinished batch is the loop state, so a crash does not lose it. */
 export const batches = durable("batches", { version: 1 }, async (p, { items, size, age }: Batching) => {
   await p.loop<Batch>({ items: [], begun: 0 }, async (batch, p) => {
     const r = await p.select({
@@ -75,7 +75,7 @@ export async function* demo(client: Client): AsyncGenerator<string> {
   yield* outside.splice(0);
 }
 
-/** Waits until the process has written `count` entries to `outside`. */
+/** Waits until the run has written `count` entries to `outside`. */
 async function done(client: Client, id: string, count: number): Promise<void> {
   for (let after = -1; outside.length < count;) after = (await client.getState(id, { after, wait: "10s" })).Version;
 }

@@ -1,5 +1,5 @@
 /**
- * A schedule: the service starts a report at fixed times, also after nobody was there for a while.
+ * A schedule: the service starts a report at fixed times, also after a time without workers.
  */
 import type { Client } from "slct/client";
 import { scheduler, schedules } from "slct/schedules";

@@ -1,5 +1,5 @@
 /**
- * Shows what a saved process has done and what it waits for: docs/sdk/debugging.md.
+ * Shows what a saved run has done and what it waits for: docs/sdk/debugging.md.
  */
 import { readFile } from "node:fs/promises";
 import type { StateOut } from "slct/client";

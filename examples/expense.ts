@@ -1,5 +1,5 @@
 /**
- * An expense is paid if somebody approves it in time. The decision comes through an inbox of the process.
+ * An expense is paid if somebody approves it in time. The decision comes as a signal.
  */
 import type { Client, SlctError } from "slct/client";
 import { channel, process as durable } from "slct/sdk";

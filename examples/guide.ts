@@ -1,5 +1,5 @@
 /**
- * The code in docs/sdk/guide.md.
+ * The code in docs/sdk/guide.md and docs/upgrades.md.
  */
 import type { Client } from "slct/client";
 import {

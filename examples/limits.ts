@@ -1,10 +1,9 @@
 /**
- * Mutex, semaphore and rate limiter for all processes on all machines. Each is a channel with a buffer. To limit whole
- * processes or activities, use the options in queues.ts instead.
+ * Mutex, semaphore and rate limiter for all runs on all machines. Each is a channel with a buffer. To limit whole
+ * runs or activities, use the options in queues.ts instead.
  *
- * A process that sends a value into the buffer holds one place of the lock, and gives it back by a receive. Waiting
- * processes get places in the order in which they came. After a crash the process continues on another worker and still
- * gives its place back.
+ * A run takes one place of the lock by a send into the buffer, and releases it by a receive. Blocked runs get places in
+ * the order in which they came. After a crash the run continues on another worker and still releases its place.
  */
 import type { Client } from "slct/client";
 import { process as durable, type ProcessContext } from "slct/sdk";
@@ -52,7 +51,7 @@ export const caller = durable("caller", { version: 1 }, async (p, tokens: string
   return p.now();
 });
 
-/** Counts the processes that are inside at the same time. */
+/** Counts the runs that are inside at the same time. */
 export const seen = {
   inside: 0,
   most: 0,

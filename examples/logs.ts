@@ -1,5 +1,5 @@
 /**
- * A process that writes to the log, and a worker whose log and metrics can be read: docs/sdk/logs-and-metrics.md.
+ * A workflow that writes to the log, and a worker whose log and metrics can be read: docs/sdk/logs-and-metrics.md.
  */
 import { createServer } from "node:http";
 import { pino } from "pino";

@@ -1,8 +1,8 @@
 /**
- * Dining philosophers: five processes and five forks. Each fork is a channel with one place. There is no deadlock, and
+ * Dining philosophers: five runs and five forks. Each fork is a channel with one place. There is no deadlock, and
  * everybody eats.
  *
- * Each philosopher takes the fork with the lower number first, so they cannot all wait for each other in a circle. `GET
+ * Each philosopher takes the fork with the lower number first, so they cannot all wait for each other in a cycle. `GET
  * /state?chan=fork-…` shows who waits for a fork.
  */
 import type { Client } from "slct/client";

@@ -1,5 +1,5 @@
 /**
- * A pool of workers: the first free one takes the next job from a channel. Another process collects the answers until a
+ * A pool of workers: the first free one takes the next job from a channel. Another run collects the answers until a
  * deadline.
  */
 import type { Client } from "slct/client";
@@ -10,7 +10,7 @@ interface Job {
   readonly answers: string;
 }
 
-/** A member of the pool. A received job is stored in its state first, so a crash does not lose it. */
+/** A member of the pool. A received job is stored in its journal first, so a crash does not lose it. */
 export const member = durable("pool-member", { version: 1 }, (p, jobs: string) =>
   p.loop(0, async (done, p) => {
     const r = await p.select({ job: p.recv<Job>(jobs) });

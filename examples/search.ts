@@ -1,5 +1,5 @@
 /**
- * Finds processes by their labels, and keeps them in a namespace: docs/sdk/search.md, docs/sdk/namespaces.md.
+ * Finds runs by their labels, and keeps them in a namespace: docs/sdk/search.md, docs/sdk/namespaces.md.
  */
 import { createClient, type Client } from "slct/client";
 import { Failure, process as durable, worker } from "slct/sdk";

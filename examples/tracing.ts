@@ -1,5 +1,5 @@
 /**
- * One trace follows an order through a called process and its step. So does the name of the tenant.
+ * One trace follows an order through a child workflow and its step. So does the name of the tenant.
  */
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import type { Client } from "slct/client";
