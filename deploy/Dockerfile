@@ -4,7 +4,7 @@ WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts
 COPY . .
-RUN npm run build && npm pack --ignore-scripts && tar -xzf slct-*.tgz && cp package-lock.json package/
+RUN npm run prepare && npm pack --ignore-scripts && tar -xzf slct-*.tgz && cp package-lock.json package/
 WORKDIR /build/package
 RUN npm ci --omit=dev --ignore-scripts && chmod +x dist/src/main.js
 

@@ -3,7 +3,7 @@
  * and the SDK, from the same build, so that applications do not install the service.
  */
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { projectDir } from "../cli/local/project.js";
 
@@ -25,7 +25,7 @@ import { createClient } from "slct-sdk/client";
 import { process, worker } from "slct-sdk/sdk";
 \`\`\`
 
-The package \`slct\` has the same modules as \`slct/client\` and \`slct/sdk\`, besides the service, the tests for processes
+The package \`slct\` has the same modules as \`slct/client\` and \`slct/sdk\`, besides the service, the test cluster
 (\`slct/testing\`) and the manual.
 `;
 
@@ -36,7 +36,6 @@ rmSync(packages, { recursive: true, force: true });
 mkdirSync(application, { recursive: true });
 for (const build of ["dist", "commonjs"]) {
   const from = join(projectDir, build);
-  removeOrphans(from);
   const isPart = (path: string) => parts.test(relative(from, path));
   for (const folder of ["api", "sdk", "src"])
     cpSync(join(from, folder), join(application, build, folder), { recursive: true, filter: isPart });
@@ -50,26 +49,12 @@ writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole),
 const options = ["--ignore-scripts", "--silent", "--pack-destination", packages];
 execFileSync("npm", ["pack", projectDir, application, ...options], { stdio: "inherit" });
 
-/** tsc keeps the output of a source file that was deleted or renamed. */
-function removeOrphans(build: string): void {
-  for (const file of readdirSync(build, { recursive: true, encoding: "utf8" })) {
-    const name = /^(.+)\.d\.ts$/.exec(file)?.[1];
-    if (
-      name === undefined ||
-      !/^(api|cli|cluster|raft|sdk|src)\//.test(file) ||
-      existsSync(join(projectDir, `${name}.ts`))
-    )
-      continue;
-    for (const ending of ["d.ts", "js", "js.map"]) rmSync(join(build, `${name}.${ending}`), { force: true });
-  }
-}
-
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
   const modules = ["client", "sdk", "otel", "eslint"];
   return {
     name: "slct-sdk",
     version,
-    description: "Client and SDK of slct, durable concurrency with one primitive",
+    description: "Client and SDK of slct, durable workflows with one primitive",
     license,
     type,
     engines,

@@ -1,7 +1,7 @@
 /**
  * Codecs: how `Data` and results of processes are stored, for example packed or encrypted.
  *
- * The service does not look into this data. A codec's output is stored in an envelope with the codec's name, so data
+ * The service cannot read encoded data. A codec's output is stored in an envelope with the codec's name, so data
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
@@ -60,7 +60,8 @@ export async function decode(codecs: Codecs, value: Json | undefined): Promise<J
 export function encrypted(key: Uint8Array, keyName = "1"): Codec {
   const algorithm = "AES-GCM";
   let imported: ReturnType<typeof crypto.subtle.importKey> | undefined;
-  const cryptoKey = () => (imported ??= crypto.subtle.importKey("raw", key, algorithm, false, ["encrypt", "decrypt"]));
+  const cryptoKey = () =>
+    (imported ??= crypto.subtle.importKey("raw", new Uint8Array(key), algorithm, false, ["encrypt", "decrypt"]));
   return {
     name: `aes-gcm:${keyName}`,
     async encode(text) {

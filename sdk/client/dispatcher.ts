@@ -102,6 +102,6 @@ function headersOf(raw: Parameters<Handler["onHeaders"]>[1]): Map<string, string
 async function decoded({ status, headers, bytes }: Received): Promise<Answer> {
   const isPacked = bytes.length > 0 && /^(x-)?gzip$/i.test(headers.get("content-encoding") ?? "");
   if (!isPacked) return { status, headers, text: utf8.decode(bytes) };
-  const unpacked = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
+  const unpacked = new Blob([new Uint8Array(bytes)]).stream().pipeThrough(new DecompressionStream("gzip"));
   return { status, headers, text: await new Response(unpacked).text() };
 }

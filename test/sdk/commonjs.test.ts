@@ -38,6 +38,14 @@ test("a process runs, and is tested", async () => {
   expect(await run(program)).toEqual([true, "Hello you"]);
 });
 
+test("a test can replace an export, as `jest.spyOn` does", async () => {
+  const program = `
+    const client = require("slct/client");
+    client.createClient = () => "replaced";
+    console.log(JSON.stringify([require("slct/client").createClient(), client.__esModule]));`;
+  expect(await run(program)).toEqual(["replaced", true]);
+});
+
 test("errors are the same for import and require", async () => {
   const program = `
     const { Failure, SlctError } = require("slct/sdk");

@@ -1,7 +1,7 @@
 /**
  * Makes `data.tar.gz` and `backup.gz` of a released version again, with the node in its folder:
  *
- *     npx tsc -b && node dist/test/e2e/released/make.js 0.1.0
+ *     npm run build && node dist/test/e2e/released/make.js 0.1.0
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

@@ -1,0 +1,79 @@
+/**
+ * Builds the product into dist/, and the SDK also into commonjs/. It checks no types: `npm run check` does.
+ *
+ * `--declarations` adds the type declarations of the SDK, which take most of the time. `--tools` adds the programs of
+ * test/: the simulator, the chaos tool, the benchmark, and the programs that tests start.
+ */
+import { execFile } from "node:child_process";
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, posix, sep } from "node:path";
+import { parseArgs, promisify } from "node:util";
+import { build, type BuildOptions } from "esbuild";
+
+const root = join(import.meta.dirname, "..");
+const product = ["api", "cli", "cluster", "raft", "sdk", "src", "examples", "scripts"];
+const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
+
+/** esbuild exports getters, which `jest.spyOn` cannot replace. */
+const footer = { js: `module.exports = Object.defineProperty({ ...module.exports }, "__esModule", { value: true });` };
+
+const folders = flags.tools ? [...product, "test"] : product;
+for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
+await Promise.all([
+  flags.declarations && declare(),
+  transpile(folders.flatMap(sourcesIn), { format: "esm", outdir: "dist", sourcemap: true }),
+  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer })),
+  promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
+]);
+// npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
+chmodSync(join(root, "dist/src/main.js"), 0o755);
+
+/** Paths from the root, with `/`. */
+function filesIn(folder: string): string[] {
+  if (!existsSync(join(root, folder))) return [];
+  const names = readdirSync(join(root, folder), { recursive: true, encoding: "utf8" });
+  return names.map((name) => posix.join(folder, ...name.split(sep)));
+}
+
+function sourcesIn(folder: string): string[] {
+  return filesIn(folder).filter((path) => path.endsWith(".ts") && !/\.test\.ts$|^test\/released\//.test(path));
+}
+
+/** The SDK and all that it imports, which includes the engine for `slct/testing`. */
+async function sdkSources(): Promise<string[]> {
+  const entryPoints = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
+  const { metafile } = await build({
+    ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
+    ...{ bundle: true, splitting: true, metafile: true, write: false },
+  });
+  return Object.keys(metafile.inputs);
+}
+
+/** Writes only the files that have changed, because a cluster or a test may be loading them. */
+async function transpile(entryPoints: string[], options: BuildOptions): Promise<void> {
+  const { outputFiles } = await build({
+    ...options,
+    ...{ absWorkingDir: root, entryPoints, outbase: ".", platform: "node", target: "node20", write: false },
+  });
+  for (const { path, contents } of outputFiles) {
+    if (existsSync(path) && readFileSync(path).equals(contents)) continue;
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, contents);
+  }
+}
+
+/** The declarations of both builds are the same; the package.json above a file makes it ESM or CommonJS. */
+async function declare(): Promise<void> {
+  const tsc = [join(root, "node_modules/typescript/bin/tsc"), "--project", "tsconfig.declarations.json"];
+  await promisify(execFile)(process.execPath, tsc, { cwd: root });
+  for (const path of product.flatMap((folder) => filesIn(`dist/${folder}`)))
+    if (path.endsWith(".d.ts")) cpSync(join(root, path), join(root, path.replace("dist", "commonjs")));
+}
+
+/** Removes the output of source files that were deleted or renamed. */
+function removeOrphans(outDir: string, folder: string): void {
+  for (const path of filesIn(`${outDir}/${folder}`)) {
+    const name = /^[^/]+\/(.+)\.(d\.ts|js|js\.map)$/.exec(path)?.[1];
+    if (name !== undefined && !existsSync(join(root, `${name}.ts`))) rmSync(join(root, path), { force: true });
+  }
+}
