@@ -1,24 +1,24 @@
 /**
- * A process, a worker and a client in one program. Run `npm start`, then `node dist/examples/hello.js [endpoint…]`.
+ * A workflow, a worker and a client in one program. Run `npm start`, then `node dist/examples/hello.js [endpoint…]`.
  */
 import { createClient } from "slct/client";
 import { process as durable, worker } from "slct/sdk";
+
+const refund = durable("refund", { version: 1 }, async (p, amount: number) => {
+  // Wait for a signal or a timer. Exactly one of them wins.
+  const first = await p.select({ approved: p.inbox<string>("approve"), late: p.after("3 days") });
+  if (first.tag === "late") return "nobody approved";
+  // A step is retried if it fails. Its result is stored, so it does not run again after a crash.
+  return p.step("pay", () => `paid ${amount} EUR, approved by ${first.value}`);
+});
 
 const endpoints = ["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"];
 
 if (process.argv.length > 2) endpoints.splice(0, endpoints.length, ...process.argv.slice(2));
 
-const hello = durable("hello", { version: 1 }, async (p, name: string) => {
-  const begun = await p.step("log", () => `begun for ${name}`);
-  const answer = await p.select({ word: p.recv<string>(`word-${name}`), late: p.after("1 day") });
-  return answer.tag === "word" && answer.ok ? `${begun}, and told: ${answer.value}` : `${begun}, and told nothing`;
-});
-
-const running = worker({ processes: [hello], endpoints });
+const running = worker({ processes: [refund], endpoints });
 const client = createClient({ endpoints });
-
-const started = await client.start(hello, "you");
-console.log(`started ${started.id}`);
-await client.send("word-you", "welcome", { wait: "10s" });
-console.log(await client.result(started, { wait: "10s" }));
+const run = await client.start(refund, 30);
+await client.tell(run.id, "approve", "finance");
+console.log(await client.result(run));
 await running.stop();

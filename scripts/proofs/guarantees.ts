@@ -1,5 +1,5 @@
 /**
- * `npm run guarantees`: runs the tests that docs/guarantees.md links to, and prints a result for each promise.
+ * `npm run guarantees`: runs the tests that docs/guarantees.md names, and prints a result for each promise.
  *
  * Exit code 1 if a promise has no test, or one of its tests failed or was skipped.
  */
@@ -17,7 +17,7 @@ const { positionals } = parseFlags(usage, { options: { add: { type: "boolean" } 
 const rows = readFileSync("docs/guarantees.md", "utf8").matchAll(/^\| (.+\.) \| (.*) \|$/gm);
 const promises = [...rows].map(([, promise = "", tests = ""]) => ({
   promise,
-  files: [...tests.matchAll(/\]\(\.\.\/(.+?\.test\.ts)\)/g)].map(([, file = ""]) => file),
+  files: [...tests.matchAll(/`([^`]+\.test\.ts)`/g)].map(([, file = ""]) => file),
 }));
 const ran = await runTests([...new Set(promises.flatMap(({ files }) => files))]);
 
