@@ -1,38 +1,34 @@
 /**
- * Summary of a JSON report of vitest, for `.ci/run`: skipped and failed tests, slow files, and the time of the unit tests
- * and of the tests with real processes. The last line is `passed failed`.
+ * Summary of the JSON reports of vitest, one for each tier, for `.ci/run`: skipped and failed tests, and slow files. A
+ * test file that did not run exactly once counts as a failed test. The last line is `passed failed skipped`.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 
-const slowMs = 10_000;
-const { numPassedTests, numFailedTests, testResults: files } = JSON.parse(readFileSync(process.argv[2], "utf8"));
-const seconds = (ms) => `${Math.round(ms / 1000)} s`;
+const slowMs = 20_000;
+const files = process.argv
+  .slice(2)
+  .flatMap((report) => JSON.parse(readFileSync(report, "utf8")).testResults)
+  .map((file) => ({ ...file, name: relative(".", file.name), tookMs: file.endTime - file.startTime }));
+const tests = files.flatMap(({ name, assertionResults }) => assertionResults.map((test) => ({ ...test, file: name })));
 
-for (const { status, fullName } of files.flatMap(({ assertionResults }) => assertionResults))
-  if (status !== "passed" && status !== "failed") console.log("skipped:", fullName);
+for (const { name, tookMs } of files.filter((file) => file.tookMs > slowMs).sort((a, b) => b.tookMs - a.tookMs))
+  console.log(`slow: ${Math.round(tookMs / 1000)} s ${name}`);
 
-const took = ({ startTime, endTime }) => endTime - startTime;
-for (const file of files.filter((one) => took(one) > slowMs).sort((a, b) => took(b) - took(a)))
-  console.log("slow:", seconds(took(file)), relative(".", file.name));
+const passed = tests.filter(({ status }) => status === "passed");
+const failed = tests.filter(({ status }) => status === "failed");
+const skipped = tests.filter(({ status }) => status !== "passed" && status !== "failed");
+for (const { file, fullName } of skipped) console.log(`skipped: ${file} ${fullName}`);
 
-const isReal = ({ name }) => /^test\/(e2e|deploy)\//.test(relative(".", name));
-for (const [kind, group] of [
-  ["unit and scenario tests", files.filter((file) => !isReal(file))],
-  ["tests with real processes", files.filter(isReal)],
-]) {
-  const from = Math.min(...group.map(({ startTime }) => startTime));
-  console.log(`${kind}: ${seconds(Math.max(...group.map(({ endTime }) => endTime)) - from)}`);
-}
-
+const failures = failed.map(({ file, fullName, failureMessages }) => `${file} ${fullName}: ${failureMessages[0]}`);
 // A file that fails to load has no tests of its own that could fail.
-const broken = files.filter(
-  ({ status, assertionResults }) => status === "failed" && !assertionResults.some((test) => test.status === "failed"),
-);
-const report = (file, name, message = "") =>
-  console.log("failed:", relative(".", file.name), name, message.split("\n")[0]);
-for (const file of broken) report(file, "as a whole:", file.message);
-for (const file of files)
-  for (const { status, fullName, failureMessages } of file.assertionResults)
-    if (status === "failed") report(file, `${fullName}:`, failureMessages[0]);
-console.log(numPassedTests, numFailedTests + broken.length);
+for (const { name, status, message } of files)
+  if (status === "failed" && !failed.some(({ file }) => file === name)) failures.push(`${name} as a whole: ${message}`);
+for (const path of readdirSync("test", { recursive: true }).filter((path) => path.endsWith(".test.ts"))) {
+  const times = files.filter(({ name }) => name === `test/${path}`).length;
+  if (times !== 1) failures.push(`test/${path} ran ${times} times`);
+}
+if (skipped.length > 0 && !process.env.SLCT_TEST_WITHOUT) failures.push(`${skipped.length} tests were skipped`);
+
+for (const failure of failures) console.log(`failed: ${failure.split("\n")[0]}`);
+console.log(passed.length, failures.length, skipped.length);

@@ -128,12 +128,13 @@ describe("purity", () => {
     check(rule, { path: "test/x.test.ts", text: `await pause(50);` });
   });
 
-  test("no test is skipped or alone", () => {
+  test("no test is alone, or skipped except by test/needs.ts", () => {
     const rule = ({ path, tree }: Source) =>
       [...nodesOf(tree)]
         .filter(
           (node) =>
-            ts.isPropertyAccessExpression(node) && /^(test|it|describe)\.(skip|only|todo)$/.test(node.getText(tree)),
+            ts.isPropertyAccessExpression(node) &&
+            /^(test|it|describe)\.(skip|skipIf|only|todo)$/.test(node.getText(tree)),
         )
         .map((node) => `${path}:${lineOf(tree, node)}`);
     check(rule, { path: "test/x.test.ts", text: `test.${"skip"}("a", () => {});` });

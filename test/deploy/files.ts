@@ -1,24 +1,18 @@
 /**
  * The files of deploy/, and the programs that read them.
  */
-import { execFile, spawn, spawnSync, type SpawnOptions } from "node:child_process";
+import { execFile, spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { onTestFinished, test } from "vitest";
+import { onTestFinished } from "vitest";
 import { projectDir } from "../../cli/local/project.js";
 
 export const run = promisify(execFile);
 export const deployFile = (name: string) => join(projectDir, "deploy", name);
 export const shipped = (name: string) => readFileSync(deployFile(name), "utf8");
-
-/** A test that is skipped, with the reason in its name, unless these programs are installed. */
-export function testWith(programs: readonly string[], name: string, body: () => Promise<void>): void {
-  const missing = programs.filter((program) => spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0);
-  test.skipIf(missing.length > 0)(missing.length > 0 ? `${name} (needs ${missing.join(", ")})` : name, body);
-}
 
 /** An empty folder until the end of the test. */
 export function scratch(): string {

@@ -5,7 +5,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { errorCodes } from "../../src/errors.js";
 import { TestCluster } from "../e2e/harness.js";
-import { deployFile, run, scratch, shipped, testWith } from "./files.js";
+import { deployFile, run, scratch, shipped } from "./files.js";
+import { needs } from "../needs.js";
 
 const { groups } = parse(shipped("slct.rules.yml")) as { groups: { rules: { alert: string; expr: string }[] }[] };
 const rules = groups.flatMap((group) => group.rules);
@@ -69,7 +70,7 @@ async function promtool(command: string, content: object): Promise<string> {
   return (await run("promtool", [command, "rules", file])).stdout;
 }
 
-testWith(["promtool"], "Prometheus accepts its settings and the rules", async () => {
+test.runIf(needs("promtool"))("Prometheus accepts its settings and the rules", async () => {
   const dir = scratch();
   cpSync(deployFile("."), dir, { recursive: true });
   writeFileSync(join(dir, "prometheus.token"), "token");
@@ -77,7 +78,7 @@ testWith(["promtool"], "Prometheus accepts its settings and the rules", async ()
   expect(stdout).toContain(`${rules.length} rules found`);
 });
 
-testWith(["promtool"], "each fault fires its alerts and no others", async () => {
+test.runIf(needs("promtool"))("each fault fires its alerts and no others", async () => {
   const covered = stories.flatMap(([, , alerts]) => alerts.map((alert) => `Slct${alert}`));
   expect(new Set(covered)).toEqual(new Set(rules.map(({ alert }) => alert)));
   const tests = stories.map(([name, series, alerts]) => ({
@@ -95,7 +96,7 @@ testWith(["promtool"], "each fault fires its alerts and no others", async () => 
   expect(await promtool("test", { rule_files: [deployFile("slct.rules.yml")], tests })).toContain("SUCCESS");
 });
 
-testWith(["promtool"], "the queries of the dashboard are PromQL", async () => {
+test.runIf(needs("promtool"))("the queries of the dashboard are PromQL", async () => {
   const group = { name: "dashboard", rules: queries.map((expr, i) => ({ record: `query${i}`, expr })) };
   expect(await promtool("check", { groups: [group] })).toContain(`${queries.length} rules found`);
 });

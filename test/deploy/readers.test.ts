@@ -1,33 +1,22 @@
-/** systemd, Compose, Kubernetes and a linter for Dockerfiles read their files. Proxies: test/e2e/clients. */
+/** systemd, Compose and Kubernetes read their files. Proxies: test/e2e/clients. */
 import { generateKeyPairSync, randomUUID } from "node:crypto";
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { validate } from "dockerfile-utils";
 import { Agent, request } from "undici";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { freeRun } from "../../cli/local/free-ports.js";
-import { projectDir } from "../../cli/local/project.js";
 import { waitFor } from "../e2e/harness.js";
-import { background, deployFile, run, scratch, shipped, testWith } from "./files.js";
+import { background, deployFile, run, scratch, shipped } from "./files.js";
+import { needs } from "../needs.js";
 
-testWith(["systemd-analyze"], "systemd accepts the unit", async () => {
+test.runIf(needs("systemd-analyze"))("systemd accepts the unit", async () => {
   // An unknown setting is only a warning.
   const { stderr } = await run("systemd-analyze", ["verify", deployFile("slct.service")]);
   expect(stderr).not.toContain("slct.service");
 });
 
-test("the linter accepts the Dockerfile", () => {
-  expect(validate(shipped("Dockerfile"))).toEqual([]);
-  expect(validate(shipped("Dockerfile").replace("--interval", "--every"))).not.toEqual([]);
-});
-
-test.each(["Dockerfile", "compose.yaml", "kubernetes.yaml"])("%s names the image of this release", (file) => {
-  const { version } = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8")) as { version: string };
-  expect(shipped(file).match(/slct:\d\S+/g)).toEqual([`slct:${version}`]);
-});
-
-testWith(["docker-compose"], "Compose accepts its file, and gives each node its own settings", async () => {
+test.runIf(needs("docker-compose"))("Compose accepts its file, and gives each node its own settings", async () => {
   const dir = scratch();
   const ids = ["n1", "n2", "n3"];
   copyFileSync(deployFile("compose.yaml"), join(dir, "compose.yaml"));
@@ -39,7 +28,7 @@ testWith(["docker-compose"], "Compose accepts its file, and gives each node its 
   for (const id of ids) expect(parse(stdout)).toMatchObject({ services: { [id]: { environment: { SLCT_ID: id } } } });
 });
 
-testWith(["kube-apiserver", "etcd"], "Kubernetes accepts the manifests in a restricted namespace", async () => {
+test.runIf(needs("kube-apiserver", "etcd"))("Kubernetes accepts the manifests in a restricted namespace", async () => {
   const apply = await startKubernetes();
   for (const manifest of shipped("kubernetes.yaml").split("---\n")) {
     expect(await apply(manifest)).toEqual({ status: 201 });

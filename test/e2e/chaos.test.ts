@@ -5,6 +5,7 @@
  */
 import { expect, test } from "vitest";
 import { runChaos } from "../chaos/run.js";
+import { needs } from "../needs.js";
 
 /** Faults of all groups that need no privileges. Doing each of them once takes more than a minute. */
 const faults = [
@@ -12,15 +13,19 @@ const faults = [
   ...["flip-store", "wipe", "replace-leader", "fsync-error", "restart", "kill-all"],
 ];
 
-test("no workload finds a violation during faults", async () => {
-  const report = await runChaos({
-    ...{ faults, seed: 129, nodes: 3, minutes: 1, inOrder: true, networks: ["proxies"], mayMount: false },
-    print: (line) => console.log(line),
-  });
-  const [leg] = report.legs;
-  expect(leg?.details).toEqual([]);
-  expect(leg?.episodes.map(({ fault }) => fault)).toEqual(faults.filter((name) => leg?.missing[name] === undefined));
-  // The first count of a workload is the number of its operations. The other counts may be 0.
-  for (const [name, counts] of Object.entries(leg?.workloads ?? {}))
-    expect(Object.values(counts)[0], name).toBeGreaterThan(0);
-}, 900_000);
+test.runIf(needs("strace"))(
+  "no workload finds a violation during faults",
+  async () => {
+    const report = await runChaos({
+      ...{ faults, seed: 129, nodes: 3, minutes: 1, inOrder: true, networks: ["proxies"], mayMount: false },
+      print: (line) => console.log(line),
+    });
+    const [leg] = report.legs;
+    expect(leg?.details).toEqual([]);
+    expect(leg?.episodes.map(({ fault }) => fault)).toEqual(faults);
+    // The first count of a workload is the number of its operations. The other counts may be 0.
+    for (const [name, counts] of Object.entries(leg?.workloads ?? {}))
+      expect(Object.values(counts)[0], name).toBeGreaterThan(0);
+  },
+  900_000,
+);

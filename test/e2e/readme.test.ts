@@ -15,6 +15,8 @@ import { clusterScript } from "../../scripts/cluster-child.js";
 import { shellVariables } from "./cli/command.js";
 import { atPort, runAll } from "./console.js";
 import { TestCluster } from "./harness.js";
+import { needs } from "../needs.js";
+import { builtFile } from "../../cli/local/project.js";
 
 const root = new URL("../../", import.meta.url);
 const read = (page: string) => readFileSync(new URL(page, root), "utf8");
@@ -22,7 +24,7 @@ const read = (page: string) => readFileSync(new URL(page, root), "utf8");
 /** Without a terminal, curl shows its progress unless it gets `-s`. */
 const quietCurl = 'curl() { command curl -s "$@"; }';
 
-test.each(["README.md", "docs/api/reference.md", "docs/operations.md"])(
+test.runIf(needs("bash", "curl")).each(["README.md", "docs/api/reference.md", "docs/operations.md"])(
   "the commands of %s print what it shows",
   async (page) => {
     const steps = stepsOf(read(page));
@@ -51,7 +53,7 @@ test("the program of the README runs", async () => {
     const file = join(place, "hello.mjs");
     writeFileSync(file, ts.transpileModule(here(program, cluster), { compilerOptions }).outputText);
     const { stdout } = await promisify(execFile)(process.execPath, [file]);
-    expect(stdout).toMatch(/^started hello\/[0-9a-f-]{36}\nbegun for you, and told: welcome\n$/);
+    expect(stdout).toBe("paid 30 EUR, approved by finance\n");
   } finally {
     rmSync(place, { recursive: true, force: true });
     await cluster.close();
@@ -86,5 +88,6 @@ function withLock(command: string): string {
 function here(text: string, { dir, port }: TestCluster): string {
   return atPort(text, port)
     .replace("npx slct", "slct")
+    .replace("node dist/examples/hello.js", `node ${builtFile("examples/hello.js")} http://127.0.0.1:${port}`)
     .replace("npm run -s cluster --", `${process.execPath} ${clusterScript} --data ${dir}`);
 }

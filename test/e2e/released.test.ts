@@ -12,6 +12,7 @@ import { mainFile } from "../../cli/local/node-process.js";
 import { builtFile } from "../../cli/local/project.js";
 import { TestCluster } from "./harness.js";
 import { channelOf, closed, farAhead, held, pathOf, states, stock } from "./released/contents.js";
+import { needs } from "../needs.js";
 
 interface State {
   readonly ID: string;
@@ -48,7 +49,7 @@ const cases = versions.flatMap(({ name: version }) => [
   { version, kind: "backup", open: restore },
 ]);
 
-describe.each(cases)("a $kind of $version", ({ version, open }) => {
+describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open }) => {
   let cluster: TestCluster;
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));

@@ -1,7 +1,7 @@
 /**
  * HTTPS of a node with its own certificate, which is replaced while it runs.
  */
-import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { request } from "node:https";
@@ -12,8 +12,7 @@ import type { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { mainFile } from "../../cli/local/node-process.js";
 import { waitFor } from "./harness.js";
-
-const hasOpenssl = spawnSync("openssl", ["version"]).status === 0;
+import { needs } from "../needs.js";
 
 let dir: string;
 let node: ChildProcess;
@@ -67,7 +66,7 @@ async function ask(url: string): Promise<string> {
   return `${answer.statusCode} ${String((sent.socket as TLSSocket).getPeerCertificate().subject.CN)}`;
 }
 
-test.skipIf(!hasOpenssl).each([
+test.runIf(needs("openssl")).each([
   ["of the node", []],
   ["of its workers", ["--ingress-workers", "2"]],
 ])("HTTPS %s", async (_, flags) => {

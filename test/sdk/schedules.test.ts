@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { process } from "../../sdk/sdk.js";
 import { schedules, scheduler, type Schedules, type Timetable } from "../../sdk/schedules.js";
-import { createTestCluster, explore, type TestCluster } from "../../sdk/testing.js";
+import { createTestCluster, type TestCluster } from "../../sdk/testing.js";
 
 let begun: string[] = [];
 const report = process("report", { version: 1 }, async (p, takes: string) => {
@@ -116,18 +116,4 @@ test("wrong rules and names that are too long for their runs are refused", async
   for (const wrong of [{ tz: "Asia/Tokyo" }, { overlap: "buffer" }, { missed: "some" }])
     await expect(plans.set("s", report, "0s", { every: "1h", ...wrong } as Timetable)).rejects.toThrow(TypeError);
   await expect(plans.set("s".repeat(160), report, "0s", { every: "1h" })).rejects.toMatchObject({ code: "bad_id" });
-});
-
-test("a crash at any write starts each run once", { timeout: 120_000 }, async () => {
-  const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));
-  await explore([told, ...scheduler.processes], {
-    runs: 0,
-    scenario: async ({ client }) => {
-      await schedules(client).set("s", told, null, { every: "1h", overlap: "allow" });
-      const runs = [];
-      while (runs.length < 2) runs.push(await client.recv<string>("runs", { wait: "1 day" }));
-      const hours = [1, 2].map((hour) => ({ ok: true, value: `told/s-2030-01-01T0${hour}:00:00.000Z` }));
-      expect(runs).toMatchObject(hours);
-    },
-  });
 });

@@ -1,36 +1,9 @@
-/**
- * Some seeds of the simulator break no invariant, and each run can be repeated exactly.
- */
+/** The first seeds of the simulator. seeds.test.ts has more. */
 import { expect, test } from "vitest";
 import { drawConfig } from "./config.js";
 import { simulate } from "./simulation.js";
 
-const firstSeed = 1;
-const seeds = 12;
-
-test(`${seeds} seeds break no invariant`, { timeout: 300_000 }, async () => {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
-    const { violation } = await simulate(drawConfig(seed));
-    expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
-  }
-});
-
-test("the same seed gives the same run", { timeout: 300_000 }, async () => {
-  // The second one has real stores.
-  for (const seed of [1_001, 1_030]) {
-    // `disks` counts what LevelDB does in the background, which differs.
-    const first = { ...(await simulate(drawConfig(seed))), disks: undefined };
-    const second = { ...(await simulate(drawConfig(seed))), disks: undefined };
-    expect(second).toEqual(first);
-  }
-});
-
-test("a run with real stores opens them, merges tables and reads snapshots", { timeout: 300_000 }, async () => {
-  // Many crashes, and a log so short that nodes need snapshots afterwards.
-  const often = { crash: { everyMs: 500, forMs: 500 }, logTailBytes: 0, safetyMs: 20_000 };
-  const { violation, disks } = await simulate({ ...drawConfig(839, "real"), ...often });
-  expect(violation).toBeUndefined();
-  expect(disks?.openings).toBeGreaterThan(10);
-  expect(disks?.merges).toBeGreaterThan(0);
-  expect(disks?.views).toBeGreaterThan(0);
+test.for([1, 2])("seed %i breaks no invariant", async (seed) => {
+  const { violation } = await simulate(drawConfig(seed));
+  expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
 });

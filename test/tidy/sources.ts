@@ -1,8 +1,7 @@
 /**
  * The source files of the project as syntax trees, and what they import: ground for the tidy test.
  */
-import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import ts from "typescript";
 
@@ -24,11 +23,29 @@ export interface Source {
   readonly imports: readonly Import[];
 }
 
-/** Every file that git knows or would add; those of `under` only, if given. */
+/** What .gitignore names, and git's own folder. */
+const ignored = /^(\.git|node_modules|dist|\.slct|bench-out|commonjs\/(?!package\.json$).*)$/;
+
+/**
+ * The files of the project, from the root. It works without git, as in a source archive.
+ * @param patterns a folder, or a path with one `*` for any text, which may include `/`
+ */
 export function listFiles(...patterns: string[]): string[] {
-  const arguments_ = ["ls-files", "--cached", "--others", "--exclude-standard", "--", ...patterns];
-  const listed = execFileSync("git", arguments_, { cwd: root, encoding: "utf8" }).split("\n");
-  return [...new Set(listed)].filter((path) => path !== "" && existsSync(join(root, path))).sort();
+  const fits = (path: string, pattern: string) => {
+    const [start = "", end] = pattern.split("*");
+    return end === undefined ? `${path}/`.startsWith(`${start}/`) : path.startsWith(start) && path.endsWith(end);
+  };
+  return walk(".")
+    .filter((path) => patterns.some((pattern) => fits(path, pattern)))
+    .sort();
+}
+
+function walk(folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = posix.join(folder, entry.name);
+    if (ignored.test(path)) return [];
+    return entry.isDirectory() ? walk(path) : [path];
+  });
 }
 
 export function readSource(path: string): Source {

@@ -2,7 +2,7 @@
  * A full disk: after the first failed write nothing is acknowledged, even when there is space again. Everything that
  * was acknowledged is there after a restart.
  */
-import { spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { run, transpile } from "./child.js";
+import { needs } from "../../needs.js";
 
 const mebibyte = 1024 * 1024;
 let root: string;
@@ -21,11 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(root, { recursive: true }));
 
-/**
- * Runs the program on a file system of 8 MiB, half of it taken by a file that it may remove. If the test may not mount
- * one, it makes the same calls fail in another way: for the log, the program throws errors; for LevelDB, the size of
- * files is limited.
- */
+/** Runs the program on a file system of 8 MiB, half of it taken by a file that it may remove. */
 async function onFullDisk(
   name: string,
   mode: "full-log" | "full-store",
@@ -33,30 +30,15 @@ async function onFullDisk(
 ) {
   const disk = join(root, name);
   await mkdir(disk);
-  const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=8m", "tmpfs", disk]).status === 0;
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=8m", "tmpfs", disk]);
   try {
     const filler = join(disk, "filler");
     await writeFile(filler, Buffer.alloc(4 * mebibyte));
-    const args = [program, mode, join(disk, "data"), filler];
-    const limited: [string, ...string[]] = [
-      "sh",
-      "-c",
-      `trap '' XFSZ; ulimit -f 3000; exec "$@"`,
-      "sh",
-      process.execPath,
-      ...args,
-    ];
-    const injected: [string, ...string[]] = [process.execPath, ...args, "60"];
-    const command: [string, ...string[]] = mounted
-      ? [process.execPath, ...args]
-      : mode === "full-log"
-        ? injected
-        : limited;
-    const ended = await run(command);
+    const ended = await run([process.execPath, program, mode, join(disk, "data"), filler]);
     expect(ended.code, ended.errors).toBe(0);
     await check(join(disk, "data"), ended.lines);
   } finally {
-    if (mounted) spawnSync("umount", [disk]);
+    execFileSync("umount", [disk]);
   }
 }
 
@@ -70,7 +52,7 @@ function expectNothingAfterFailure(lines: readonly string[]): number {
   return acked.length;
 }
 
-describe("a full disk", () => {
+describe.runIf(needs("mount"))("a full disk", () => {
   test(
     "L14 ends the log, and loses nothing",
     () =>

@@ -1,7 +1,6 @@
 /**
  * The log in a process that is killed, or whose system calls fail.
  */
-import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +8,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { run, transpile, type Ended } from "./child.js";
 import { Random } from "../../random.js";
+import { needs } from "../../needs.js";
 
 let outDir: string;
 let program: string;
@@ -59,10 +59,10 @@ describe("kill -9", () => {
   }, 60_000);
 });
 
-describe("a write that fails with EIO", () => {
+describe.runIf(needs("strace"))("a write that fails with EIO", () => {
   test("L12 ends the program, and nothing is acknowledged after it", async () => {
     const path = join(dir, "log");
-    const log: [string, ...string[]] = [process.execPath, program, "log", path, "100000"];
+    const log = [process.execPath, program, "log", path, "100000"];
     const inject = [
       "-f",
       "-qq",
@@ -73,9 +73,7 @@ describe("a write that fails with EIO", () => {
       "-e",
       "inject=pwritev:error=EIO:when=40",
     ];
-    // Without strace, the program itself throws the error.
-    const hasStrace = spawnSync("strace", ["-V"]).status === 0;
-    const ended = await run(hasStrace ? ["strace", ...inject, ...log] : [...log, "40"]);
+    const ended = await run(["strace", ...inject, ...log]);
     expect(ended.code, ended.errors).toBe(1);
     expect(ended.lines.at(-1)).toMatch(/^failed a write to the log failed .*offset \d+, after index \d+/);
     const acked = ackedOf(ended);

@@ -1,16 +1,15 @@
 /**
  * The program that child.ts runs. It writes to a log or a store, and prints a line for each acknowledgement.
  *
- *   log <dir> <entries> [failAt]        appends entries one by one; write number `failAt` fails
+ *   log <dir> <entries>                 appends entries one by one
  *   full-log|full-store <dir> <filler>  writes until the disk is full, removes the filler, and writes again
  */
 import { writeSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { diskFiles, type Files } from "../../../cluster/log/files.js";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 
-const [mode = "", dir = "", argument = "", failAt = "Infinity"] = process.argv.slice(2);
+const [mode = "", dir = "", argument = ""] = process.argv.slice(2);
 /** Writes after the first failure, when there is space again. */
 const lateAttempts = 50;
 
@@ -20,19 +19,6 @@ function report(line: string): void {
 
 function dataOf(index: number): Buffer {
   return Buffer.alloc(2000 + (index % 7) * 1000, index % 251);
-}
-
-function failing(at: number): Files {
-  let writes = 0;
-  return {
-    ...diskFiles,
-    open: async (path) => {
-      const file = await diskFiles.open(path);
-      const write: typeof file.write = (buffers, position) =>
-        ++writes < at ? file.write(buffers, position) : Promise.reject(new Error("EIO: i/o error, write"));
-      return { path, bytes: file.bytes, write, read: (...to) => file.read(...to), close: () => file.close() };
-    },
-  };
 }
 
 async function appendTo(log: SegmentLog, index: number): Promise<void> {
@@ -54,13 +40,7 @@ async function opened(): Promise<(index: number) => Promise<void>> {
     const store = await LevelStore.open({ dir, overlayBytesMax: 1 << 20, onError: () => report("onError") });
     return (index) => writeTo(store, index);
   }
-  const log = await SegmentLog.open({
-    dir,
-    clusterId: "c1",
-    nodeId: "n1",
-    segmentBytes: 256 * 1024,
-    files: failing(Number(failAt)),
-  });
+  const log = await SegmentLog.open({ dir, clusterId: "c1", nodeId: "n1", segmentBytes: 256 * 1024 });
   return (index) => appendTo(log, index);
 }
 

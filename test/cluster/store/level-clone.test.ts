@@ -1,7 +1,6 @@
 /**
  * Clones of LevelDB during merges, and where hard links are impossible: there are none between two file systems.
  */
-import { existsSync, statSync } from "node:fs";
 import { mkdtemp, readdir, rm, stat, symlink, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,16 +11,17 @@ import { Manifest } from "../../../cluster/store/level-manifest.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { decodeRecord } from "../../../cluster/store/record.js";
 import { Random } from "../../random.js";
+import { needs } from "../../needs.js";
 
 const memory = "/dev/shm";
-const isOther = existsSync(memory) && statSync(memory).dev !== statSync(tmpdir()).dev;
+const hasMemory = needs(memory);
 const { signal } = new AbortController();
 
 let root: string;
 let other: string;
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), "slct-clone-"));
-  other = isOther ? await mkdtemp(join(memory, "slct-clone-")) : root;
+  other = hasMemory ? await mkdtemp(join(memory, "slct-clone-")) : root;
 });
 afterEach(async () => {
   for (const dir of [root, other]) await rm(dir, { recursive: true, force: true });
@@ -72,7 +72,7 @@ test("writes wait until merges have ended: one step is enough to link all tables
   await db.close();
 });
 
-describe.skipIf(!isOther)(`without hard links${isOther ? "" : ` (this takes ${memory})`}`, () => {
+describe.runIf(hasMemory)("without hard links", () => {
   test("a view has all records of one applied index, while entries are applied and flushed", async () => {
     const store = await LevelStore.open({
       dir: join(root, "store"),

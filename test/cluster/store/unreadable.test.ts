@@ -1,7 +1,6 @@
 /**
  * Sectors that the disk cannot read: damage of the records, which the node repairs, and no reason to end again and again.
  */
-import { existsSync } from "node:fs";
 import { mkdtemp, readdir, readFile, rm, symlink, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +9,7 @@ import { readErrorOf, storageErrorOf } from "../../../cluster/disk/storage-error
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { valueFileName, ValueReader } from "../../../cluster/store/value-reader.js";
 import { copyAsCrashed } from "./crash-copy.js";
+import { needs } from "../../needs.js";
 
 let root: string;
 beforeEach(async () => {
@@ -75,7 +75,7 @@ describe("LevelDB maps tables into memory, so an unreadable one ends the process
 /** Reading its start fails with EIO, as an unreadable sector does. */
 const unreadable = "/proc/self/mem";
 
-describe.skipIf(!existsSync(unreadable))("an unreadable file is reported as damage", () => {
+describe.runIf(needs(unreadable))("an unreadable file is reported as damage", () => {
   test.each([/^\d+\.log$/, /^MANIFEST-/, /^CURRENT$/])("%s", async (pattern) => {
     const name = await storeAfter(0);
     const file = await fileOf(name, pattern);

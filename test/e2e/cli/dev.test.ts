@@ -9,6 +9,7 @@ import { freeRun, isFree } from "../../../cli/local/free-ports.js";
 import { runAll } from "../console.js";
 import { waitFor } from "../harness.js";
 import { shellVariables, slct as run, type Started } from "./command.js";
+import { needs } from "../../needs.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 const port = await freeRun(3);
@@ -28,7 +29,7 @@ async function interrupt(started: Started): Promise<number | null> {
 
 const prints = ({ printed }: Started, text: string) => waitFor(text, () => (printed.out + printed.err).includes(text));
 
-test("the three lines of `slct dev` work, and nothing stays behind", async () => {
+test.runIf(needs("bash"))("the three lines of `slct dev` work, and nothing stays behind", async () => {
   const dev = slct("dev", "--nodes", "3", "--port", `${port}`);
   await prints(dev, "after 10s");
   const lines = dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [];
@@ -45,30 +46,33 @@ test("the three lines of `slct dev` work, and nothing stays behind", async () =>
   expect([existsSync(data), await isFree(port)]).toEqual([false, true]);
 });
 
-test("--data keeps the data, and the CI job of the manual and --watch outlive an outage", async () => {
-  const data = join(dir, "我的 data");
-  const dev = slct("dev", "--data", data, "--port", `${port}`, "--log-format", "text");
-  await prints(dev, "slct is running");
-  const page = readFileSync(new URL("../../../docs/cli.md", import.meta.url), "utf8");
-  const script = /```sh\n(chosen=0\n[^]*?)```/.exec(page)?.[1] ?? "";
-  const job = runAll([`(set -e\n${script}); echo $?`], dir, { ...env, BUILD: "7" });
-  await slct("chan", "make", "kept", "1");
-  const watch = slct("chan", "ls", "--watch");
-  await prints(watch, "approve/7");
-  await interrupt(dev);
-  await prints(watch, "cannot be reached");
-  const log = readFileSync(join(data, "n1/node.log"), "utf8");
-  expect(log).toMatch(/^\d{4}-\S+Z INFO {2}serving nodeId=n1 event=serving api=http/m);
+test.runIf(needs("bash"))(
+  "--data keeps the data, and the CI job of the manual and --watch outlive an outage",
+  async () => {
+    const data = join(dir, "我的 data");
+    const dev = slct("dev", "--data", data, "--port", `${port}`, "--log-format", "text");
+    await prints(dev, "slct is running");
+    const page = readFileSync(new URL("../../../docs/cli.md", import.meta.url), "utf8");
+    const script = /```sh\n(chosen=0\n[^]*?)```/.exec(page)?.[1] ?? "";
+    const job = runAll([`(set -e\n${script}); echo $?`], dir, { ...env, BUILD: "7" });
+    await slct("chan", "make", "kept", "1");
+    const watch = slct("chan", "ls", "--watch");
+    await prints(watch, "approve/7");
+    await interrupt(dev);
+    await prints(watch, "cannot be reached");
+    const log = readFileSync(join(data, "n1/node.log"), "utf8");
+    expect(log).toMatch(/^\d{4}-\S+Z INFO {2}serving nodeId=n1 event=serving api=http/m);
 
-  await prints(slct("dev", "--data", data), "slct is running");
-  await slct("send", "kept", "1");
-  await prints(watch, "1/1");
-  await slct("close", "cancel/7");
-  expect((await job)[0]).toMatch(/"Case":1.*\ncancelled\n1\n$/);
-  expect(await interrupt(watch)).toBe(130);
-});
+    await prints(slct("dev", "--data", data), "slct is running");
+    await slct("send", "kept", "1");
+    await prints(watch, "1/1");
+    await slct("close", "cancel/7");
+    expect((await job)[0]).toMatch(/"Case":1.*\ncancelled\n1\n$/);
+    expect(await interrupt(watch)).toBe(130);
+  },
+);
 
-test("--demo opens the order that is stuck, and its lines finish that order", async () => {
+test.runIf(needs("bash"))("--demo opens the order that is stuck, and its lines finish that order", async () => {
   const [BROWSER, opened] = [join(dir, "browser"), join(dir, "opened")];
   writeFileSync(BROWSER, `#!/bin/sh\necho "$1" > ${opened}.new && mv ${opened}.new ${opened}\n`, { mode: 0o755 });
   const dev = run(env.SLCT_ENDPOINTS, ["dev", "--demo", "--port", `${port}`], undefined, { BROWSER });

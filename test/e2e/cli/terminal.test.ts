@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { runAll } from "../console.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { shellVariables } from "./command.js";
+import { needs } from "../../needs.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 const env = { ...shellVariables(dir), TERM: "xterm-256color" };
@@ -19,8 +20,6 @@ afterAll(async () => {
   await cluster.close();
   rmSync(dir, { recursive: true, maxRetries: 5 });
 });
-
-const has = (program: string) => spawnSync(program, ["--version"]).status === 0;
 
 /** Runs `command` in a terminal. Each step waits for a text, and then types. Returns all that the terminal showed. */
 async function inTerminal(command: string, ...steps: (readonly [shown: string, typed: string])[]): Promise<string> {
@@ -40,19 +39,17 @@ async function inTerminal(command: string, ...steps: (readonly [shown: string, t
 
 writeFileSync(join(dir, "nightly.slctarc"), "");
 
-test.for(["bash --norc", "zsh -f"])("%s completes commands, options, values and files", async (shell, { skip }) => {
-  const [name = ""] = shell.split(" ");
-  skip(!has(name) || !has("script"), `needs ${name} and script of util-linux`);
-  const screen = await inTerminal(
-    shell,
-    ["", `source <(slct completion ${name}); PS1="ready$((1+1)) "\n`],
-    ["ready2", "slct bac\t--sta\t--output js\tnigh\t\u0001echo got \nexit\n"],
-  );
-  expect(screen).toContain("got slct backup --stale --output json nightly.slctarc\r\n");
-});
+for (const [name, shell] of Object.entries({ bash: "bash --norc", zsh: "zsh -f" }))
+  test.runIf(needs(name, "script"))(`${name} completes commands, options, values and files`, async () => {
+    const screen = await inTerminal(
+      shell,
+      ["", `source <(slct completion ${name}); PS1="ready$((1+1)) "\n`],
+      ["ready2", "slct bac\t--sta\t--output js\tnigh\t\u0001echo got \nexit\n"],
+    );
+    expect(screen).toContain("got slct backup --stale --output json nightly.slctarc\r\n");
+  });
 
-test("fish completes commands, options, values and files", ({ skip }) => {
-  skip(!has("fish"), "needs fish");
+test.runIf(needs("fish"))("fish completes commands, options, values and files", () => {
   const asked = ["member mo", "backup --sta", "status -o js", "backup nigh"].map(
     (line) => `complete -C 'slct ${line}'`,
   );
@@ -61,18 +58,20 @@ test("fish completes commands, options, values and files", ({ skip }) => {
   expect(stdout.match(/^\S+/gm)).toEqual(["move", "--stale", "json", "nightly.slctarc"]);
 });
 
-test("a terminal gets colours unless NO_COLOR is set, and a question before a deletion", async ({ skip }) => {
-  skip(!has("script"), "needs script of util-linux");
-  expect(await inTerminal("slct status")).toContain("\u001b[32mhealthy");
-  expect(await inTerminal("NO_COLOR=1 slct status; slct status | cat")).not.toContain("\u001b");
-  await cluster.call("/channel/box", { method: "PUT", body: { Buffer: 1 } });
-  const remove = (typed: string) => inTerminal("slct chan rm box; echo code $?", ["Delete box?", typed]);
-  expect(await remove("n\n")).toContain("code 1\r");
-  expect(await remove("\u0004")).toContain("code 1\r");
-  expect(await remove("y\n")).toContain("code 0\r");
-});
+test.runIf(needs("script"))(
+  "a terminal gets colours unless NO_COLOR is set, and a question before a deletion",
+  async () => {
+    expect(await inTerminal("slct status")).toContain("\u001b[32mhealthy");
+    expect(await inTerminal("NO_COLOR=1 slct status; slct status | cat")).not.toContain("\u001b");
+    await cluster.call("/channel/box", { method: "PUT", body: { Buffer: 1 } });
+    const remove = (typed: string) => inTerminal("slct chan rm box; echo code $?", ["Delete box?", typed]);
+    expect(await remove("n\n")).toContain("code 1\r");
+    expect(await remove("\u0004")).toContain("code 1\r");
+    expect(await remove("y\n")).toContain("code 0\r");
+  },
+);
 
-test("a context works in every directory, and can be removed when its token is gone", async () => {
+test.runIf(needs("bash"))("a context works in every directory, and can be removed when its token is gone", async () => {
   const outputs = await runAll(
     [
       `echo slct_x > token; slct context set 生产 -e ${cluster.member("n1").api} --token-file token`,

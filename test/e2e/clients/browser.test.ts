@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freeRun } from "../../../cli/local/free-ports.js";
 import { TestCluster } from "../harness.js";
-import { hasChromium, openPage } from "./chromium.js";
-import { areInstalled, startProxy } from "./proxies.js";
+import { openPage } from "./chromium.js";
+import { startProxy } from "./proxies.js";
+import { needs } from "../../needs.js";
 
-test.skipIf(!hasChromium || !areInstalled)("a page uses the API through nginx, and not across origins", async () => {
+test.runIf(needs("chromium", "nginx"))("a page uses the API through nginx, and not across origins", async () => {
   const cluster = await TestCluster.open(1);
   const node = cluster.member(cluster.ids[0] ?? "").api;
   const dir = join(cluster.dir, "nginx");

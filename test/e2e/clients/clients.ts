@@ -1,7 +1,7 @@
 /**
  * HTTP clients that people use, each with its own defaults.
  */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -104,8 +104,4 @@ function compiled(): Promise<string> {
   const dir = join(tmpdir(), `slct-clients-${process.pid}`);
   process.once("exit", () => rmSync(dir, { recursive: true, force: true }));
   return run("javac", ["-d", dir, join(here, "Ask.java")]).then(() => dir);
-}
-
-export function isInstalled(command: string | undefined): boolean {
-  return command === undefined || spawnSync("sh", ["-c", `command -v ${command}`]).status === 0;
 }

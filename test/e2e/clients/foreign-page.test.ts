@@ -8,7 +8,8 @@ import { connect, createServer as createRelay, type AddressInfo, type Server } f
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { TestCluster } from "../harness.js";
-import { hasChromium, openPage } from "./chromium.js";
+import { openPage } from "./chromium.js";
+import { needs } from "../../needs.js";
 
 /** Tries everything that a page can send unasked, and tells its own site what it could read. */
 const attack = (node: string, report: string) => `<script type="module">
@@ -34,7 +35,7 @@ async function listen(server: Server, host: string, port = 0): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test.skipIf(!hasChromium)("a page of another site reads nothing and changes nothing", async () => {
+test.runIf(needs("chromium"))("a page of another site reads nothing and changes nothing", async () => {
   const cluster = await TestCluster.open(1);
   const node = new URL(cluster.member(cluster.ids[0] ?? "").api);
   const call = async (method: string, path: string, body?: object) => {

@@ -8,12 +8,14 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { freeRun } from "../../../cli/local/free-ports.js";
 import { TestCluster, waitFor } from "../harness.js";
-import { areInstalled, proxies, startProxy, type Proxy } from "./proxies.js";
+import { proxies, startProxy, type Proxy } from "./proxies.js";
+import { needs } from "../../needs.js";
 
+const hasProxies = needs(...proxies);
 let cluster: TestCluster;
 let fronts: Proxy[] = [];
 beforeAll(async () => {
-  if (!areInstalled) return;
+  if (!hasProxies) return;
   cluster = await TestCluster.open(3);
   const nodes = cluster.ids.map((id) => new URL(cluster.member(id).api).host);
   const port = await freeRun(proxies.length);
@@ -83,7 +85,7 @@ async function morePuts(count: number): Promise<void> {
   await waitFor(`${count} more requests`, () => (counts["put"] ?? 0) > before + count);
 }
 
-test.skipIf(!areInstalled)("a rolling restart fails no request of clients behind proxies", async () => {
+test.runIf(hasProxies)("a rolling restart fails no request of clients behind proxies", async () => {
   const body = (value: object) => ({ method: "POST", body: JSON.stringify(value) });
   const put = { method: "PUT", body: "{}" };
   const seen = fronts.map((): string[] => []);

@@ -1,7 +1,7 @@
 /**
  * nginx and HAProxy before a cluster, with the settings of deploy/.
  */
-import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,8 +10,6 @@ import { waitFor } from "../harness.js";
 
 export const proxies = ["nginx", "haproxy"] as const;
 export type ProxyName = (typeof proxies)[number];
-
-export const areInstalled = proxies.every((name) => spawnSync(name, ["-v"]).status === 0);
 
 export interface Proxy {
   readonly url: string;

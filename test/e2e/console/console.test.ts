@@ -4,11 +4,11 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
-import { hasChromium } from "../clients/chromium.js";
 import { receiving, sending, stage } from "./scene.js";
 import { go, press, see, withConsole } from "./visit.js";
+import { needs } from "../../needs.js";
 
-describe.skipIf(!hasChromium)("the console (needs chromium)", () => {
+describe.runIf(needs("chromium"))("the console", () => {
   const { visit, client, cluster } = withConsole();
   beforeAll(() => stage(client()));
 

@@ -3,11 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { hashOf } from "../../../api/access/tokens.js";
-import { hasChromium } from "../clients/chromium.js";
 import { stage } from "./scene.js";
 import { go, press, see, withConsole } from "./visit.js";
+import { needs } from "../../needs.js";
 
-describe.skipIf(!hasChromium)("the console with tokens (needs chromium)", () => {
+describe.runIf(needs("chromium"))("the console with tokens", () => {
   let dir: string;
   afterAll(() => rmSync(dir, { recursive: true }));
   const { visit, client } = withConsole(() => {

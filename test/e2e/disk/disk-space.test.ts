@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { isAlive, TestCluster, waitFor } from "../harness.js";
 import { agreedHash } from "../replicas.js";
-import { withDisksOf, fileOf, noSmallDisk, withSmallDisk } from "./small-disk.js";
+import { withDisksOf, fileOf, withSmallDisk } from "./small-disk.js";
 import { gauge } from "../vitals.js";
+import { needs } from "../../needs.js";
 
 const mebibyte = 1024 * 1024;
 /** The free space is low below a tenth of this, and critical below a twentieth. */
@@ -39,8 +40,7 @@ interface Problem {
 const never = { Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "never" }] }] };
 const atOnce = { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] };
 
-// If no file system can be mounted, these tests are reported as skipped. `.ci/run` prints the number of skipped tests.
-describe.skipIf(noSmallDisk !== undefined)(`members without room${noSmallDisk ? ` (${noSmallDisk})` : ""}`, () => {
+describe.runIf(needs("unshare"))("members without room", () => {
   let cluster: TestCluster;
   let lock: string;
 

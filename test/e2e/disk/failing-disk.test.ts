@@ -2,15 +2,15 @@
  * Failing disks with real processes: a write error in the log of a single node, and a flipped bit in the log of one of
  * three.
  */
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { isAlive, TestCluster, waitFor } from "../harness.js";
 import { agreedHash } from "../replicas.js";
+import { needs } from "../../needs.js";
 
-const hasStrace = spawnSync("strace", ["-V"]).status === 0;
 /** In each thread, this write and all later ones fail. */
 const failingWrite = 10;
 /** The system calls that write to the log. They also sync, because of how its files are opened (docs/decisions/006). */
@@ -27,9 +27,8 @@ async function write(name: string, { once }: { once: boolean }): Promise<number>
   return answer.status;
 }
 
-const reason = hasStrace ? "" : " (strace is missing)";
-test.skipIf(!hasStrace)(
-  `L12 a write that fails ends the process, and nothing is acknowledged after it${reason}`,
+test.runIf(needs("strace"))(
+  "L12 a write that fails ends the process, and nothing is acknowledged after it",
   async () => {
     cluster = await TestCluster.open(1);
     await cluster.stopAll();

@@ -6,23 +6,22 @@ import { spawnSync } from "node:child_process";
 
 /** As root, or as root of a new user namespace, if the system allows that. */
 const ways: readonly (readonly string[])[] = [["--mount"], ["--user", "--map-root-user", "--mount"]];
-const way = ways.find(
-  (flags) => spawnSync("unshare", [...flags, "mount", "-t", "tmpfs", "tmpfs", "/mnt"]).status === 0,
-);
+const findWay = () =>
+  ways.find((flags) => spawnSync("unshare", [...flags, "mount", "-t", "tmpfs", "tmpfs", "/mnt"]).status === 0);
 
-/** Why no small file system can be mounted; undefined if it can. */
-export const noSmallDisk =
-  way === undefined ? "mounting a file system takes root or user namespaces, and unshare" : undefined;
+export function canMountSmallDisk(): boolean {
+  return findWay() !== undefined;
+}
 
 /** @returns a prefix for a command. For that command, `place` is an empty file system of this size. */
 export function withSmallDisk(place: string, bytes: number): readonly string[] {
   const mount = `mkdir -p "$1" && mount -t tmpfs -o size=$2,mode=0700 tmpfs "$1" && shift 2 && exec "$@"`;
-  return ["unshare", ...(way ?? []), "sh", "-c", mount, "sh", place, String(bytes)];
+  return ["unshare", ...(findWay() ?? []), "sh", "-c", mount, "sh", place, String(bytes)];
 }
 
 /** @returns a prefix for a command. That command sees the same small file systems as process `pid`. */
 export function withDisksOf(pid: number): readonly string[] {
-  const user = way?.includes("--user") === true ? ["--user", "--preserve-credentials"] : [];
+  const user = findWay()?.includes("--user") === true ? ["--user", "--preserve-credentials"] : [];
   return ["nsenter", "--target", String(pid), "--mount", ...user];
 }
 

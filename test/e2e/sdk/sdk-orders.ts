@@ -1,5 +1,5 @@
 /**
- * The processes of sdk.test.ts, for the test that starts them and for the workers that run them.
+ * The processes of kill.test.ts, for the test that starts them and for the workers that run them.
  */
 import { process } from "../../../sdk/sdk.js";
 

@@ -1,30 +1,22 @@
-/**
- * Processes of the SDK on a real cluster, while workers and the leader are killed: each ends with the right result, and
- * everything outside that knows its keys has happened once.
- */
-import { execFile, spawn, type ChildProcess } from "node:child_process";
-import { once } from "node:events";
+/** Callbacks and the examples of the SDK on a real cluster. */
+import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { nodeHandler, process as durable, serve } from "../../../sdk/sdk.js";
-import { TestCluster, waitFor } from "../harness.js";
-import { order } from "./sdk-orders.js";
+import { TestCluster } from "../harness.js";
+import { needs } from "../../needs.js";
 
 const dist = join(import.meta.dirname, "../../../dist");
-const program = join(dist, "test/e2e/sdk/sdk-worker.js");
-const orders = 20;
 const resultWithinMs = 120_000;
 
 let cluster: TestCluster;
 let client: Client;
 let endpoints: string[];
-const children: ChildProcess[] = [];
 const servers: Server[] = [];
 
 beforeAll(async () => {
@@ -33,7 +25,6 @@ beforeAll(async () => {
   client = createClient({ endpoints });
 });
 afterAll(async () => {
-  for (const child of children) child.kill("SIGKILL");
   for (const server of servers) {
     server.close();
     server.closeAllConnections();
@@ -47,52 +38,6 @@ async function listen(server: Server): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
-
-async function startWorker(): Promise<ChildProcess> {
-  const child = spawn(process.execPath, [program, endpoints.join(",")], { stdio: ["ignore", "pipe", "ignore"] });
-  children.push(child);
-  await once(createInterface({ input: child.stdout }), "line");
-  return child;
-}
-
-/** Books each key once, and answers the same as often as it is asked. */
-async function openShop() {
-  const bookings = new Map<string, string>();
-  const url = await listen(
-    createServer((request, response) => {
-      const { pathname, searchParams } = new URL(request.url ?? "/", "http://shop");
-      bookings.set(searchParams.get("key") ?? "", pathname.slice(1));
-      response.end(String(bookings.size));
-    }),
-  );
-  return { url, bookings };
-}
-
-test("every order ends as it should, with workers and the leader killed in the middle", async () => {
-  const shop = await openShop();
-  const [first, second] = [await startWorker(), await startWorker()];
-  const numbers = Array.from({ length: orders }, (_, n) => n);
-  const started = await Promise.all(numbers.map((n) => client.start(order, { shop: shop.url, n }, { id: String(n) })));
-  const pay = (n: number) => client.send(`e2e-paid-${n}`, n * 10, { wait: "2m" });
-
-  await waitFor("the first booking", () => shop.bookings.size > 0);
-  first.kill("SIGKILL");
-  const half = Promise.all(numbers.filter((n) => n % 2 === 0).map(pay));
-  const leader = await cluster.leader();
-  await cluster.kill(leader, "SIGKILL");
-  const third = await startWorker();
-  await Promise.all([half, ...numbers.filter((n) => n % 2 === 1).map(pay)]);
-  second.kill("SIGKILL");
-
-  const results = await Promise.all(started.map((one) => client.result(one, { wait: resultWithinMs })));
-  expect(results).toEqual(numbers.map((n) => ({ paid: n * 10, weight: n * 2, rounds: 5 })));
-  expect([...shop.bookings.values()].sort()).toEqual(numbers.flatMap((n) => [`reserve-${n}`, `ship-${n}`]).sort());
-
-  const stopped = once(third, "exit");
-  third.kill("SIGTERM");
-  expect(await stopped).toEqual([0, null]);
-  await cluster.start(leader);
-});
 
 test("a process that is called back by the service, in both ways of storing", async () => {
   const { webhookSecret } = JSON.parse(readFileSync(join(cluster.dir, "cluster.json"), "utf8")) as {
@@ -115,16 +60,12 @@ test("a process that is called back by the service, in both ways of storing", as
   }
 });
 
-test("the program of the README prints what the tutorial says", async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [join(dist, "examples/hello.js"), ...endpoints]);
-  expect(stdout).toMatch(/^started hello\/[0-9a-f-]{36}\nbegun for you, and told: welcome\n$/);
-});
+const play = async (name: string) => {
+  const { stdout } = await promisify(execFile)(process.execPath, [join(dist, "examples/run.js"), name, ...endpoints]);
+  return stdout.trim().split("\n");
+};
 
 test("examples play against a cluster with one command each", async () => {
-  const play = async (name: string) => {
-    const { stdout } = await promisify(execFile)(process.execPath, [join(dist, "examples/run.js"), name, ...endpoints]);
-    return stdout.trim().split("\n");
-  };
   expect(await play("payment")).toEqual([
     "started: true, again: false",
     "receipt over 30 from ada, after 2 calls, charged 1 time",
@@ -135,6 +76,9 @@ test("examples play against a cluster with one command each", async () => {
     "200 5",
   ]);
   expect((await play("delivery")).at(-1)).toBe("sold_out, refunded 1");
+});
+
+test.runIf(needs("bash", "curl", "python3"))("the sieve plays in three languages", async () => {
   const primes = [2, 3, 5, 7, 11, 13, 17, 19, 23, 29];
   const found = primes.map((prime, n) => `${prime} by ${n % 2 === 0 ? "TypeScript" : "Python"}`);
   expect((await play("sieve")).sort()).toEqual(found.sort());

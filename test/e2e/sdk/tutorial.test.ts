@@ -10,6 +10,7 @@ import ts from "typescript";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { atPort, mask, runAll, tasksOf, withOutputs, type Task } from "../console.js";
 import { TestCluster } from "../harness.js";
+import { needs } from "../../needs.js";
 
 const root = join(import.meta.dirname, "../../..");
 const page = join(root, "docs/sdk/getting-started.md");
@@ -51,23 +52,30 @@ test("the files of the tutorial have no errors of types, at each point where the
   expect(ts.formatDiagnostics(ts.getPreEmitDiagnostics(program), host)).toBe("");
 });
 
-test("the commands of the tutorial print what it shows", { timeout: 300_000 }, async () => {
-  const cluster = await TestCluster.open(3);
-  try {
-    const shop = join(dir, "shop");
-    const temporary = join(dir, "tmp");
-    for (const folder of [shop, temporary]) mkdirSync(folder);
-    const outputs = await runAll(tasks.map(asCommand(cluster.port)), shop, { ...ownEnvironment(), TMPDIR: temporary });
-    const seen = withOutputs(
-      text,
-      outputs.filter((_, n) => "command" in (tasks[n] ?? {})),
-    );
-    if (process.env.REWRITE === "1") writeFileSync(page, seen);
-    expect(maskOwn(seen)).toBe(maskOwn(text));
-  } finally {
-    await cluster.close();
-  }
-});
+test.runIf(needs("bash", "curl"))(
+  "the commands of the tutorial print what it shows",
+  { timeout: 300_000 },
+  async () => {
+    const cluster = await TestCluster.open(3);
+    try {
+      const shop = join(dir, "shop");
+      const temporary = join(dir, "tmp");
+      for (const folder of [shop, temporary]) mkdirSync(folder);
+      const outputs = await runAll(tasks.map(asCommand(cluster.port)), shop, {
+        ...ownEnvironment(),
+        TMPDIR: temporary,
+      });
+      const seen = withOutputs(
+        text,
+        outputs.filter((_, n) => "command" in (tasks[n] ?? {})),
+      );
+      if (process.env.REWRITE === "1") writeFileSync(page, seen);
+      expect(maskOwn(seen)).toBe(maskOwn(text));
+    } finally {
+      await cluster.close();
+    }
+  },
+);
 
 /** Links the packages that the page installs: this one, and those in our node_modules. */
 function setUp(folder: string): void {

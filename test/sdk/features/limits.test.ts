@@ -1,19 +1,10 @@
 /** Limits across workers, and limits of time. */
 import { expect, test } from "vitest";
-import { activity, Failure, implement, process, type ProcessOptions } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
+import { jobWith, zero } from "./job.js";
 
 useTestCluster();
 
-const zero = Date.UTC(2030, 0);
-/** Takes a minute, and returns the second in which it began. */
-const jobWith = (limits: Omit<ProcessOptions<string>, "version">, name = "job") =>
-  process<string, number>(name, { version: 1, ...limits }, async (p, input) => {
-    await p.sleep("1m");
-    if (input === "bad") throw new Failure("bad");
-    return (p.info.startedAt - zero) / 1000;
-  });
 type Job = ReturnType<typeof jobWith>;
 
 async function startAll(job: Job, inputs: readonly string[]): Promise<string[]> {
@@ -40,22 +31,6 @@ test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
   expect(await results(await startAll(jobWith(limits), ["a", "a", "a", long, long]))).toEqual(expected);
   await cluster.advance("1h");
   expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toEqual([]);
-});
-
-test("higher priorities pass first, with a crash at any write", async () => {
-  const job = jobWith({ concurrency: 1 });
-  const scenario = async (own: typeof cluster) => {
-    const first = await own.client.start(job, "", { id: "first" });
-    await own.advance("4s");
-    const others = [];
-    for (const priority of [-1, 70]) others.push(await own.client.start(job, "", { priority }));
-    await own.advance("4s");
-    await own.client.cancel(first.id);
-    await own.advance("4s");
-    const waits = await Promise.all(others.map(({ id }) => own.client.getState(id)));
-    expect(waits.map(({ Selects }) => Selects.some(({ ID }) => ID === "start"))).toEqual([true, false]);
-  };
-  await explore(job, { runs: 0, scenario });
 });
 
 test("each priority has its turn", async () => {
@@ -113,45 +88,4 @@ test("the time of a run ends it, also while it waits for a limit", async () => {
   const late = { code: "timeout", details: { Kind: "run" } };
   expect(await Promise.all(ids.map((id) => failureOf(cluster.client.result(id))))).toMatchObject([0, late, late]);
   expect(await listOf(cluster.client.states({ status: "failed" }))).toHaveLength(2);
-});
-
-test("a crash at any write keeps the limits of activities, and loses no permit", async () => {
-  const work = activity<string, null>("queue", "work", { concurrency: { key, limit: 1 }, rate: "5/s" });
-  let tokens = new Set<string>();
-  await explore([], {
-    runs: 3,
-    activities: [implement(work, (_, a) => (tokens.add(a.token), a.pending()))],
-    scenario: async (own) => {
-      tokens = new Set();
-      const started = [await own.client.start(work, "a"), await own.client.start(work, "a")];
-      for (const count of [1, 2]) {
-        while (tokens.size < count) await own.advance("1s");
-        await own.advance("2s");
-        expect(tokens.size).toBe(count);
-        await own.client.resolve([...tokens].at(-1) ?? "", null);
-      }
-      for (const one of started) await own.client.result(one);
-    },
-  });
-});
-
-test("a scope cancels what it started, with a crash at any write", async () => {
-  const job = jobWith({});
-  const main = process("main", { version: 1 }, async (p) => {
-    await p.scope((p) => Promise.resolve(p.spawn(job, "", { id: "kept" }).id));
-    await p
-      .scope((p) => (p.spawn(job, "", { id: "spawned" }), p.call(job, "", { id: "called" })), { timeout: "10s" })
-      .then(null, () => null);
-    await p.call(job, "", { id: "late", timeout: "10s" });
-  });
-  await explore([main, job], {
-    runs: 3,
-    scenario: async ({ client }) => {
-      await failureOf(client.result(await client.start(main)));
-      const ends = await Promise.all(
-        ["kept", "spawned", "called", "late"].map((id) => failureOf(client.result(`job/${id}`))),
-      );
-      expect(ends.map(({ code }) => code)).toEqual([undefined, "cancelled", "cancelled", "timeout"]);
-    },
-  });
 });

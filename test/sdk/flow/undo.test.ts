@@ -2,9 +2,8 @@
  * A flow that fails or is aborted undoes every step that has begun, and always ends.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { activity, Failure, flow, flows, flowProcesses, implement, process, step } from "../../../sdk/sdk.js";
+import { activity, Failure, flow, implement, process, step } from "../../../sdk/sdk.js";
 import type { ActivityContext, FlowCallOptions, Json, StepInput } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
 import { failureOf } from "../cluster-fixture.js";
 import { byHand, done, Workshop } from "./workshop.js";
 
@@ -221,31 +220,5 @@ describe("a suspended flow", () => {
     await shop.end("a");
     expect(await shop.bodies(id)).toEqual({ a: "a done" });
     expect(shop.log).toEqual(["a"]);
-  });
-});
-
-test("whoever dies meanwhile: what has taken effect is undone", async () => {
-  const charge = activity<StepInput, Json>("bank", "charge");
-  const other = activity<StepInput, Json>("bank", "other");
-  const effects = new Set<string>();
-  await explore(() => flowProcesses(), {
-    runs: 10,
-    activities: [
-      implement(charge, ({ flow }) => void effects.add(flow)),
-      implement(other, () => {
-        throw new Failure("no");
-      }),
-      implement(activity<StepInput>("bank", "refund"), ({ flow }) => void effects.delete(flow)),
-    ],
-    scenario: async ({ client }) => {
-      effects.clear();
-      const both = [
-        step("charge", { endpoint: charge, compensate: "bank.refund" }),
-        step("other", { endpoint: other }),
-      ];
-      const id = await flows(client).execute(flow("f", both));
-      expect((await failureOf(flows(client).result(id))).code).toBe("step_failed");
-      expect([...effects]).toEqual([]);
-    },
   });
 });

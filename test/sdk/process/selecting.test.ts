@@ -1,37 +1,12 @@
 /**
  * Steps and threads as cases of a select: the first event wins, the others are aborted, and no message is lost.
  */
-import { expect, expectTypeOf, test } from "vitest";
+import { expect, test } from "vitest";
 import { Failure, process } from "../../../sdk/sdk.js";
 import { explore } from "../../../sdk/testing.js";
 import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
-
-test("a step that ends, or a message that comes at the same moment: one wins, and the message is not lost", async () => {
-  const winners = new Set<string>();
-  const render = process("render", { version: 1 }, async (p, stop: string) => {
-    const first = await p.select({ done: p.step("render", () => "pdf"), stop: p.recv<number>(stop) });
-    expectTypeOf(first.tag).toEqualTypeOf<"done" | "stop">();
-    if (first.tag === "stop") return ["stop", first.ok && first.value];
-    if (first.ok) expectTypeOf(first.value).toEqualTypeOf<string>();
-    return ["done", first.ok && first.value, await p.recv<number>(stop)];
-  });
-  await explore(render, {
-    runs: 20,
-    scenario: async ({ client }) => {
-      for (let requests = 0; requests < 5; requests++) {
-        const started = await client.start(render, `stop-${requests}`);
-        for (let n = 0; n < requests; n++) await client.getState(started.id);
-        await client.send(`stop-${requests}`, 17, { wait: "1m" });
-        const result = await client.result(started);
-        winners.add(String(result[0]));
-        expect(result).toEqual(result[0] === "stop" ? ["stop", 17] : ["done", "pdf", 17]);
-      }
-    },
-  });
-  expect([...winners].sort()).toEqual(["done", "stop"]);
-});
 
 test("a step that loses is aborted, and the process does not wait for it", async () => {
   let signal: AbortSignal | undefined;

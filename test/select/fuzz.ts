@@ -3,7 +3,7 @@
  * codec of the log, and two engines must end with the same records.
  */
 import { isDeepStrictEqual } from "node:util";
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import { decodeEntry, encodeEntry, stampEntry } from "../../src/codec.js";
 import { Machine } from "../../src/select/machine.js";
 import type { Command, Extras } from "../../src/select/command.js";
@@ -12,7 +12,6 @@ import { Random } from "../random.js";
 import { settings } from "../sim/model/steps.js";
 import { MapView } from "../../src/select/view.js";
 
-const runs = Number(process.env["SELECT_FUZZ"] ?? 400);
 const commandsPerRun = 100;
 
 const numbers = [
@@ -211,21 +210,19 @@ function throughLog(command: Command, nowMs: number) {
   return decodeEntry(bytes);
 }
 
-test(`${runs} runs of random commands never throw`, { timeout: 3_600_000 }, () => {
-  for (let seed = 1; seed <= runs; seed += 1) {
-    const fuzz = new Fuzz(seed);
-    const views = [new MapView(), new MapView()] as const;
-    const machines = views.map((view) => new Machine(view));
-    let nowMs = 1_700_000_000_000;
-    for (let index = 1; index <= commandsPerRun; index += 1) {
-      const begin: Command = { kind: "configure", seed: new Uint8Array(16), settings };
-      const command = index === 1 ? begin : fuzz.command();
-      if (index % 10 === 0) nowMs += index % 20 === 0 ? 100_000 : -5;
-      const apply = (machine: Machine) => machine.apply({ index, ...throughLog(command, nowMs) });
-      const run = () => machines.map(apply);
-      expect(run, `SELECT_FUZZ seed ${seed}, entry ${index}: ${JSON.stringify(command)}`).not.toThrow();
-      if (index % 20 === 0) fuzz.learn(views[0]);
-    }
-    expect(isDeepStrictEqual(views[0].entries(), views[1].entries()), `seed ${seed}: records differ`).toBe(true);
+export function checkFuzzed(seed: number): void {
+  const fuzz = new Fuzz(seed);
+  const views = [new MapView(), new MapView()] as const;
+  const machines = views.map((view) => new Machine(view));
+  let nowMs = 1_700_000_000_000;
+  for (let index = 1; index <= commandsPerRun; index += 1) {
+    const begin: Command = { kind: "configure", seed: new Uint8Array(16), settings };
+    const command = index === 1 ? begin : fuzz.command();
+    if (index % 10 === 0) nowMs += index % 20 === 0 ? 100_000 : -5;
+    const apply = (machine: Machine) => machine.apply({ index, ...throughLog(command, nowMs) });
+    const run = () => machines.map(apply);
+    expect(run, `seed ${seed}, entry ${index}: ${JSON.stringify(command)}`).not.toThrow();
+    if (index % 20 === 0) fuzz.learn(views[0]);
   }
-});
+  expect(isDeepStrictEqual(views[0].entries(), views[1].entries()), `seed ${seed}: records differ`).toBe(true);
+}

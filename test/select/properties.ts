@@ -1,0 +1,32 @@
+/**
+ * The tests of the engine with random commands, for a range of seeds.
+ */
+import { expect, test } from "vitest";
+import { checkFuzzed } from "./fuzz.js";
+import { checkGroups } from "./groups.js";
+import { describe as describeFailure, runSteps, shrink, stepsOf } from "./run.js";
+
+const commandsPerSequence = 60;
+
+export type Seeds = readonly [first: number, last: number];
+
+export function testProperties(seeds: { readonly model: Seeds; readonly fuzz: Seeds; readonly groups: Seeds }): void {
+  testSeeds("the engine agrees with the model, and keeps its invariants after every entry", seeds.model, checkModel);
+  testSeeds("commands with any numbers, names and references never throw", seeds.fuzz, checkFuzzed);
+  testSeeds("commands in a group do what they would do one after the other", seeds.groups, checkGroups);
+}
+
+function testSeeds(rule: string, [first, last]: Seeds, check: (seed: number) => void): void {
+  test(`${rule}, seeds ${first} to ${last}`, { timeout: 3_600_000 }, () => {
+    for (let seed = first; seed <= last; seed += 1) check(seed);
+  });
+}
+
+function checkModel(seed: number): void {
+  const steps = stepsOf(seed, commandsPerSequence);
+  if (!runSteps(steps)) return;
+  const small = shrink(steps);
+  expect.fail(
+    `seed ${seed}, ${small.steps.length} of ${steps.length} steps are enough:\n${describeFailure(small.failure)}`,
+  );
+}

@@ -1,0 +1,9 @@
+/** Runs before each test file. Without it, `toEqual` compares bytes one by one, and takes seconds for 100 KB. */
+import { expect } from "vitest";
+
+expect.addEqualityTesters([
+  (a: unknown, b: unknown) =>
+    a instanceof Uint8Array && b instanceof Uint8Array && a.constructor === b.constructor
+      ? Buffer.compare(a, b) === 0
+      : undefined,
+]);

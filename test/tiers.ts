@@ -1,0 +1,99 @@
+/**
+ * Which command runs which test file (CONTRIBUTING.md). Each tier is a project of vitest. A file belongs to the first
+ * tier that names it or one of its folders.
+ */
+
+export interface Tier {
+  /** The part before a colon names the npm command. */
+  readonly name: string;
+  /** Below test/: files without `.test.ts`, and folders with a final `/`. */
+  readonly paths: readonly string[];
+  /**
+   * - `shared`: in parallel, and many files in one process
+   * - `isolated`: in parallel, and a process for each file
+   * - `alone`: one file at a time, for tests that depend on real time
+   */
+  readonly runs: "shared" | "isolated" | "alone";
+}
+
+const below = (folder: string, ...names: readonly string[]) => names.map((name) => `${folder}/${name}`);
+
+export const tiers: readonly Tier[] = [
+  {
+    name: "check",
+    runs: "isolated",
+    paths: ["tidy", "tiers", "links", "scenarios/catalogue", ...below("sdk", "types", "examples/reference")],
+  },
+  {
+    name: "quick:isolated",
+    runs: "isolated",
+    paths: ["e2e/sdk/kill", ...below("sdk", "examples/demos", "features/hooks", "worker/memory")],
+  },
+  {
+    name: "faults:simulated",
+    runs: "isolated",
+    paths: [
+      ...["raft/seeds", "select/seeds", "sim/seeds"],
+      ...below("scenarios", "faults", "partitions"),
+      ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
+      ...below("cluster/members", "changes", "members"),
+      ...below(
+        "cluster/store",
+        "level-clone",
+        "level-manifest",
+        "store-damage",
+        "unreadable",
+        "search",
+        "values-crash",
+      ),
+      ...below(
+        "sdk",
+        "schedules-crash",
+        "examples/order",
+        "features/limits-crash",
+        "flow/crash",
+        "flow/undo-crash",
+        "testing/survival",
+      ),
+      ...below("sdk/process", "endless", "messages", "selecting-crash", "threads-crash"),
+    ],
+  },
+  {
+    name: "faults",
+    runs: "alone",
+    paths: [
+      ...below("cluster/disk", "enospc", "process"),
+      ...below("e2e", "chaos", "chaos-operator", "conservation", "crash-sites", "disk/", "no-quorum", "overload"),
+      ...below("e2e", "sim", "stall"),
+      ...below("e2e/sdk", "cut-off-node", "frozen-node", "leaving-node", "pulse", "sdk-storm"),
+    ],
+  },
+  {
+    name: "integrations",
+    runs: "alone",
+    paths: [
+      ...below("e2e", "cli/terminal", "clients/", "console/", "tls"),
+      ...below("deploy", "monitoring", "nodes", "readers"),
+    ],
+  },
+  {
+    name: "e2e",
+    runs: "alone",
+    paths: [
+      ...["e2e/", "deploy/packages"],
+      ...below("api", "backup", "workers/behaviour"),
+      ...below("cluster", "peers/peers", "store/store"),
+      ...below("sdk", "client/endpoints", "commonjs"),
+    ],
+  },
+  { name: "quick", runs: "shared", paths: [""] },
+];
+
+/** The glob of a path of a tier, from the root. */
+export function globOf(path: string): string {
+  return isFolder(path) ? `test/${path}**/*.test.ts` : `test/${path}.test.ts`;
+}
+
+function isFolder(path: string): boolean {
+  return path === "" || path.endsWith("/");
+}
