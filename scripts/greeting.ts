@@ -9,7 +9,11 @@ export function greeting(apis: readonly string[], data: string): string {
 slct is running: ${apis.join("  ")}
 Data: ${data}. Stop: Ctrl-C.
 
-A process that waits for a payment, or for an hour at most:
+Run a workflow with a step, a signal and a timer:
+
+  node dist/examples/hello.js
+
+Or with curl. A run that waits for a payment, for at most an hour:
 
   curl -X PUT ${first}/state/order-17 -H 'content-type: application/json' -d '{
     "Data": {"amount": 42}, "Selects": [{"ID": "1", "Cases": [
@@ -19,14 +23,14 @@ Send it one, through another node:
 
   curl -X POST ${second}/channel/payments/send -H 'content-type: application/json' -d '{"Data": "paid"}'
 
-Take the process that was woken, with its result and its Lock:
+Poll for the run that was woken, with its result and its Lock:
 
   curl '${third}/state/poll?prefix=order&wait=10'
 
-Put it back with that Lock, here without further selects: it is done.
+Commit its next state with that Lock. Without further selects it is done:
 
   curl -X PUT ${first}/state/order-17 -H 'content-type: application/json' -d '{"Lock": "…", "Data": {"paid": true}}'
 
-All of it, played with real processes: npm run tour
+A guided tour, with a kill -9 of the leader: npm run tour
 `;
 }

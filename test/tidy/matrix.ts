@@ -132,7 +132,7 @@ const edges: readonly { readonly target: RegExp; readonly from: RegExp }[] = [
   { target: /^scripts\//, from: /^(scripts|test)\// },
   { target: /^cli\//, from: /^(cli|scripts|test)\/|^src\/main\.ts$/ },
   // Commands run the simulator and the chaos tool, and count the rows of the catalogues.
-  { target: /^test\//, from: /^(test|scripts)\// },
+  { target: /^test\//, from: /^(test|scripts)\/|^vitest\.config\.ts$/ },
 ];
 
 export function violations(source: Pick<Source, "path" | "imports">): string[] {
