@@ -7,12 +7,17 @@ const resolve = {
   alias: [{ find: /^slct\/(client|sdk|otel|schedules|testing)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` }],
 };
 
+// A node refuses SLCT_* variables that it does not know, so the processes of the tests must not inherit this one.
+const excused = (process.env["SLCT_TEST_WITHOUT"] ?? "").split(",").map((name) => name.trim());
+delete process.env["SLCT_TEST_WITHOUT"];
+
 const projects = tiers.map(({ name, paths, runs }, at) => ({
   resolve,
   test: {
     name,
     include: paths.map(globOf),
     exclude: tiers.slice(0, at).flatMap((earlier) => earlier.paths.map(globOf)),
+    provide: { excused },
     setupFiles: ["test/setup.ts"],
     isolate: runs !== "shared",
     // By default one core is left over, which is half of a small machine.

@@ -4,7 +4,15 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { inject } from "vitest";
 import { canMountSmallDisk } from "./e2e/disk/small-disk.js";
+
+declare module "vitest" {
+  interface ProvidedContext {
+    /** The names in `SLCT_TEST_WITHOUT`. */
+    excused: string[];
+  }
+}
 
 /** The needs that are not programs on the `PATH`. */
 const abilities: Readonly<Record<string, () => boolean>> = {
@@ -24,7 +32,7 @@ const abilities: Readonly<Record<string, () => boolean>> = {
  * @throws Error that names the other missing tools, which fails the file
  */
 export function needs(...tools: readonly string[]): boolean {
-  const excused = (process.env["SLCT_TEST_WITHOUT"] ?? "").split(",").map((name) => name.trim());
+  const excused = inject("excused");
   const missing = tools.filter((tool) => !isThere(tool));
   const names = missing.filter((tool) => !excused.includes(tool)).join();
   if (names !== "") throw new Error(`missing: ${names}. Install it, or skip its tests with SLCT_TEST_WITHOUT=${names}`);
