@@ -17,13 +17,15 @@ interface Standing {
 export class MemberChecks {
   /** For each node the configuration of its applied records, and those of the later entries in its log. */
   readonly #standing = new Map<NodeId, Standing[]>();
+  /** The configuration with which each node began. It is neither in its log nor in its records. */
+  readonly #first = new Map<NodeId, Configuration>();
 
   started({ id, disk }: Watched, raft: Raft): void {
     const { log, mark } = disk;
     const above = log.entries(Math.max(mark.index + 1, log.firstIndex()), Infinity, Infinity);
     const inLog = above.flatMap(standingOf);
-    // The first configuration of a cluster is neither in the log nor in the records.
-    const first = disk.configuration ?? (inLog.length === 0 ? raft.configuration : undefined);
+    if (!this.#first.has(id)) this.#first.set(id, raft.configuration);
+    const first = disk.configuration ?? (inLog.length === 0 ? raft.configuration : this.#first.get(id));
     const standing = [...(first === undefined ? [] : [{ index: mark.index, configuration: first }]), ...inLog];
     this.#standing.set(id, standing);
     checkInForce(id, raft, standing);
