@@ -57,7 +57,7 @@ interface Restore extends Partial<Record<"settings" | "dataDir" | "id" | "cluste
 
 export async function restore({ from, check, settings, ...flags }: Restore): Promise<void> {
   if (check) return void process.stdout.write(`${described(await inspectArchive(from))}\n`);
-  const env = settings === undefined ? {} : readSettings(settings);
+  const env = settings === undefined ? {} : readSettings(settings).variables;
   for (const [name, value] of Object.entries(flags)) env[variableOf(name)] = value;
   const { node } = parseConfig({ argv: ["--callback-slots", "0"], env });
   if (env["SLCT_MEMBERS"] === undefined || node.join)

@@ -1,21 +1,18 @@
 /**
  * `slct check`: tries what a node needs at its start. It leaves the data directory as it was.
  */
-import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { createSecureContext } from "node:tls";
 import { urlHost } from "../api/addresses.js";
 import type { NodeConfig } from "../cluster/config.js";
 import { findIdentity } from "../cluster/disk/identity.js";
 import { skewMsMax } from "../cluster/health/cluster-clock.js";
 import { spaceOf } from "../cluster/health/disk-space.js";
-import { parsePeerKeys } from "../cluster/peers/keys.js";
 import { parseConfig } from "../src/config.js";
-import { readTokens } from "../src/tokens.js";
+import { readCertificate, readPeerKeys, readTokens, type Reader } from "../src/files.js";
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
@@ -26,6 +23,8 @@ type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
 /** The node can start in spite of it. */
 class Warning extends Error {}
 
+/** As the alert of deploy/slct.rules.yml. */
+const certificateWarnMs = 21 * 86_400_000;
 const answerMs = 2000;
 const clockSamples = 22;
 const sampleMs = 50;
@@ -37,18 +36,23 @@ const columns: Columns<Finding> = {
 
 /** @returns the exit code @throws ConfigError */
 export async function check(out: Output, argv: readonly string[], settings?: string): Promise<number> {
-  const { node, api, warnings } = parseConfig({ argv, env: settings ? readSettings(settings) : process.env });
+  const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
+  const { node, api, warnings } = parseConfig({ argv, env: file.variables });
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
-  const doubts = [...warnings, ...(node.isOpen ? ["everybody in the network may use the API: set --tokens-file"] : [])];
+  const doubts = [
+    ...file.warnings,
+    ...warnings,
+    ...(node.isOpen ? ["everybody in the network may use the API: set --tokens-file"] : []),
+  ];
   const checks: Record<string, () => string | Promise<string>> = {
     settings: () => {
       if (doubts.length > 0) throw new Warning(doubts.join("; "));
       return `node ${id} of cluster ${node.clusterId}`;
     },
-    ...(tokensFile && { tokens: () => `${readTokens(readText(tokensFile)).length} in ${tokensFile}` }),
-    ...(peerKeyFile && { "peer keys": () => `${parsePeerKeys(readText(peerKeyFile)).length} in ${peerKeyFile}` }),
-    ...(tls && { certificate: () => checkCertificate({ cert: readText(tls[0]), key: readText(tls[1]) }) }),
+    ...(tokensFile && { tokens: () => `${checked(readTokens, [tokensFile]).length} in ${tokensFile}` }),
+    ...(peerKeyFile && { "peer keys": () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}` }),
+    ...(tls && { certificate: () => checkCertificate(tls) }),
     disk: () => checkDisk(node),
     "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
   };
@@ -68,11 +72,21 @@ export async function check(out: Output, argv: readonly string[], settings?: str
   return findings.some(({ Result }) => Result === "failed") ? 1 : 0;
 }
 
-function checkCertificate(pair: { readonly cert: string; readonly key: string }): string {
-  createSecureContext(pair);
-  const { validTo } = new X509Certificate(pair.cert);
-  if (Date.parse(validTo) < Date.now()) throw new Error(`it expired on ${validTo}`);
-  return `valid until ${validTo}`;
+/** Refuses also what a node only raises an alarm for. */
+function checked<T>(reader: Reader<T>, files: readonly string[]): T {
+  const { value, problems } = reader(
+    files.map((file) => readText(file)),
+    Date.now(),
+  );
+  if (problems.length > 0) throw new Error(problems.join("; "));
+  return value;
+}
+
+function checkCertificate(files: readonly string[]): string {
+  const { endMs } = checked(readCertificate, files);
+  const text = `valid until ${new Date(endMs).toISOString()}`;
+  if (endMs - Date.now() < certificateWarnMs) throw new Warning(`only ${text}`);
+  return text;
 }
 
 async function checkDisk({ dataDir, clusterId, id, diskFreeMin }: NodeConfig): Promise<string> {

@@ -2,12 +2,12 @@
  * `slct init`: a folder for each machine, with its variables (`slct.env`) and the secrets that all nodes share.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
-import { parseEnv } from "node:util";
 import type { Address } from "../raft/types.js";
 import { parseConfig } from "../src/config.js";
+import { parseSettings, type Settings } from "../src/settings-file.js";
 import { machineOf } from "./arguments.js";
 import { UsageError } from "./errors.js";
 import { readText } from "./input.js";
@@ -16,8 +16,15 @@ import { newToken } from "./token.js";
 type Variables = Record<string, string | undefined>;
 type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
 
-export function readSettings(file: string): Variables {
-  return parseEnv(`${readText(file)}\n`);
+/** @throws UsageError */
+export function readSettings(file: string): Settings {
+  // It says why a file cannot be read, but drops a byte order mark.
+  readText(file);
+  try {
+    return parseSettings(readFileSync(file, "utf8"));
+  } catch (error) {
+    throw new UsageError(`${file}: ${(error as Error).message}`);
+  }
 }
 
 /** @returns what the user has to do next */
@@ -27,7 +34,9 @@ export function init(hosts: readonly string[], { out, clusterId, join: other }: 
   const machines = hosts.map((host, n) => machineOf(host.includes("=") ? host : `n${n + 1}=${host}`));
   const members = machines.map(({ id, peer, api }) => `${id}=${peer}=${api}`).join(",");
   const admin = newToken("admin", { admin: true });
-  const shared = other ? { ...readSettings(join(other, "slct.env")), SLCT_JOIN: "yes" } : newCluster(clusterId);
+  const shared = other
+    ? { ...readSettings(join(other, "slct.env")).variables, SLCT_JOIN: "yes" }
+    : newCluster(clusterId);
   const secrets = { "peer-keys": randomBytes(32).toString("hex"), tokens: admin.Line };
   const files = new Map<string, string>(other ? [] : [[join(out, "admin.token"), admin.Token]]);
   for (const machine of machines) {

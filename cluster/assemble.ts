@@ -18,6 +18,7 @@ import type { EventsFile } from "./disk/events-file.js";
 import type { Identity } from "./disk/identity.js";
 import type { Instances } from "./disk/instances.js";
 import type { Environment } from "./environment.js";
+import type { FileStatus } from "./health/file-alarms.js";
 import { Health, type Upkeep } from "./health/health.js";
 import type { Host } from "./host.js";
 import type { Peers } from "./links.js";
@@ -37,6 +38,8 @@ export interface NodeHooks {
   readonly registry: Registry;
   /** Prometheus text of the node, other processes of it included; default: of `registry`. */
   readonly scrape?: () => Promise<string>;
+  /** The files that the program reads again while the node runs. */
+  readonly files?: () => FileStatus;
   /** Wire JSON of a hand-out, for callbacks. */
   readonly render: (handOut: HandOut) => Buffer;
   /** A state returned by a callback, as a put-back. @throws SlctError */
@@ -106,6 +109,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
     isOpen: () => config.isOpen === true && versionOf(store.get(keys.meta) as Meta | undefined) > 1,
+    files: hooks.files,
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => host.onFatal(error),
   });

@@ -174,6 +174,8 @@ export interface HealthStatus {
   /** Absent: not watched, or not known yet. */
   readonly diskFreeBytes?: number;
   readonly stateHash?: StateMark;
+  /** Fingerprint of the tokens in use. Absent: no tokens, or status format 1. */
+  readonly tokens?: string;
 }
 
 /** The hash of all records at an index. */
@@ -190,6 +192,9 @@ export const alarmKinds = [
   "clock_skew",
   // From cluster version 2 on.
   "open",
+  // From status format 2 on.
+  "bad_file",
+  "tokens_differ",
 ] as const;
 
 export type AlarmKind = (typeof alarmKinds)[number];

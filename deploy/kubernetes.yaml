@@ -55,7 +55,7 @@ spec:
         - name: slct
           image: slct:0.2.0
           # Each pod has its own file, because a pod that lost its volume keeps its name but needs a new node ID.
-          command: [node, "--env-file=/etc/slct/$(POD).env", /usr/local/bin/slct, serve]
+          command: [slct, serve, "--settings=/etc/slct/$(POD).env"]
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports: [{ name: api, containerPort: 8081 }, { name: peer, containerPort: 7001 }]

@@ -44,6 +44,13 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} has the alarm {{ $labels.kind }}.
 
+      - alert: SlctCertificateEnds
+        expr: slct_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate of node {{ $labels.instance }} ends within three weeks. Renew it.
+
       # A rolling restart changes the leader up to once for each node.
       - alert: SlctLeaderChanges
         expr: max by (cluster) (increase(slct_leader_changes_total[1h])) > 8

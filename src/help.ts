@@ -29,7 +29,7 @@ export function helpText(): string {
   const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
   return [
     "With flags, slct runs one node. Each is also an environment variable (--tick-ms: SLCT_TICK_MS); flags win.",
-    "All commands: slct --help",
+    "--settings FILE reads the variables from a file such as slct.env. All commands: slct --help",
     "",
     ...lines,
     "",
@@ -50,6 +50,10 @@ export function configurationPage(): string {
     "problems and exits with code 78. Separate the items of a list by commas or white space. Variables that Kubernetes",
     "makes for a service named `slct` or `slct-…`, such as `SLCT_PORT=tcp://…`, are ignored.",
     "`slct serve --help` prints the same table, and `slct check` tests your settings. This page is made from `src/options.ts`.",
+    "",
+    "`--settings FILE` reads variables from a file, and they win over the environment. Each line is `NAME=value`, with the quotes",
+    "and remarks of a shell; nothing is expanded. A line that is not understood is refused. Variables of Node.js itself, such as",
+    "`NODE_OPTIONS`, must be in the environment. `slct check --settings` warns if a shell or systemd would read a line differently.",
     "",
     "These apply to the whole cluster, which uses the leader's values, so set them alike on all nodes: `--retention-ms`,",
     "`--attempts-max`, `--request-memory-ms`, `--selects-max`, `--callback-lease-ms`, `--callback-retry-ms`.",

@@ -5,7 +5,7 @@
  * In a container it is process 1, and the system ignores signals to process 1 that have no handler. So the signal handlers
  * are installed before the rest of the program is loaded.
  */
-import { onSignal } from "./signals.js";
+import { idleSignals, onSignal } from "./signals.js";
 
 const [first = "--"] = process.argv.slice(2);
 /** These come before a command. All other flags at the beginning belong to a node. */
@@ -13,8 +13,10 @@ const beforeCommand = /^(-[^-]|--(endpoints|context|namespace|token-file|output|
 const ofNode = first.startsWith("--") && !beforeCommand.test(first);
 
 if (first === "serve") process.argv.splice(2, 1);
-if (ofNode || first === "serve") await import("./program.js");
-else {
+if (ofNode || first === "serve") {
+  for (const signal of idleSignals) process.on(signal, () => undefined);
+  await import("./program.js");
+} else {
   // A script would take exit code 0 for the first case of its select.
   onSignal(() => process.exit(130));
   await (await import("../cli/program.js")).runCommand(process.argv.slice(2));

@@ -22,11 +22,11 @@ import type { Node } from "../cluster/node.js";
 import { Acceptors } from "./acceptors.js";
 import { createApi } from "./create-api.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
+import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
-import { peerLinks } from "./peer-links.js";
 import { openLog, stopOn } from "./process.js";
-import { onSignal } from "./signals.js";
-import { openTokens } from "./tokens.js";
+import { idleSignals, onSignal } from "./signals.js";
+import { parseSettings } from "./settings-file.js";
 import { closeServer, drain, shutDown, type Listener } from "./shutdown.js";
 
 const exitConfig = 78;
@@ -35,7 +35,23 @@ const workerFile = fileURLToPath(new URL("./worker.js", import.meta.url));
 const packageFile = new URL("../../package.json", import.meta.url);
 const { version } = JSON.parse(readFileSync(packageFile, "utf8")) as { version: string };
 
-function readConfig(argv: readonly string[]): Config {
+/** Moves `--settings FILE` from the arguments into the environment, where the processes of the API find it too. */
+function takeSettings(): void {
+  const at = process.argv.findIndex((word) => /^--settings(=|$)/.test(word));
+  if (at === -1) return;
+  const [flag = ""] = process.argv.splice(at, 1);
+  const [file = ""] = flag.includes("=") ? [flag.replace("--settings=", "")] : process.argv.splice(at, 1);
+  try {
+    Object.assign(process.env, parseSettings(readFileSync(file, "utf8")).variables);
+  } catch (error) {
+    process.stderr.write(`--settings ${file}: ${(error as Error).message}\n`);
+    process.exit(exitConfig);
+  }
+}
+
+function readConfig(): Config {
+  takeSettings();
+  const argv = process.argv.slice(2);
   try {
     return parseConfig({ argv, env: process.env });
   } catch (error) {
@@ -50,7 +66,9 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const { host, port, workers } = config.api;
   const registry = new Registry();
   const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
-  const tokens = openTokens(config.api, logger);
+  const credentials = new Credentials(config.api, logger);
+  const { tokens } = credentials;
+  measureCertificate(registry, credentials);
   const removal = new AbortController();
   const pool = new WorkerPool({ file: workerFile, args: process.argv.slice(2), size: workers, registry, logger });
   const hooks: NodeHooks = {
@@ -58,14 +76,17 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     logger,
     registry,
     onFatal,
+    files: () => credentials.status(),
     render: renderHandOut,
     onRemoved: () => removal.abort(),
     ...(workers > 0 && { scrape: () => pool.metrics() }),
     parseReturned: (state, body) => tokens.checkAnswer(parseReturned(state, body, rules), state.callback?.by),
   };
-  const node = await serveNode(config.node, hooks, peerLinks(config.node, logger));
+  const node = await serveNode(config.node, hooks, credentials.peerLinks(config.node));
   const listener =
-    workers === 0 ? await serve(node, config, { ...rules, tokens, logger, registry }) : await pool.open(node, port);
+    workers === 0
+      ? await serve(node, config, credentials, { ...rules, logger, registry })
+      : await pool.open(node, port);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(host)}:${listener.port}`;
   logger.info({ event: "serving", api, workers, pid: process.pid, version }, "serving");
 
@@ -88,9 +109,14 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
 }
 
 /** Serves the API in this process, without workers. */
-async function serve(node: Node, { api }: Config, options: ApiOptions): Promise<Listener & { readonly port: number }> {
+async function serve(
+  node: Node,
+  { api }: Config,
+  credentials: Credentials,
+  options: ApiOptions,
+): Promise<Listener & { readonly port: number }> {
   const drain = new Drain();
-  const server = createApi(node, api, { ...options, drain });
+  const server = createApi(node, api, credentials, { ...options, drain });
   const acceptors = new Acceptors(server, (err) =>
     options.logger.warn({ event: "acceptors", err }, "new connections may wait for long while this node is busy"),
   );
@@ -108,9 +134,13 @@ const argv = process.argv.slice(2);
 if (argv.includes("--help") || argv[0] === "-h") process.stdout.write(helpText());
 else if (argv.includes("--version")) process.stdout.write(`${version}\n`);
 else {
-  const config = readConfig(argv);
+  const config = readConfig();
   const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat);
   const onFatal = stopOn(logger, "the node stops");
+  for (const signal of idleSignals)
+    process.on(signal, () =>
+      logger.info({ event: "signal", signal }, `${signal} is not needed: changed files are read within a second`),
+    );
   for (const warning of config.warnings) logger.warn({ event: "configuration" }, warning);
   await run(config, logger, onFatal).catch((error: unknown) => {
     if (!(error instanceof StartError)) return onFatal(error);

@@ -18,7 +18,7 @@ import { RemoteNode } from "../api/workers/remote-node.js";
 import { createApi } from "./create-api.js";
 import { parseConfig } from "./config.js";
 import { closeInherited, openLog, stopOn } from "./process.js";
-import { openTokens } from "./tokens.js";
+import { Credentials } from "./credentials.js";
 import { closeServer } from "./shutdown.js";
 
 const { node, api, logLevel, logFormat } = parseConfig({ argv: process.argv.slice(2), env: process.env });
@@ -26,8 +26,7 @@ closeInherited(node.dataDir, rpcFd);
 const logger = openLog(logLevel, { nodeId: node.id, worker: cluster.worker?.id }, logFormat);
 stopOn(logger, "the worker stops");
 // A terminal or supervisor may signal all processes. The worker ignores that, because the node tells it when to stop.
-process.on("SIGTERM", () => undefined);
-process.on("SIGINT", () => undefined);
+for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR2"]) process.on(signal, () => undefined);
 
 const registry = new Registry();
 const { connectionsMax, spareConnectionsMax } = defaultHttpOptions;
@@ -46,11 +45,10 @@ const rpc = new RpcConnection<NodeCalls, WorkerCalls>(new Socket({ fd: rpcFd }),
   },
 });
 const drain = new Drain();
-const server = createApi(new RemoteNode(node.id, rpc), api, {
+const server = createApi(new RemoteNode(node.id, rpc), api, new Credentials(api, logger), {
   drain,
   limits: api.limits,
   checkCallback: createCallbackCheck(node.callback.allow),
-  tokens: openTokens(api, logger),
   logger,
   registry,
   http: { connectionsMax: share(connectionsMax), spareConnectionsMax: share(spareConnectionsMax) },

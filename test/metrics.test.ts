@@ -7,6 +7,7 @@ import { Registry } from "prom-client";
 import { expect, test } from "vitest";
 import { createApiMetrics } from "../api/metrics.js";
 import { createMetrics, type Gauges } from "../cluster/metrics.js";
+import { measureCertificate } from "../src/credentials.js";
 
 interface Described {
   readonly name: string;
@@ -29,6 +30,7 @@ function page(): string {
   const registry = new Registry();
   createMetrics(registry, nothing);
   createApiMetrics(registry);
+  measureCertificate(registry, { certificate: undefined });
   const all = registry.getMetricsAsArray() as unknown as readonly Described[];
   const rows = [...all]
     .sort((a, b) => (a.name < b.name ? -1 : 1))

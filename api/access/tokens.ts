@@ -33,19 +33,32 @@ export interface Token {
   readonly hash: string;
 }
 
+/** Gets each slip that a node tolerates: the token then has no more rights than its writer can have meant. */
+type OnSlip = (text: string) => void;
+
+const hashPattern = /^[0-9a-f]{64}$/i;
+/** A word that begins a remark in this or another kind of file. */
+const remarkPattern = /^(#|;|\(|\/\/|\/\*|--$)|#$/;
+
 /** @throws Error with all problems, one per line */
-export function parseTokens(text: string): Token[] {
+export function parseTokens(text: string, onSlip: OnSlip = () => undefined): Token[] {
   const problems: string[] = [];
   const tokens: Token[] = [];
+  const [rightsByName, nameByHash] = [new Map<string, string>(), new Map<string, string>()];
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     const words = line.replace(/^\ufeff/, "").match(/\S+/g) ?? [];
     if (words.length === 0 || words[0]?.startsWith("#") === true) continue;
+    const report = (slip: string) => onSlip(`line ${at + 1}: ${slip}`);
     try {
-      const token = parseLine(words);
-      const same = tokens.find(({ name }) => name === token.name);
+      const token = parseLine(words, report);
+      const { name, hash } = token;
+      const rights = writeRights(token.rights);
       // Two lines of one name replace a token without a pause.
-      if (same && writeRights(same.rights) !== writeRights(token.rights))
-        throw new Error(`${token.name} has other rights in an earlier line`);
+      if ((rightsByName.get(name) ?? rights) !== rights) throw new Error(`${name} has other rights in an earlier line`);
+      const other = nameByHash.get(hash) ?? name;
+      if (other !== name) report(`${name} has the same token as ${other}, and takes its place`);
+      rightsByName.set(name, rights);
+      nameByHash.set(hash, name);
       tokens.push(token);
     } catch (error) {
       problems.push(`line ${at + 1}: ${(error as Error).message}`);
@@ -57,34 +70,68 @@ export function parseTokens(text: string): Token[] {
   return tokens;
 }
 
-function parseLine(words: readonly string[]): Token {
-  const [name = "", ...rest] = words;
-  const hash = rest.pop() ?? "";
+function parseLine([name = "", ...words]: readonly string[], onSlip: OnSlip): Token {
   if (!memberIdPattern.test(name)) throw new Error("a name has 1–64 letters, digits, dots, dashes or underscores");
+  const remarked = words.findIndex((word, at) => hashPattern.test(word) && words[at + 1]?.startsWith("#") === true);
+  const hashAt = remarked === -1 ? words.length - 1 : remarked;
+  const hash = words[hashAt] ?? "";
   // The word is not repeated: somebody may have written the token itself.
-  if (!/^[0-9a-f]{64}$/i.test(hash)) throw new Error(`${name} has no SHA-256 at its end: 64 hexadecimal digits`);
-  return { name, rights: parseRights(rest), hash: hash.toLowerCase() };
+  if (!hashPattern.test(hash)) throw new Error(`${name} has no SHA-256 at its end: 64 hexadecimal digits`);
+  if (remarked !== -1 && hashPattern.test(words.at(-1) ?? "")) onSlip("the SHA-256 in the remark is no token");
+  return { name, rights: parseRights(words.slice(0, hashAt), onSlip), hash: hash.toLowerCase() };
 }
 
 export const limits = ["rate", "waits", "states"] as const;
 
 /** @throws Error */
-export function parseRights(words: readonly string[]): Rights {
+export function parseRights(words: readonly string[], onSlip: OnSlip = () => undefined): Rights {
   const names = { read: [] as string[], write: [] as string[] };
   const flags = { metrics: false, admin: false };
   const numbers: { [Limit in (typeof limits)[number]]?: number } = {};
   let list: string[] | undefined;
+  let isRemark = false;
   for (const word of words) {
     const [, limit, count] = /^(\w+)=(\d{1,9})$/.exec(word) ?? [];
     const numbered = limits.find((one) => one === limit);
-    if (word === "read" || word === "write") list = names[word];
+    // A limit only takes rights away, so it also counts in a remark.
+    if (numbered !== undefined && Number(count) > 0) numbers[numbered] = Number(count);
+    else if (isRemark) continue;
+    else if (word === "read" || word === "write") list = names[word];
     else if (word === "metrics" || word === "admin") flags[word] = true;
-    else if (numbered !== undefined && Number(count) > 0) numbers[numbered] = Number(count);
     else if (list === undefined)
       throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=`);
-    else list.push(word === "*" ? "" : readPrefix(word));
+    else {
+      const slip = slipIn(word);
+      if (slip !== undefined) onSlip(`"${word}" ${slip}. If it is a prefix, write ${writePrefix(word)}`);
+      isRemark = remarkPattern.test(word);
+      if (misspelt(word) === "read") list = names.read;
+      if (!isRemark) list.push(word === "*" ? "" : readPrefix(word));
+    }
   }
   return { ...names, ...flags, ...numbers };
+}
+
+/** Why the word is hardly meant as a prefix; undefined if it may be. */
+function slipIn(word: string): string | undefined {
+  if (remarkPattern.test(word)) return "begins a remark, which gives no right and belongs after the SHA-256";
+  if (/^(rate|wait|state)s?([=:][\w.,+-]*(\/s)?)$|^\w+=\d+$|^=/i.test(word) && !word.endsWith(":"))
+    return "is no limit: these are rate=, waits= and states=, with a whole number above 0";
+  if (misspelt(word) !== undefined) return `is not the right ${misspelt(word)}`;
+  if (/,|;$/.test(word)) return "is one prefix: only spaces separate prefixes";
+  if (/["'`\p{Pi}\p{Pf}]/u.test(word)) return "has quotes, which count as part of the prefix";
+  if (/.\*|\*./.test(word)) return "has a *, which stands for all names only if it is alone";
+  return /[\p{Cf}\p{Cc}\ufffd]/u.test(word) ? "has an invisible or damaged character" : undefined;
+}
+
+const rightNames = ["read", "write", "metrics", "admin"] as const;
+
+/** The right that the word is, apart from capitals, "only" or two letters that changed places. */
+function misspelt(word: string): string | undefined {
+  const plain = word.toLowerCase().replace(/-?only$/, "");
+  const swapped = (right: string, at: number) => right.slice(0, at) + right[at + 1] + right[at] + right.slice(at + 2);
+  return rightNames.find(
+    (right) => right === plain || [...right.slice(1)].some((_, at) => swapped(right, at) === plain),
+  );
 }
 
 function readPrefix(word: string): string {
@@ -108,8 +155,6 @@ export function writeRights({ read, write, metrics, admin, ...counts }: Rights):
   ].join(" ");
 }
 
-const words: ReadonlySet<string> = new Set(["*", "read", "write", "metrics", "admin"]);
-
 /** What would be read as something else is percent-encoded, as in a path. */
 function writePrefix(prefix: string): string {
   if (prefix === "") return "*";
@@ -117,10 +162,20 @@ function writePrefix(prefix: string): string {
     [...new TextEncoder().encode(character)]
       .map((byte) => `%${byte.toString(16).padStart(2, "0").toUpperCase()}`)
       .join("");
-  const isWord = words.has(prefix) || /^\w+=\d+$/.test(prefix);
-  return isWord ? encode(prefix) : prefix.replace(/[\s%\ufeff]/gu, encode);
+  const written = prefix.replace(/[\s%#;,*"'`=\p{Pi}\p{Pf}\p{Cf}\p{Cc}\ufffd]/gu, encode);
+  if (prefix !== "*" && slipIn(prefix) === undefined) return prefix.replace(/[\s%]/gu, encode);
+  return slipIn(written) === undefined ? written : written.replace(/^./u, encode);
 }
 
 export function hashOf(token: string): string {
   return digest("sha256", token);
+}
+
+/** Equal for two lists if they give the same rights to the same tokens, in any order. */
+export function fingerprintOf(tokens: readonly Token[]): string {
+  const lines = tokens.map(({ name, rights, hash }) => {
+    const sorted = { ...rights, read: rights.read.toSorted(), write: rights.write.toSorted() };
+    return `${name} ${writeRights(sorted)} ${hash}`;
+  });
+  return hashOf([...new Set(lines)].sort().join("\n")).slice(0, 16);
 }

@@ -12,6 +12,7 @@ import { Alarms } from "./alarms.js";
 import { ClusterClock, skewMsMax } from "./cluster-clock.js";
 import { Consistency } from "./consistency.js";
 import { DiskSpace, type Space } from "./disk-space.js";
+import { FileAlarms, type FileStatus } from "./file-alarms.js";
 import type { Time } from "../environment.js";
 import { Scrub, type ScrubOptions } from "./scrub.js";
 import type { Store } from "../storage.js";
@@ -38,8 +39,15 @@ export interface HealthOptions extends Partial<Upkeep> {
   readonly timeoutMs: number;
   /** Whether anybody in the network may use this node, and the other members know the alarm. */
   readonly isOpen?: () => boolean;
+  readonly files?: (() => FileStatus) | undefined;
   readonly observeStall: (seconds: number) => void;
   readonly onError: (error: unknown) => void;
+}
+
+interface Heard {
+  readonly kinds: ReadonlySet<AlarmKind>;
+  readonly tokens: string | undefined;
+  readonly heardMs: number;
 }
 
 const intervalMs = 1000;
@@ -60,7 +68,8 @@ export class Health {
   readonly #options: HealthOptions;
   readonly #disk: DiskSpace | undefined;
   readonly #scrub: Scrub | undefined;
-  readonly #heard = new Map<NodeId, { readonly kinds: ReadonlySet<AlarmKind>; readonly heardMs: number }>();
+  readonly #files: FileAlarms;
+  readonly #heard = new Map<NodeId, Heard>();
   #tickedMs: number;
   /** Wall clock minus monotonic clock. */
   #wallDistanceMs: number;
@@ -70,6 +79,7 @@ export class Health {
     const { time, logger, others, space, verify, diskFreeMin, onError } = options;
     this.#options = options;
     this.alarms = new Alarms({ logger, wallMs: () => time.wallMs() });
+    this.#files = new FileAlarms(this.alarms);
     this.clock = new ClusterClock({ time, others });
     this.clock.advance(options.logTimeMs);
     this.consistency = new Consistency({ ...options, alarms: this.alarms });
@@ -87,17 +97,23 @@ export class Health {
   status(): HealthStatus {
     const { latest } = this.consistency;
     const diskFreeBytes = this.#disk?.freeBytes;
+    const tokens = this.#options.files?.().tokens;
     return {
       alarms: this.alarms.list,
+      ...(tokens !== undefined && { tokens }),
       ...(diskFreeBytes !== undefined && { diskFreeBytes }),
       ...(latest !== undefined && { stateHash: latest }),
     };
   }
 
   /** @param atMs wall clock of `from` when it sent its status */
-  onStatus(from: NodeId, { alarms, stateHash }: HealthStatus, atMs: number): void {
+  onStatus(from: NodeId, { alarms, stateHash, tokens }: HealthStatus, atMs: number): void {
     this.clock.heard(from, atMs);
-    this.#heard.set(from, { kinds: new Set(alarms.map(({ kind }) => kind)), heardMs: this.#options.time.nowMs() });
+    this.#heard.set(from, {
+      kinds: new Set(alarms.map(({ kind }) => kind)),
+      tokens,
+      heardMs: this.#options.time.nowMs(),
+    });
     if (stateHash !== undefined) this.consistency.onMark(from, stateHash);
   }
 
@@ -168,6 +184,17 @@ export class Health {
     if (most > skewMsMax) this.alarms.raise("clock_skew", skewText(skewMs, aheadMs));
     else if (most < skewMsClear) this.alarms.clear("clock_skew");
     if (this.#options.isOpen?.() === true) this.alarms.raise("open", openText);
+    this.#checkFiles();
+  }
+
+  #checkFiles(): void {
+    const { files, others, time } = this.#options;
+    if (files === undefined) return;
+    const fingerprints = others().flatMap((id) => {
+      const tokens = this.#heard.get(id)?.tokens;
+      return tokens !== undefined && this.#isHeard(id) ? [[id, tokens] as const] : [];
+    });
+    this.#files.check(files(), new Map(fingerprints), time.nowMs());
   }
 
   /**

@@ -31,7 +31,9 @@ export function decodeFrame(bytes: Buffer): Frame {
   const blobs = new BlobReader(bytes, blobsAt);
   const fields = reader.array(fieldsMax);
   const kind = oneOf(kinds, reader);
-  if (fields !== fieldCounts[kind] && kind !== "raft") throw new FrameError(`${kind} with ${fields} fields`);
+  const hasTokens = kind === "status" && fields === fieldCounts.status + 1;
+  if (fields !== fieldCounts[kind] && kind !== "raft" && !hasTokens)
+    throw new FrameError(`${kind} with ${fields} fields`);
   const frame = decodeFields(kind, fields, reader, blobs);
   reader.end();
   blobs.end();
@@ -93,7 +95,7 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
       return { kind, epoch, term, seqs, reason };
     }
     case "status":
-      return { kind, status: decodeStatus(reader) };
+      return { kind, status: decodeStatus(reader, fields > fieldCounts.status) };
     case "pulses":
       return { kind, workers: Array.from({ length: reader.array(frameItemsMax) }, () => reader.string(idBytesMax)) };
     case "ask":
@@ -194,7 +196,7 @@ function decodeHint(reader: MsgpackReader): ConflictHint | undefined {
   return { index: reader.uint(), term: reader.uint(termMax) };
 }
 
-function decodeStatus(reader: MsgpackReader): NodeStatus {
+function decodeStatus(reader: MsgpackReader, hasTokens: boolean): NodeStatus {
   const who = { id: reader.string(idBytesMax), api: reader.string(textBytesMax), role: oneOf(roles, reader) };
   const term = reader.uint(termMax);
   const leader = reader.nil() ? null : reader.string(idBytesMax);
@@ -218,6 +220,7 @@ function decodeStatus(reader: MsgpackReader): NodeStatus {
     instances: decodeInstances(reader),
     ...(reader.nil() ? {} : { diskFreeBytes: reader.float() }),
     alarms: decodeAlarms(reader),
+    ...(hasTokens && { tokens: reader.string(textBytesMax) }),
   };
 }
 

@@ -224,4 +224,14 @@ function encodeStatus(status: NodeStatus, fields: Field[]): void {
   fields.push(status.instance, status.instances.flat());
   fields.push(status.diskFreeBytes ?? null);
   fields.push(status.alarms.flatMap(({ kind, sinceMs, about }) => [alarmKinds.indexOf(kind), sinceMs, about]));
+  if (status.tokens !== undefined) fields.push(status.tokens);
+}
+
+/** The frame for a member that reads status format 1. It would close the link at a field or an alarm that it does not know. */
+export function inStatusFormat1(frame: Frame): Frame {
+  if (frame.kind !== "status") return frame;
+  const alarms = frame.status.alarms.filter(({ kind }) => alarmKinds.indexOf(kind) <= alarmKinds.indexOf("open"));
+  const status = { ...frame.status, alarms };
+  delete status.tokens;
+  return { ...frame, status };
 }

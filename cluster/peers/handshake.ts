@@ -109,7 +109,12 @@ export type Host = Pick<Greeting, "instance" | "version">;
 export function welcome(self: NodeId, { instance, version }: Host): string {
   const lines = ["HTTP/1.1 101 Switching Protocols", "Connection: Upgrade", `Upgrade: ${peerProtocol}`];
   const node = encodeURIComponent(self);
-  const own = sealed({ "slct-node": node, "slct-instance": instance, "slct-version": String(version) });
+  const own = sealed({
+    "slct-node": node,
+    "slct-instance": instance,
+    "slct-version": String(version),
+    "slct-status": "2",
+  });
   for (const [name, value] of Object.entries(own)) lines.push(`${name}: ${value}`);
   return `${lines.join("\r\n")}\r\n\r\n`;
 }
@@ -119,6 +124,11 @@ export function welcomedBy(headers: IncomingHttpHeaders, to: NodeId): Host | und
   const fits = headers.upgrade === peerProtocol && isWhole(headers) && headers["slct-node"] === encodeURIComponent(to);
   const instance = fits ? decodeInstance(headers["slct-instance"]) : undefined;
   return instance === undefined ? undefined : { instance, version: decodeVersion(headers["slct-version"]) };
+}
+
+/** Which format of the frame `status` the node reads that sent this answer (docs/upgrades.md). */
+export function statusFormatOf(headers: IncomingHttpHeaders): number {
+  return decodeNumber(headers["slct-status"]) || 1;
 }
 
 /** Headers of a refusal. */

@@ -9,7 +9,16 @@ import { request } from "node:http";
 import type { Socket } from "node:net";
 import type { EncodedFrame } from "./frame-encoder.js";
 import type { Ban, Greeting } from "./connection-rule.js";
-import { banOf, helloHeaders, peerPath, reasonOf, welcomedBy, type Host, type Lane } from "./handshake.js";
+import {
+  banOf,
+  helloHeaders,
+  peerPath,
+  reasonOf,
+  statusFormatOf,
+  welcomedBy,
+  type Host,
+  type Lane,
+} from "./handshake.js";
 import type { Dialer } from "./dialer.js";
 import { failureOf } from "./tls.js";
 import type { Address } from "../../raft/types.js";
@@ -66,6 +75,7 @@ export class Link {
   #socket: Socket | undefined;
   #retry: NodeJS.Timeout | undefined;
   #failures = 0;
+  #statusFormat = 1;
   #corked = false;
   #closed = false;
 
@@ -80,6 +90,11 @@ export class Link {
 
   get up(): boolean {
     return this.#socket !== undefined && !this.#closed;
+  }
+
+  /** That the other node reads. */
+  get statusFormat(): number {
+    return this.#statusFormat;
   }
 
   get queuedBytes(): number {
@@ -162,6 +177,7 @@ export class Link {
       }
       over = true;
       clearTimeout(patience);
+      this.#statusFormat = statusFormatOf(response.headers);
       this.#open(socket);
     });
     dialed.end();

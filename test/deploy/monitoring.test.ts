@@ -44,6 +44,8 @@ const stories: readonly (readonly [name: string, series: Series, alerts: readonl
     { slct_raft_commit_index: "9+60x20", 'slct_raft_applied_index instance="n2"': "0+60x20" },
     [],
   ],
+  ["a certificate ends in a day", { slct_certificate_expiry_timestamp_seconds: "86400x20" }, ["CertificateEnds"]],
+  ["a certificate ends in a month", { slct_certificate_expiry_timestamp_seconds: "2592000x20" }, []],
   ["a disk fills", { 'slct_alarm kind="disk_low"': "1x20" }, ["Alarm"]],
   ["records differ", { 'slct_alarm kind="state_mismatch"': "1x20" }, ["CriticalAlarm"]],
   ["an election a minute", { slct_leader_changes_total: "1+1x20" }, ["LeaderChanges"]],

@@ -103,7 +103,7 @@ async function deploy(...ways: readonly ((root: string) => Launch)[]) {
     copy(join(admin.cwd, `n${i + 1}`), dirname(file));
     writeFileSync(file, below(cwd, readFileSync(file, "utf8")));
     const launch = way(cwd);
-    // Node.js prefers the variables of the image to those of --env-file, so they must lead into this folder too.
+    // The variables of the image must lead into this folder too.
     const variables = Object.entries(launch.env).map(([name, value]: [string, string]): [string, string] => [
       name,
       value.startsWith(cwd) ? value : below(cwd, value),

@@ -72,7 +72,7 @@ export const matrix: readonly Row[] = [
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },
   {
-    from: /^src\/(main|program|signals|worker|process|pipe-log|text-log|joined-changes|config|command-line|options|http-options|option-kinds|peer-links|acceptors|shutdown|tokens|follow-files|help|create-api)\.ts$/,
+    from: /^src\/(main|program|signals|worker|process|pipe-log|text-log|joined-changes|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts$/,
     may: [anything],
   },
   { from: errors, may: [] },
@@ -125,8 +125,8 @@ const edges: readonly { readonly target: RegExp; readonly from: RegExp }[] = [
   { target: /^src\/main\.ts$/, from: /^test\/chaos\/node\.ts$/ },
   {
     target:
-      /^src\/(program|signals|process|config|command-line|options|http-options|option-kinds|peer-links|acceptors|shutdown|tokens|follow-files|help|create-api)\.ts$/,
-    from: /^(src\/(main|program|worker|config|command-line|options|http-options|option-kinds|peer-links|acceptors|shutdown|tokens|follow-files|help|create-api)\.ts|(cli|scripts|test)\/)/,
+      /^src\/(program|signals|process|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts$/,
+    from: /^(src\/(main|program|worker|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts|(cli|scripts|test)\/)/,
   },
   { target: /^(src\/worker\.ts$|api\/workers\/)/, from: /^(api\/workers\/|src\/(program|worker)\.ts$|test\/)/ },
   { target: /^scripts\//, from: /^(scripts|test)\// },

@@ -33,6 +33,7 @@ function open({ others = [] }: { others?: readonly string[] } = {}) {
     logger: { warn: line("warn"), info: line("info") } as never,
     diskFreeMin: freeMin,
     isOpen: () => world.isOpen,
+    files: () => ({ problem: undefined, tokens: "own" }),
     observeStall: (seconds) => stalls.push(seconds),
     space: () =>
       world.broken
@@ -157,6 +158,27 @@ it("a node that everybody in the network may use raises an alarm", async () => {
   world.isOpen = true;
   await time.pass(1000);
   expect(kinds()).toEqual(["open"]);
+});
+
+it("other tokens at a member that answers are an alarm after ten seconds; a member without tokens is none", async () => {
+  const { time, health, kinds } = open({ others: ["n2"] });
+  const hear = async (seconds: number, tokens?: string) => {
+    for (let n = 0; n < seconds; n++) {
+      health.onStatus("n2", { alarms: [], ...(tokens && { tokens }) }, time.wallMs());
+      await time.pass(1000);
+    }
+    return kinds();
+  };
+  expect([await hear(20), await hear(9, "other"), await hear(1, "own"), await hear(9, "other")]).toEqual([
+    [],
+    [],
+    [],
+    [],
+  ]);
+  expect([await hear(3, "other"), await hear(1, "own")]).toEqual([["tokens_differ"], []]);
+  await hear(12, "other");
+  await time.pass(5000);
+  expect(kinds()).toEqual([]);
 });
 
 describe("an alarm of another member", () => {

@@ -93,6 +93,7 @@ const status = fc.record(
     instance,
     instances: fc.array(fc.tuple(id, instance), { maxLength: 6 }),
     diskFreeBytes: uint,
+    tokens: id,
     alarms: fc.array(fc.record({ kind: fc.constantFrom(...alarmKinds), sinceMs: uint, about: id }), {
       maxLength: alarmKinds.length,
     }),

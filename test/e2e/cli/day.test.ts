@@ -37,7 +37,7 @@ async function ok(...args: string[]): Promise<string> {
 
 /** Does what systemd does. Release 0.1.0 has neither tokens nor keys. */
 function start(n: number, main: string, ...flags: string[]): void {
-  const env = readSettings(fileOf(n, "slct.env"));
+  const env = readSettings(fileOf(n, "slct.env")).variables;
   if (main === program) flags.push(...secrets(n));
   else for (const name of ["TOKENS_FILE", "PEER_KEY_FILE", "PEER_TLS", "ENDPOINTS"]) delete env[`SLCT_${name}`];
   nodes.set(n, spawn(process.execPath, [main, "--data-dir", fileOf(n, "data"), ...flags], { env, stdio: "ignore" }));
