@@ -25,6 +25,8 @@ export class Connections {
   #sweptMs = -Infinity;
   /** Without the spare ones. */
   #count = 0;
+  /** Of HTTPS: all connections, also those whose handshake is not complete. */
+  #belowTls = 0;
   readonly #spare = new Set<Socket>();
   /** Idle before their first request. */
   readonly #unused = new Set<Socket>();
@@ -42,8 +44,10 @@ export class Connections {
       for (const socket of this.#unused) if (socket.bytesRead === 0) socket.destroy();
       closeIdle();
     };
+    const isSecure = "setSecureContext" in server;
     // Of HTTPS the socket below the encryption is not the one that requests have.
-    server.on("setSecureContext" in server ? "secureConnection" : "connection", (socket: Socket) => this.#open(socket));
+    server.on(isSecure ? "secureConnection" : "connection", (socket: Socket) => this.#open(socket));
+    if (isSecure) server.on("connection", (socket: Socket) => this.#openBelowTls(socket));
   }
 
   /**
@@ -84,6 +88,14 @@ export class Connections {
     if (performance.now() - this.#sweptMs < sweepMs) return;
     this.#sweptMs = performance.now();
     this.#server.closeIdleConnections();
+  }
+
+  #openBelowTls(socket: Socket): void {
+    const { connectionsMax, spareConnectionsMax } = this.#limits;
+    if (this.#belowTls >= connectionsMax) this.#closeIdle();
+    if (this.#belowTls >= connectionsMax + spareConnectionsMax) return void socket.destroy();
+    this.#belowTls++;
+    socket.once("close", () => this.#belowTls--);
   }
 
   #open(socket: Socket): void {

@@ -191,15 +191,17 @@ export function sendError(answer: ErrorAnswer): void {
 
 /**
  * Answers a request that Node could not parse, directly on the socket. If an earlier request on this connection
- * still waits for its answer, the client would take this for it: then the connection is only closed.
+ * still waits for its answer, the client would take this for it: then the connection is only closed. So it is after an error
+ * of TCP or TLS, such as a late handshake, which says nothing about the request.
  */
 function onClientError(error: Error & { code?: string }, socket: Socket, index: number): void {
   // `_httpMessage` is the response in progress, if any. Node's default handler checks it for the same reason.
   const { _httpMessage: underWay } = socket as Socket & { _httpMessage?: ServerResponse | null };
   const answering = underWay != null && (underWay.headersSent || underWay.req.complete);
-  const isSilent = error.code === timeoutCode && socket.bytesRead === 0;
-  if (error.code === "ECONNRESET" || !socket.writable || answering || isSilent) return void socket.destroy();
-  refuseSocket(socket, parserRefusals[error.code ?? ""] ?? malformed, index);
+  const { code = "" } = error;
+  const isAboutRequest = code === timeoutCode ? socket.bytesRead > 0 : code.startsWith("HPE_");
+  if (!isAboutRequest || !socket.writable || answering) return void socket.destroy();
+  refuseSocket(socket, parserRefusals[code] ?? malformed, index);
 }
 
 const timeoutCode = "ERR_HTTP_REQUEST_TIMEOUT";
