@@ -27,7 +27,7 @@ export class PageGuard {
   /**
    * Refuses the request of a page that another site has sent.
    * @param changes the request changes something although it is a GET, which a browser may send unasked
-   * @returns a name that must be checked with {@link checkName}
+   * @returns a name that must be checked with {@link checkName}, unless the request has a valid token
    * @throws SlctError `forbidden`
    */
   check(asked: Asked, changes: boolean): string | undefined {

@@ -125,9 +125,10 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
   let code = "ok";
   try {
     const stranger = api.pages.check(req, changes);
-    if (stranger !== undefined) await api.pages.checkName(stranger);
     const isChange = changes || !readers.has(req.method);
     const caller = api.access.callerOf(req, right, isChange);
+    // The page of another site has no token, and learns nothing from a probe.
+    if (stranger !== undefined && caller === undefined && !probes.has(route)) await api.pages.checkName(stranger);
     const { query, ignored } = parseQuery(req.url, parameters);
     warnIgnored(res, ignored);
     const params = req.params as Readonly<Record<string, string>>;
@@ -153,6 +154,8 @@ function apiFor(api: Api, caller: Caller | undefined): Api {
   if (guarded === undefined) guardedApis.set(caller.node, (guarded = { ...api, node: caller.node }));
   return guarded;
 }
+
+const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);
 
 const readers: ReadonlySet<string> = new Set(["GET", "HEAD"]);
 

@@ -1,0 +1,49 @@
+/**
+ * An API with tokens that a test can change. The text of a token is its name, or `name#2` for a second one of that name.
+ */
+import { afterEach, beforeEach } from "vitest";
+import { TokenList } from "../../api/access/token-list.js";
+import { hashOf, parseTokens } from "../../api/access/tokens.js";
+import { startLocalServer, type Front, type LocalServer } from "./local-server.js";
+
+export interface Answered {
+  readonly status: number;
+  readonly body: Readonly<Record<string, unknown>>;
+}
+
+export class TokenFixture {
+  readonly tokens = new TokenList();
+  server!: LocalServer;
+
+  /** Starts a server for each test of the suite. */
+  constructor(front?: Front) {
+    beforeEach(async () => {
+      this.server = await startLocalServer({ tokens: this.tokens }, front);
+    });
+    afterEach(() => this.server.close());
+  }
+
+  /** `ops` is always an admin. */
+  use(rights: Readonly<Record<string, string>>): void {
+    const lines = Object.entries({ ops: "admin", ...rights });
+    this.tokens.use(
+      parseTokens(lines.map(([text, right]) => `${text.split("#")[0]} ${right} ${hashOf(text)}`).join("\n")),
+    );
+  }
+
+  /** @param request method and path */
+  async ask(token: string, request: string, body?: object, requestId?: string): Promise<Answered> {
+    const [method = "", path = ""] = request.split(" ");
+    const headers = {
+      authorization: `Bearer ${token}`,
+      ...(body && { "content-type": "application/json" }),
+      ...(requestId !== undefined && { "request-id": requestId }),
+    };
+    const answer = await fetch(this.server.url + path, {
+      method,
+      headers,
+      ...(body && { body: JSON.stringify(body) }),
+    });
+    return { status: answer.status, body: (await answer.json()) as Answered["body"] };
+  }
+}
