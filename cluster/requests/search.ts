@@ -64,7 +64,7 @@ export function search(
         const state = passes(rows, query, hit) ? (store.get(keys.state(hit.id)) as State | undefined) : undefined;
         const isLast = state !== undefined && matches(query, state) && visit(state, hit.position);
         bytes += bytesOf(state);
-        if (isLast || ++scanned >= scanMax || bytes >= scanBytesMax) return hit.position;
+        if (isLast || ++scanned >= scanMax || bytes >= scanBytesMax) return withinPrefix(query, hit.position);
       }
     return undefined;
   });
@@ -162,9 +162,23 @@ function rangeOf(root: string, query: StateQuery, cursor: string | undefined) {
   const { prefix, order, sinceMs = 0, beforeMs = Number.MAX_SAFE_INTEGER } = query;
   const reverse = order === "newest";
   let [gte, lt] = order ? [root + pad(sinceMs), root + pad(beforeMs)] : [root + prefix, successor(root + prefix)];
-  if (cursor !== undefined && reverse && compareKeys(root + cursor, lt) < 0) lt = root + cursor;
-  if (cursor !== undefined && !reverse && compareKeys(root + cursor, gte) >= 0) gte = `${root}${cursor}\0`;
+  if (cursor === undefined) return { gte, lt, reverse };
+  const last = withinPrefix(query, cursor);
+  const next = order && last.length === timeLength ? root + last + prefix : `${root}${last}\0`;
+  if (reverse && compareKeys(root + last, lt) < 0) lt = root + last;
+  if (!reverse && compareKeys(next, gte) > 0) gte = next;
   return { gte, lt, reverse };
+}
+
+/**
+ * A list by time also has the rows of other prefixes, whose IDs the caller may not be allowed to read. Such a row gets a position that
+ * says only its time, and whether it lies before or behind the rows of the prefix at that time.
+ */
+function withinPrefix({ prefix, order }: StateQuery, position: string): string {
+  const [time, id] = [position.slice(0, timeLength), position.slice(timeLength)];
+  if (order === undefined || id.startsWith(prefix)) return position;
+  if (compareKeys(id, prefix) < 0) return time;
+  return order === "newest" ? time + successor(prefix) : pad(Number(time) + 1);
 }
 
 async function withRows<T>(store: Readable, use: (rows: Rows) => Promise<T>): Promise<T> {
