@@ -5,8 +5,8 @@
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../src/select/command.js";
 import type * as out from "../src/select/inspect/answers.js";
-import type { Answer, AnswerOf, EventType, Outcome } from "../src/select/outcome.js";
-import type { Raw, Chan, Ref, State, Status } from "../src/select/types.js";
+import type { Answer, AnswerOf, EventType, Outcome, Until } from "../src/select/outcome.js";
+import type { Raw, Chan, Ref, Result, State, Status } from "../src/select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
 
 export interface Node {
@@ -28,6 +28,11 @@ export interface Node {
     command: (ref: Ref) => C,
     options: { readonly waitMs: number; readonly signal: AbortSignal },
   ): Promise<Committed<AnswerOf<C>>>;
+  /**
+   * Whether a plain request of a token must use the Request-Ids that all clients share, not those of the token
+   * (requests/shared-ids.ts). @throws SlctError as {@link fresh}
+   */
+  sharesId(request: PlainRequest): Promise<boolean>;
   /** @throws SlctError `no_leader` or `timeout` when the freshness cannot be had within the deadline */
   fresh(freshness: Freshness): Promise<void>;
   /** One record, as fresh as that. @throws SlctError as {@link fresh} */
@@ -127,6 +132,14 @@ export interface Freshness {
 /** Commands that carry a {@link Ref}: the node fills it in. */
 export type Waitable = Extract<Command, { kind: "put" | "patch" | "select" | "demand" }>;
 
+export interface PlainRequest {
+  readonly requestId: string;
+  /** The scope of the ID without and with the name of the token. */
+  readonly sharedRoute: string;
+  readonly ownRoute: string;
+  readonly cases: readonly Pick<Result, "op" | "chan">[];
+}
+
 export interface StateRecord {
   readonly state: State;
   readonly data?: Raw;
@@ -213,14 +226,7 @@ export interface Reading<T> {
   readonly record?: T;
 }
 
-/**
- * What a watch waits for: this status, if given, and a higher version, if given; or that the state is gone. `ended`: it is
- * `done` or `failed`.
- */
-export interface Until {
-  readonly status?: Status | "ended";
-  readonly after?: number;
-}
+export type { Until };
 
 /** An archive on its way out (archive-format.ts). */
 export interface Backup {

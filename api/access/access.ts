@@ -3,11 +3,9 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Node } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
-import { HttpRefusal } from "../problem.js";
-import { Budget } from "./budget.js";
 import { GuardedNode } from "./guarded-node.js";
-import type { TokenList } from "./token-list.js";
+import { checkRight } from "./rights.js";
+import { unauthorized, type TokenList } from "./token-list.js";
 import type { Rights, Token } from "./tokens.js";
 
 /**
@@ -24,7 +22,6 @@ export interface Caller {
 }
 
 interface Used {
-  readonly budget: Budget;
   readonly reading: Node;
   readonly changing: Node;
 }
@@ -48,25 +45,20 @@ export class Access {
   callerOf({ headers }: Pick<IncomingMessage, "headers">, right: Right, changes: boolean): Caller | undefined {
     if (!this.#tokens.isGiven || right === "open") return undefined;
     const [, text] = /^Bearer +(\S+) *$/i.exec(headers.authorization ?? "") ?? [];
-    const token = text === undefined ? undefined : this.#tokens.find(text);
-    if (token === undefined) {
-      const what = text === undefined ? "This needs a token: Authorization: Bearer …" : "This token is not known here.";
-      throw new HttpRefusal(401, "unauthorized", what, { "WWW-Authenticate": "Bearer" });
-    }
+    if (text === undefined) throw unauthorized("This needs a token: Authorization: Bearer …");
+    const token = this.#tokens.find(text);
     const { name, rights } = token;
-    const { budget, reading, changing } = this.#use(token);
-    if (right !== "pulse") budget.request();
-    if (!rights.admin && (right === "admin" || (right === "metrics" && !rights.metrics)))
-      throw new SlctError("forbidden", `The token ${name} has no right ${right}.`);
+    if (right !== "pulse") this.#tokens.budgetOf(token).request(token);
+    if (right === "admin" || right === "metrics") checkRight(token, right);
+    const { reading, changing } = this.#use(token);
     return { name, rights, node: changes ? changing : reading };
   }
 
   #use(token: Token): Used {
     let used = this.#used.get(token);
     if (used === undefined) {
-      const budget = new Budget(token);
-      const nodeFor = (changes: boolean) => new GuardedNode(this.#node, token, budget, changes);
-      used = { budget, reading: nodeFor(false), changing: nodeFor(true) };
+      const nodeFor = (changes: boolean) => new GuardedNode(this.#node, this.#tokens, token.hash, changes);
+      used = { reading: nodeFor(false), changing: nodeFor(true) };
       this.#used.set(token, used);
     }
     return used;

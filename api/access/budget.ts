@@ -1,5 +1,6 @@
 /**
- * What one token uses of a node: requests in the last second, requests that wait, and states that exist.
+ * What the tokens of one name use of a node: requests in the last second, requests that wait, and states that exist. Their limits can
+ * change, so each call brings the token.
  */
 import type { Node } from "../../cluster/node.js";
 import { HttpRefusal } from "../problem.js";
@@ -10,32 +11,27 @@ const countingPart = 1 / 50;
 const pageMax = 1000;
 
 export class Budget {
-  readonly #token: Token;
-  #left: number;
-  #filledMs = 0;
+  #left = 0;
+  #filledMs = -Infinity;
   #waiting = 0;
-  #states = { count: Infinity, untilMs: 0 };
-
-  constructor(token: Token) {
-    this.#token = token;
-    this.#left = token.rights.rate ?? 0;
-  }
+  #states = { count: Infinity, untilMs: 0, most: 0 };
 
   /** Counts a request. @throws HttpRefusal 429 */
-  request(nowMs = performance.now()): void {
-    const { rate } = this.#token.rights;
+  request(token: Token, nowMs = performance.now()): void {
+    const { rate } = token.rights;
     if (rate === undefined) return;
     this.#left = Math.min(rate, this.#left + ((nowMs - this.#filledMs) / 1000) * rate);
     this.#filledMs = nowMs;
-    if (this.#left < 1) this.#refuse(`makes more than ${rate} requests a second`);
+    if (this.#left < 1) throw beyond(token, "rate");
     this.#left -= 1;
   }
 
-  /** Counts a request as long as it waits. @throws HttpRefusal 429 */
-  async wait<T>(waitMs: number, run: () => Promise<T>): Promise<T> {
-    const { waits = Infinity } = this.#token.rights;
-    if (waitMs === 0) return run();
-    if (this.#waiting >= waits) this.#refuse(`has ${waits} requests that wait`);
+  mayWait({ rights: { waits = Infinity } }: Token): boolean {
+    return this.#waiting < waits;
+  }
+
+  /** Counts a request as long as it waits. */
+  async wait<T>(run: () => Promise<T>): Promise<T> {
     this.#waiting += 1;
     try {
       return await run();
@@ -44,32 +40,43 @@ export class Budget {
     }
   }
 
-  /** Makes room for new states. @throws HttpRefusal 429 */
-  async create(count: number, node: Pick<Node, "states">): Promise<void> {
-    const { states } = this.#token.rights;
-    if (states === undefined || count === 0) return;
-    if (this.#states.untilMs < performance.now()) await this.#countStates(node, states);
-    if (this.#states.count + count > states) this.#refuse(`has ${states} states`);
+  /** Counts new states. @returns false if there is no room for them */
+  async create(token: Token, count: number, node: Pick<Node, "states">): Promise<boolean> {
+    const { states } = token.rights;
+    if (states === undefined || count === 0) return true;
+    if (this.#states.untilMs < performance.now() || this.#states.most !== states)
+      await this.#countStates(token, node, states);
+    if (this.#states.count + count > states) return false;
     this.#states.count += count;
+    return true;
   }
 
   /** Stops at the limit. */
-  async #countStates(node: Pick<Node, "states">, most: number): Promise<void> {
+  async #countStates(token: Token, node: Pick<Node, "states">, most: number): Promise<void> {
     const beganMs = performance.now();
+    const prefixes = [...new Set(token.rights.write)];
     let count = 0;
-    for (const prefix of this.#token.rights.write) {
+    for (const prefix of prefixes) {
+      if (prefixes.some((wider) => wider !== prefix && prefix.startsWith(wider))) continue;
       let cursor: string | undefined;
       do {
-        const page = await node.states({ prefix, limit: pageMax, ...(cursor !== undefined && { cursor }) });
+        const query = { prefix, limit: pageMax, omitsData: true, ...(cursor !== undefined && { cursor }) };
+        const page = await node.states(query);
         count += page.states.length;
         cursor = page.cursor;
       } while (cursor !== undefined && count < most);
     }
     const endedMs = performance.now();
-    this.#states = { count, untilMs: endedMs + (endedMs - beganMs) / countingPart };
+    this.#states = { count, untilMs: endedMs + (endedMs - beganMs) / countingPart, most };
   }
+}
 
-  #refuse(what: string): never {
-    throw new HttpRefusal(429, "overloaded", `The token ${this.#token.name} ${what}.`, { "Retry-After": "1" });
-  }
+/** The refusal of a request beyond a limit of its token. */
+export function beyond({ name, rights }: Token, limit: "rate" | "waits" | "states"): HttpRefusal {
+  const what = {
+    rate: `makes more than ${rights.rate} requests a second`,
+    waits: `has ${rights.waits} requests that wait`,
+    states: `has ${rights.states} states`,
+  }[limit];
+  return new HttpRefusal(429, "overloaded", `The token ${name} ${what}.`, { "Retry-After": "1" });
 }

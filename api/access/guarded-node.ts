@@ -1,14 +1,18 @@
 /**
- * The node as a token may use it: it checks the names in every command and every read, so that no route can forget to.
+ * The node as a token may use it: it checks the names in every command, every read and every answer, so that no route can forget to.
+ *
+ * Each check takes the token as it is in the list then. A read is checked before and after it runs, and a wait whenever the list changes.
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../src/select/command.js";
-import type { AnswerOf } from "../../src/select/outcome.js";
+import type { Answer, AnswerOf } from "../../src/select/outcome.js";
 import type { Ref } from "../../src/select/types.js";
-import { checkUpgraded } from "../upgraded.js";
-import type { Budget } from "./budget.js";
-import { checkCommand, checkRead, createdBy, hasCallback, signCallbacks } from "./rights.js";
+import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
+import { beyond } from "./budget.js";
+import { checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
+import type { TokenList } from "./token-list.js";
 import type { Token } from "./tokens.js";
+import { visibleOutcome, withVisibleOwners } from "./visible.js";
 
 const noRef: Ref = { node: "", epoch: 0, seq: 0 };
 
@@ -19,17 +23,17 @@ interface Waiting {
 
 export class GuardedNode implements Node {
   readonly #node: Node;
-  readonly #token: Token;
-  readonly #budget: Budget;
+  readonly #tokens: TokenList;
+  readonly #hash: string;
   readonly #changes: boolean;
   /** Later commands wait for it, so that those of a batch keep their order. */
-  #lastAdmission: Promise<void> | undefined;
+  #lastAdmission: Promise<unknown> | undefined;
 
-  /** @param changes for requests that change what they read */
-  constructor(node: Node, token: Token, budget: Budget, changes: boolean) {
+  /** @param hash of the token. @param changes for requests that change what they read */
+  constructor(node: Node, tokens: TokenList, hash: string, changes: boolean) {
     this.#node = node;
-    this.#token = token;
-    this.#budget = budget;
+    this.#tokens = tokens;
+    this.#hash = hash;
     this.#changes = changes;
   }
 
@@ -42,70 +46,80 @@ export class GuardedNode implements Node {
   }
 
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
-    checkCommand(this.#token, command);
-    if (this.#lastAdmission || this.#needsAdmission(command)) {
-      const admit = () => this.#admit(command);
-      const own = (this.#lastAdmission = this.#lastAdmission?.then(admit, admit) ?? admit());
-      try {
-        await own;
-      } finally {
-        if (this.#lastAdmission === own) this.#lastAdmission = undefined;
-      }
-    }
-    return await this.#node.submit(signCallbacks(command, this.#token), mayShare);
+    const token = this.#token;
+    checkCommand(token, command);
+    const admission = this.#lastAdmission || needsAdmission(token, command) ? await this.#admitInTurn(command) : {};
+    const committed = await this.#node.submit(admitted(token, command, admission), mayShare);
+    return answerOf(token, command, admission, committed);
   }
 
   async submitAndWait<C extends Waitable>(build: (ref: Ref) => C, options: Waiting): Promise<Committed<AnswerOf<C>>> {
-    const command = build(noRef);
-    checkCommand(this.#token, command);
-    if (this.#needsAdmission(command)) await this.#admit(command);
-    const signed = (ref: Ref) => signCallbacks(build(ref), this.#token);
-    return this.#budget.wait(options.waitMs, () => this.#node.submitAndWait(signed, options));
+    const [token, command] = [this.#token, build(noRef)];
+    const check = () => checkCommand(this.#token, command);
+    check();
+    const admission = needsAdmission(token, command) ? await this.#admit(command) : {};
+    const mayWait = this.#mayWait(options);
+    const final = (ref: Ref) => admitted(token, mayWait ? build(ref) : withoutWait(build(ref)), admission);
+    const committed: Committed = await this.#wait(check, options, (how) => this.#node.submitAndWait(final, how));
+    if (!hasTakenEffect(committed)) check();
+    if (!mayWait && hasFoundNothing(command, committed)) throw beyond(token, "waits");
+    return answerOf(token, command, admission, committed as Committed<AnswerOf<C>>);
+  }
+
+  sharesId(request: Parameters<Node["sharesId"]>[0]): Promise<boolean> {
+    return this.#node.sharesId(request);
   }
 
   fresh(freshness: Freshness): Promise<void> {
     return this.#node.fresh(freshness);
   }
 
-  async state(id: string, freshness: Freshness): ReturnType<Node["state"]> {
-    checkRead(this.#token, this.#changes, id);
-    return this.#node.state(id, freshness);
+  state(id: string, freshness: Freshness): ReturnType<Node["state"]> {
+    return this.#read([id], () => this.#node.state(id, freshness));
   }
 
-  async journal(id: string, page: JournalRange, freshness: Freshness): ReturnType<Node["journal"]> {
-    checkRead(this.#token, this.#changes, id);
-    return this.#node.journal(id, page, freshness);
+  journal(id: string, page: JournalRange, freshness: Freshness): ReturnType<Node["journal"]> {
+    return this.#read([id], () => this.#node.journal(id, page, freshness));
   }
 
   async chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
-    checkRead(this.#token, this.#changes, id);
-    return this.#node.chan(id, freshness);
+    const { index, record } = await this.#read([id], () => this.#node.chan(id, freshness));
+    return record ? { index, record: withVisibleOwners(this.#token, record) } : { index };
   }
 
   async inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {
-    checkRead(this.#token, this.#changes, question.name);
-    const { admin, read, write } = this.#token.rights;
-    return this.#node.inspect(admin ? question : { ...question, visible: [...read, ...write] }, freshness);
+    const token = this.#token;
+    const asked = token.rights.admin ? question : { ...question, visible: visibleTo(token) };
+    const reading = await this.#read([question.name], () => this.#node.inspect(asked, freshness));
+    return token === this.#token ? reading : this.inspect(question, freshness);
   }
 
-  async states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {
-    checkRead(this.#token, this.#changes, query.prefix, ...(query.chan === undefined ? [] : [query.chan]));
-    return this.#node.states(query);
+  states(query: Parameters<Node["states"]>[0]): ReturnType<Node["states"]> {
+    return this.#read([query.prefix, query.chan ?? query.prefix], () => this.#node.states(query));
   }
 
   async chans(query: Parameters<Node["chans"]>[0]): ReturnType<Node["chans"]> {
-    checkRead(this.#token, this.#changes, query.prefix);
-    return this.#node.chans(query);
+    const page = await this.#read([query.prefix], () => this.#node.chans(query));
+    return { ...page, chans: page.chans.map((record) => withVisibleOwners(this.#token, record)) };
   }
 
+  /** The caller has seen that the state is not yet what it waits for. */
   async watch(id: string, until: Until, options: Waiting): Promise<void> {
-    checkRead(this.#token, this.#changes, id);
-    return this.#budget.wait(options.waitMs, () => this.#node.watch(id, until, options));
+    const check = () => checkRead(this.#token, this.#changes, id);
+    check();
+    if (!this.#mayWait(options)) throw beyond(this.#token, "waits");
+    await this.#wait(check, options, (how) => this.#node.watch(id, until, how));
+    check();
   }
 
   async events(query: Parameters<Node["events"]>[0]): ReturnType<Node["events"]> {
-    checkRead(this.#token, this.#changes, query.prefix);
-    return this.#budget.wait(query.waitMs, () => this.#node.events(query));
+    const check = () => checkRead(this.#token, this.#changes, query.prefix);
+    check();
+    const mayWait = this.#mayWait(query);
+    const events = await this.#wait(check, query, (how) => this.#node.events({ ...query, ...how }));
+    check();
+    if (!mayWait && events.length === 0) throw beyond(this.#token, "waits");
+    return events;
   }
 
   pulse(worker: string, prefixes: readonly string[]): ReturnType<Node["pulse"]> {
@@ -119,6 +133,18 @@ export class GuardedNode implements Node {
     return this.#node.hangUp(worker);
   }
 
+  async change(request: Parameters<Node["change"]>[0]): ReturnType<Node["change"]> {
+    checkRight(this.#token, "admin");
+    return this.#node.change(request);
+  }
+
+  async backup(): ReturnType<Node["backup"]> {
+    const check = () => checkRight(this.#token, "admin");
+    check();
+    const backup = await this.#node.backup();
+    return { ...backup, pieces: checked(backup.pieces, check), end: () => backup.end() };
+  }
+
   // The routes of the following need a right of their own. Handlers also ask for the cluster version.
 
   cluster(): ReturnType<Node["cluster"]> {
@@ -129,26 +155,104 @@ export class GuardedNode implements Node {
     return this.#node.ready();
   }
 
-  change(request: Parameters<Node["change"]>[0]): ReturnType<Node["change"]> {
-    return this.#node.change(request);
-  }
-
-  backup(): ReturnType<Node["backup"]> {
-    return this.#node.backup();
-  }
-
   metrics(): ReturnType<Node["metrics"]> {
     return this.#node.metrics();
   }
 
-  #needsAdmission(command: Command): boolean {
-    return this.#token.rights.states !== undefined || hasCallback(command);
+  /** @throws HttpRefusal 401 */
+  get #token(): Token {
+    return this.#tokens.withHash(this.#hash);
   }
 
-  /** The checks that have to ask the node. */
-  async #admit(command: Command): Promise<void> {
-    await this.#budget.create(createdBy(command), this.#node);
-    if (hasCallback(command) && !this.#token.rights.admin)
-      await checkUpgraded(this.#node, "A token of some names can set a callback");
+  async #read<T>(names: readonly string[], read: () => Promise<T>): Promise<T> {
+    checkRead(this.#token, this.#changes, ...names);
+    const found = await read();
+    checkRead(this.#token, this.#changes, ...names);
+    return found;
+  }
+
+  #mayWait({ waitMs }: Waiting): boolean {
+    return waitMs === 0 || this.#tokens.budgetOf(this.#token).mayWait(this.#token);
+  }
+
+  /** Runs without waiting if the token has no wait left. The wait ends as soon as `check` throws. */
+  async #wait<T>(check: () => void, { waitMs, signal }: Waiting, run: (how: Waiting) => Promise<T>): Promise<T> {
+    check();
+    if (waitMs === 0 || !this.#mayWait({ waitMs, signal })) return run({ waitMs: 0, signal });
+    const ended = new AbortController();
+    const end = () => ended.abort();
+    const checkAgain = () => {
+      try {
+        check();
+      } catch {
+        end();
+      }
+    };
+    if (signal.aborted) end();
+    signal.addEventListener("abort", end);
+    this.#tokens.listeners.add(checkAgain);
+    try {
+      return await this.#tokens.budgetOf(this.#token).wait(() => run({ waitMs, signal: ended.signal }));
+    } finally {
+      signal.removeEventListener("abort", end);
+      this.#tokens.listeners.delete(checkAgain);
+    }
+  }
+
+  async #admit(command: Command): Promise<Admission> {
+    const token = this.#token;
+    return needsAdmission(token, command) ? admit(token, command, this.#node, this.#tokens.budgetOf(token)) : {};
+  }
+
+  async #admitInTurn(command: Command): Promise<Admission> {
+    // States are counted for one command after the other. Selects ask at once: one round of the leader serves them all.
+    const early = command.kind === "select" ? this.#admit(command) : undefined;
+    early?.catch(() => undefined);
+    const next = () => early ?? this.#admit(command);
+    const own = (this.#lastAdmission = this.#lastAdmission?.then(next, next) ?? next());
+    try {
+      const admission = await own;
+      checkCommand(this.#token, command);
+      return admission;
+    } finally {
+      if (this.#lastAdmission === own) this.#lastAdmission = undefined;
+    }
+  }
+}
+
+function admitted<C extends Command>(token: Token, command: C, admission: Admission): C {
+  return Object.assign({}, signCallbacks(command, token), admission);
+}
+
+function answerOf<A extends Answer>(token: Token, command: Command, admission: Admission, committed: Committed<A>) {
+  return visibleOutcome(token, admission.ifVersion === 0 ? withoutRoom(token, command, committed) : committed);
+}
+
+/** A PUT keeps its `wait`, with which it takes a state that is pending at once. */
+function withoutWait<C extends Waitable>(command: C): C {
+  if (command.kind === "demand") return { ...command, park: false };
+  return command.kind === "select" ? { ...command, wait: undefined } : command;
+}
+
+/** A poll or select that would have had to wait. */
+function hasFoundNothing({ kind }: Waitable, { outcome }: Committed): boolean {
+  if (!outcome.ok) return outcome.code === "not_ready";
+  return kind === "demand" && outcome.answer.kind === "handOuts" && outcome.answer.handOuts.length === 0;
+}
+
+/**
+ * Such an answer is sent even if the token was removed while its entry was on the way: a value that has left its channel would be lost.
+ * A state is not, since its lease ends.
+ */
+function hasTakenEffect({ outcome }: Committed): boolean {
+  if (!outcome.ok) return false;
+  const { answer } = outcome;
+  return answer.kind === "parked" ? answer.put !== undefined : answer.kind !== "handOuts";
+}
+
+async function* checked(pieces: AsyncIterable<Uint8Array>, check: () => void): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    check();
+    yield piece;
   }
 }

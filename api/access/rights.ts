@@ -19,7 +19,20 @@ export function checkRead({ name, rights }: Token, changes: boolean, ...used: re
 
 /** @throws SlctError `forbidden` if the command names something that the token may not write */
 export function checkCommand({ name, rights }: Token, command: Command): void {
-  if (!rights.admin) checkNames(rights.write, namesIn(command), `${name} may not write`);
+  if (rights.admin) return;
+  checkNames(rights.write, namesIn(command), `${name} may not write`);
+  // A select can do without names, and is still an entry in the log.
+  if (rights.write.length === 0) throw new SlctError("forbidden", `The token ${name} has no right write.`);
+}
+
+/** @throws SlctError `forbidden` */
+export function checkRight({ name, rights }: Token, right: "admin" | "metrics"): void {
+  if (!rights.admin && !rights[right]) throw new SlctError("forbidden", `The token ${name} has no right ${right}.`);
+}
+
+/** Prefixes of the names that an answer may show to the token. */
+export function visibleTo({ rights }: Token): readonly string[] {
+  return rights.admin ? [""] : [...rights.read, ...rights.write];
 }
 
 function checkNames(prefixes: readonly string[], used: readonly string[], refusal: string): void {

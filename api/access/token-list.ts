@@ -1,22 +1,30 @@
 /**
  * The tokens that are valid now. Without a list everybody may do everything.
  */
+import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../src/errors.js";
 import type { Command } from "../../src/select/command.js";
-import type { Callback } from "../../src/select/types.js";
-import { checkCommand, signCallbacks } from "./rights.js";
+import type { State } from "../../src/select/types.js";
+import { HttpRefusal } from "../problem.js";
+import { Budget, beyond } from "./budget.js";
+import { checkCommand, checkRead, createdBy, signCallbacks } from "./rights.js";
 import { hashOf, type Token } from "./tokens.js";
 
 export class TokenList {
   #byHash: ReadonlyMap<string, Token> | undefined;
+  #byName: ReadonlyMap<string, Token> = new Map();
   /** Valid tokens that clients have sent, which need not be hashed again. */
   readonly #byText = new Map<string, Token>();
+  /** By name: a token that is replaced, or gets other rights, keeps what it has used. */
+  readonly #budgets = new Map<string, Budget>();
+  /** Called after every change of the list. Each request that waits has one. */
+  readonly listeners = new Set<() => void>();
 
   get isGiven(): boolean {
     return this.#byHash !== undefined;
   }
 
-  /** To be called again when the list has changed. A token that is gone is refused from then on. */
+  /** To be called again when the list has changed. A token that is gone is refused from then on, also in its open requests. */
   use(tokens: readonly Token[]): void {
     this.#byText.clear();
     const before = this.#byHash;
@@ -27,26 +35,63 @@ export class TokenList {
         return [token.hash, known && isSame(token, known) ? known : token];
       }),
     );
+    this.#byName = new Map(tokens.map((token) => [token.name, token]));
+    for (const name of this.#budgets.keys()) if (!this.#byName.has(name)) this.#budgets.delete(name);
+    for (const listener of [...this.listeners]) listener();
   }
 
-  /** @param text what a client has sent */
-  find(text: string): Token | undefined {
-    const known = this.#byText.get(text);
-    if (known) return known;
-    const token = this.#byHash?.get(hashOf(text));
-    if (token) this.#byText.set(text, token);
+  /** @param text what a client has sent. @throws HttpRefusal 401 */
+  find(text: string): Token {
+    let token = this.#byText.get(text);
+    if (token === undefined) this.#byText.set(text, (token = this.withHash(hashOf(text))));
     return token;
   }
 
+  /** @throws HttpRefusal 401 */
+  withHash(hash: string): Token {
+    const token = this.#byHash?.get(hash);
+    if (token === undefined) throw unauthorized("This token is not known here.");
+    return token;
+  }
+
+  budgetOf({ name }: Token): Budget {
+    let budget = this.#budgets.get(name);
+    if (budget === undefined) this.#budgets.set(name, (budget = new Budget()));
+    return budget;
+  }
+
   /**
-   * Checks the answer of a callback: it may use what the token may use that has set the callback.
+   * A callback hands the state out. So the token that has set it must still be allowed to take the state.
    * @throws SlctError `forbidden`
    */
-  checkAnswer<C extends Command>(command: C, by: Callback["by"]): C {
-    if (by === undefined) return command;
-    const token = [...(this.#byHash?.values() ?? [])].find(({ name }) => name === by);
-    if (token === undefined) throw new SlctError("forbidden", `The token ${by}, which has set the callback, is gone.`);
+  checkCall(state: State): void {
+    const token = this.#setterOf(state);
+    if (token) checkRead(token, true, state.id);
+  }
+
+  /**
+   * The answer of a callback has the rights of the token that has set the callback, and its limit of states.
+   * @throws SlctError `forbidden`, `overloaded`
+   */
+  async checkAnswer<C extends Command>(command: C, sent: State, node: Pick<Node, "states">): Promise<C> {
+    const token = this.#setterOf(sent);
+    if (token === undefined) return command;
     checkCommand(token, command);
+    if (!(await this.budgetOf(token).create(token, createdBy(command), node)))
+      throw new SlctError("overloaded", beyond(token, "states").message);
     return signCallbacks(command, token);
   }
+
+  /** Undefined if the callback may do everything. */
+  #setterOf({ callback }: State): Token | undefined {
+    const by = callback?.by;
+    if (by === undefined || !this.isGiven) return undefined;
+    const token = this.#byName.get(by);
+    if (token === undefined) throw new SlctError("forbidden", `The token ${by}, which has set the callback, is gone.`);
+    return token;
+  }
+}
+
+export function unauthorized(why: string): HttpRefusal {
+  return new HttpRefusal(401, "unauthorized", why, { "WWW-Authenticate": "Bearer" });
 }

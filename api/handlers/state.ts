@@ -1,9 +1,8 @@
 /**
  * `/state/{id}`: create, put back, patch, read and delete states.
  */
-import type { Until } from "../../cluster/node.js";
 import type { PatchCommand, PutCommand } from "../../src/select/command.js";
-import type { Acceptance, AnswerOf } from "../../src/select/outcome.js";
+import { isReached, type Acceptance, type AnswerOf, type Until } from "../../src/select/outcome.js";
 import { statuses, type State } from "../../src/select/types.js";
 import { SlctError } from "../../src/errors.js";
 import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
@@ -61,7 +60,7 @@ export async function getState(exchange: Exchange): Promise<Reply> {
   const id = idOf(exchange);
   const wanted = wantedOf(exchange);
   let reading = await api.node.state(id, freshnessOf(exchange));
-  if (wanted && reading.record) {
+  if (wanted && !isReached(wanted.until, reading.record?.state)) {
     await api.node.watch(id, wanted.until, { waitMs: wanted.waitMs, signal: signalOf(exchange) });
     reading = await api.node.state(id, { stale: true, minIndex: 0 });
   }

@@ -27,6 +27,7 @@ export type NodeCalls = {
   submit: (command: Command, mayShare: boolean) => WithIndex<Committed>;
   /** The node replaces the ref in the command. */
   submitAndWait: (command: Waitable, waitMs: number) => WithIndex<Committed>;
+  sharesId: (...args: Parameters<Node["sharesId"]>) => WithIndex<boolean>;
   fresh: (...args: Parameters<Node["fresh"]>) => WithIndex<void>;
   state: (...args: Parameters<Node["state"]>) => WithIndex<Value<"state">>;
   journal: (...args: Parameters<Node["journal"]>) => WithIndex<Value<"journal">>;

@@ -44,6 +44,10 @@ export class RemoteNode implements Node {
     return committed as Committed<AnswerOf<C>>;
   }
 
+  sharesId(request: Parameters<Node["sharesId"]>[0]): Promise<boolean> {
+    return this.#ask("sharesId", [request]);
+  }
+
   fresh(freshness: Freshness): Promise<void> {
     return this.#ask("fresh", [freshness]);
   }

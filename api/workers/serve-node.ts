@@ -26,6 +26,7 @@ export function serveNode(node: Node): ServedNode {
     submit: (_, command, mayShare) => told(node.submit(command, mayShare)),
     submitAndWait: ({ signal }, command, waitMs) =>
       told(node.submitAndWait((ref) => withRef(command, ref), { waitMs, signal })),
+    sharesId: (_, request) => told(node.sharesId(request)),
     fresh: (_, freshness) => told(node.fresh(freshness)),
     state: (_, id, freshness) => told(node.state(id, freshness)),
     journal: (_, id, page, freshness) => told(node.journal(id, page, freshness)),

@@ -31,10 +31,10 @@ export interface CallbacksOptions {
   readonly epoch: number;
   readonly newRef: () => Ref;
   readonly hooks: {
-    /** A hand-out as JSON of the API. */
+    /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
     readonly render: (handOut: HandOut) => Buffer;
     /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
-    readonly parseReturned: (sent: State, body: Buffer) => Command;
+    readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
     readonly logger: Pick<Logger, "info" | "warn">;
   };
   readonly ended: Counter<"end">;

@@ -29,10 +29,10 @@ export interface DeliveryOptions {
   readonly nodeId: string;
   /** @throws SlctError `no_leader`, `overloaded`, `timeout` */
   readonly propose: (command: Command) => Promise<Committed>;
-  /** A hand-out as JSON of the API. */
+  /** A hand-out as JSON of the API. @throws SlctError if the receiver may not get it */
   readonly render: (handOut: HandOut) => Buffer;
   /** Turns the answer of a callback into a command. @throws SlctError if it is not a valid state */
-  readonly parse: (sent: State, body: Buffer) => Command;
+  readonly parse: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** The clock of leases, unix ms. */
@@ -120,16 +120,28 @@ export class Delivery {
   }
 
   async #callAndSettle(job: Job, place: Place): Promise<void> {
-    const { render, now, onEnd, nodeId } = this.#options;
-    const body = render(job.handOut);
+    const { now, onEnd } = this.#options;
+    const result = await this.#send(job);
+    this.#receivers.ended(place, this.#endOf(result), now());
+    onEnd(await this.#settle(job, result));
+  }
+
+  async #send(job: Job): Promise<CallResult> {
+    const { render, now, nodeId } = this.#options;
+    let body: Buffer;
+    try {
+      body = render(job.handOut);
+    } catch (error) {
+      if (!(error instanceof SlctError)) throw error;
+      return { kind: "failed", error: `not called: ${error.code}: ${error.message}`, unreachable: false };
+    }
     const id = webhookId(job.id, job.handOut.state.version);
     const signed = webhookHeaders({ id, atMs: now(), body, secrets: this.#secrets });
     const headers = { ...signed, "slct-node": encodeURIComponent(nodeId) };
     failpoint("callbacks.before-call");
     const result = await this.#caller.call({ uri: job.uri, headers, body, signal: this.#stop.signal });
     failpoint("callbacks.after-call");
-    this.#receivers.ended(place, this.#endOf(result), now());
-    onEnd(await this.#settle(job, result));
+    return result;
   }
 
   #endOf(result: CallResult): PlaceEnd {
@@ -159,7 +171,7 @@ export class Delivery {
   async #putBack(job: Job, body: Buffer): Promise<CallbackEnd> {
     let command: Command;
     try {
-      command = this.#options.parse(job.handOut.state, body);
+      command = await this.#options.parse(job.handOut.state, body);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       const why = error instanceof SlctError ? `${error.code}: ${error.message}` : "internal";

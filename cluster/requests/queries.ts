@@ -3,17 +3,17 @@
  */
 import { chanSeen, waitersIn } from "../../src/select/chan.js";
 import { dataOf } from "../../src/select/data.js";
-import { isEnded } from "../../src/select/draft.js";
 import { entriesOf } from "../../src/select/journal.js";
 import { keys } from "../../src/select/keys.js";
 import type { Chan, State } from "../../src/select/types.js";
-import type { StateRecord, ChanRecord, JournalRange, JournalRecord, Reading, Until } from "../node.js";
+import type { StateRecord, ChanRecord, JournalRange, JournalRecord, Reading } from "../node.js";
 import { unpacked } from "./journal-packing.js";
 import type { StatePage, StateQuery } from "../node.js";
 import { Page, scan } from "./scan.js";
 import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
 
+export { isReached } from "../../src/select/outcome.js";
 export { Inspector } from "./inspector.js";
 export type { Readable };
 
@@ -36,13 +36,6 @@ export function readChan(store: Readable, id: string): ChanRecord | undefined {
 
 export function readingOf<T>(index: number, record: T | undefined): Reading<T> {
   return record === undefined ? { index } : { index, record };
-}
-
-/** Whether a watch is over. */
-export function isReached({ status, after }: Until, state: State | undefined): boolean {
-  if (state === undefined) return true;
-  const isWanted = status === "ended" ? isEnded(state.status) : status === undefined || state.status === status;
-  return isWanted && (after === undefined || state.version > after);
 }
 
 /** @param nowMs the end of the hour whose minutes are counted */

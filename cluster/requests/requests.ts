@@ -20,6 +20,7 @@ import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
 import { Pulses } from "./pulses.js";
 import { Reads } from "./reads.js";
+import { SharedIds } from "./shared-ids.js";
 import { Timers } from "./timers.js";
 import { Waits } from "./waits.js";
 
@@ -43,6 +44,8 @@ export interface RequestsOptions {
   /** Of the last run, if it ended at the index that is applied now. */
   readonly events: EventsPart | undefined;
   readonly leadership: () => Leadership;
+  /** Whether another member is known to remember Request-Ids without the name of the token. */
+  readonly othersShareIds: () => boolean;
   readonly metrics: RequestMetrics;
 }
 
@@ -66,6 +69,7 @@ export class Requests {
   readonly pulses: Pulses;
   readonly feed: Feed;
   readonly inspector: Inspector;
+  readonly sharedIds: SharedIds;
   readonly #wakings: Wakings;
   readonly #options: RequestsOptions;
   #isDrained = false;
@@ -77,6 +81,7 @@ export class Requests {
     const applied = () => store.appliedIndex;
     const clock = () => host.stampMs();
     const wake = () => host.wake();
+    const fresh = () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership());
     this.#options = options;
     this.proposals = new Proposals({
       node,
@@ -126,11 +131,12 @@ export class Requests {
       store,
       time,
       tell: (workers) => this.#sendToOthers({ kind: "pulses", workers }),
-      fresh: () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership()),
+      fresh,
       submit: (command) => host.submit(command),
       onError: (message, error) => host.onError(message, error),
     });
     this.inspector = new Inspector(store, time);
+    this.sharedIds = new SharedIds({ store, time, fresh, othersShare: options.othersShareIds });
     this.#wakings = new Wakings(time);
     this.feed = new Feed(config.eventsMax, options.events ?? { floor: store.appliedIndex, events: [] }, waitsMax, time);
   }

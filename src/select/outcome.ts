@@ -124,6 +124,22 @@ export type Effect =
   | { readonly kind: "state"; readonly type: EventType; readonly id: StateId; readonly state?: State }
   | { readonly kind: "chan"; readonly type: EventType; readonly id: ChanId };
 
+/**
+ * What a watch waits for: this status, if given, and a higher version, if given; or that the state is gone. `ended`: it is
+ * `done` or `failed`.
+ */
+export interface Until {
+  readonly status?: Status | "ended";
+  readonly after?: number;
+}
+
+/** Whether a watch is over. */
+export function isReached({ status, after }: Until, state: State | undefined): boolean {
+  if (state === undefined) return true;
+  const wanted = status === "ended" ? ["done", "failed"] : [status ?? state.status];
+  return wanted.includes(state.status) && (after === undefined || state.version > after);
+}
+
 export interface Applied {
   readonly outcome: Outcome;
   readonly effects: readonly Effect[];

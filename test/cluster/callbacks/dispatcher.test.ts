@@ -80,6 +80,17 @@ describe("the result of a call", () => {
     expect(receiver.connections).toBe(0);
   });
 
+  it("is a failure, without a call, if the receiver may not get the state", async () => {
+    const receiver = await receive((_, response) => response.end("{}"));
+    const render = () => {
+      throw new SlctError("forbidden", "no");
+    };
+    const fixture = openDispatcher({}, undefined, { render });
+    fixture.dispatcher.take([handOut("a", receiver.url)]);
+    await fixture.until(() => sum(fixture.freed) === 1);
+    expect([fixture.proposed, receiver.connections]).toEqual([[failed("a", "not called: forbidden: no", 100)], 0]);
+  });
+
   it("is proposed again while the cluster has no leader and the lease lasts", async () => {
     const receiver = await receive((_, response) => response.end("{}"));
     const outages = [new SlctError("no_leader", ""), new SlctError("timeout", ""), new SlctError("overloaded", "")];

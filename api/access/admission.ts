@@ -1,0 +1,51 @@
+/**
+ * The checks of a command that have to ask the node, and what they change in it: the scope of its Request-Id, and its limit of states.
+ */
+import type { Committed, Node } from "../../cluster/node.js";
+import type { Command } from "../../src/select/command.js";
+import { refuse, type Answer } from "../../src/select/outcome.js";
+import { checkUpgraded } from "../upgraded.js";
+import { beyond, type Budget } from "./budget.js";
+import { createdBy, hasCallback } from "./rights.js";
+import type { Token } from "./tokens.js";
+
+/** Members that replace those of the command. */
+export interface Admission {
+  readonly route?: string;
+  /**
+   * The token has no room for the states. No state has version 0, so the engine refuses the command, unless it repeats one that took
+   * effect: then it gets the first answer.
+   */
+  readonly ifVersion?: 0;
+}
+
+export function needsAdmission({ rights }: Token, command: Command): boolean {
+  if (command.kind === "select") return command.requestId !== undefined;
+  return (rights.states !== undefined && createdBy(command) > 0) || hasCallback(command);
+}
+
+/** @throws SlctError */
+export async function admit(token: Token, command: Command, node: Node, budget: Budget): Promise<Admission> {
+  if (command.kind === "select") {
+    const { route: sharedRoute, requestId = "" } = command;
+    const ownRoute = `${token.name} ${sharedRoute}`;
+    const cases = command.cases.map((one) => ({ op: one.op, chan: "chan" in one ? one.chan : null }));
+    return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
+  }
+  if (hasCallback(command) && !token.rights.admin)
+    await checkUpgraded(node, "A token of some names can set a callback");
+  return (await budget.create(token, createdBy(command), node)) ? {} : { ifVersion: 0 };
+}
+
+/**
+ * The outcome of a command for whose states the token had no room.
+ * @param command as the client sent it
+ * @throws HttpRefusal 429
+ */
+export function withoutRoom<A extends Answer>(token: Token, command: Command, committed: Committed<A>): Committed<A> {
+  const { index, outcome } = committed;
+  if (outcome.ok || outcome.code !== "version_mismatch") return committed;
+  const isCreate = command.kind === "put" && command.lock === undefined && command.ifVersion === undefined;
+  if (!isCreate || outcome.details?.["Version"] === 0) throw beyond(token, "states");
+  return { index, outcome: refuse("lock_error", "the state exists", { reason: "exists", ...outcome.details }) };
+}

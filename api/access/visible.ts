@@ -1,0 +1,50 @@
+/**
+ * Answers as a token may see them. A request names what it uses, but its answer can name more: the owners of a channel, and whatever
+ * the first request with its Request-Id has used.
+ */
+import type { Committed } from "../../cluster/node.js";
+import { SlctError } from "../../src/errors.js";
+import type { Answer } from "../../src/select/outcome.js";
+import type { Chan, PutAnswer } from "../../src/select/types.js";
+import { visibleTo } from "./rights.js";
+import type { Token } from "./tokens.js";
+
+/** @throws SlctError `forbidden` */
+export function visibleOutcome<A extends Answer>(token: Token, committed: Committed<A>): Committed<A> {
+  const { outcome } = committed;
+  if (!outcome.ok || (outcome.repeated !== true && outcome.answer.kind !== "chan")) return committed;
+  return { ...committed, outcome: { ...outcome, answer: visibleAnswer(token, outcome.answer) as A } };
+}
+
+function visibleAnswer(token: Token, answer: Answer): Answer {
+  switch (answer.kind) {
+    case "chan":
+      return withVisibleOwners(token, answer);
+    case "put":
+      return withVisibleSpawned(token, answer);
+    case "parked":
+    case "handOuts":
+      return answer.put ? { ...answer, put: withVisibleSpawned(token, answer.put) } : answer;
+    case "result": {
+      const { op, chan } = answer.result;
+      if (op === "time" || chan == null || sees(token, chan)) return answer;
+      throw new SlctError("forbidden", `The token ${token.name} may not read the first answer to this Request-Id.`);
+    }
+    default:
+      return answer;
+  }
+}
+
+export function withVisibleOwners<T extends { readonly chan: Chan }>(token: Token, record: T): T {
+  const { chan } = record;
+  const owners = chan.owners?.filter(({ state }) => sees(token, state));
+  return owners ? { ...record, chan: { ...chan, owners } } : record;
+}
+
+function withVisibleSpawned(token: Token, put: PutAnswer): PutAnswer {
+  return put.spawned ? { ...put, spawned: put.spawned.filter(({ id }) => sees(token, id)) } : put;
+}
+
+function sees(token: Token, name: string): boolean {
+  return visibleTo(token).some((prefix) => name.startsWith(prefix));
+}
