@@ -39,13 +39,15 @@ export interface RequestsOptions {
   readonly raft: Raft;
   readonly log: Pick<LogStore, "lastIndex">;
   readonly store: Store & { readonly congested: boolean };
-  /** What the leader must not take just now. */
-  readonly limit: () => Limit | undefined;
+  readonly health: {
+    /** What the leader must not take just now. */
+    limit(): Limit | undefined;
+    /** Whether the last status of another member named no tokens: it has none, or runs 0.2.0. */
+    hasMemberWithoutTokens(): boolean;
+  };
   /** Of the last run, if it ended at the index that is applied now. */
   readonly events: EventsPart | undefined;
   readonly leadership: () => Leadership;
-  /** Whether another member is known to remember Request-Ids without the name of the token. */
-  readonly othersShareIds: () => boolean;
   readonly metrics: RequestMetrics;
 }
 
@@ -75,7 +77,7 @@ export class Requests {
   #isDrained = false;
 
   constructor(options: RequestsOptions) {
-    const { host, config, epoch, raft, log, store, metrics } = options;
+    const { host, config, epoch, raft, log, store, health, metrics } = options;
     const { id: node, requestTimeoutMs: timeoutMs, waitsMax } = config;
     const { time } = host.environment;
     const applied = () => store.appliedIndex;
@@ -100,7 +102,7 @@ export class Requests {
       clock,
       applied,
       congested: () => store.congested,
-      limit: options.limit,
+      limit: () => health.limit(),
       refuse: (origin, refused) => {
         if (origin === node) this.proposals.refused(refused);
         else host.links.send(origin, { kind: "refused", ...refused });
@@ -136,7 +138,7 @@ export class Requests {
       onError: (message, error) => host.onError(message, error),
     });
     this.inspector = new Inspector(store, time);
-    this.sharedIds = new SharedIds({ store, time, fresh, othersShare: options.othersShareIds });
+    this.sharedIds = new SharedIds({ store, time, fresh, othersShare: () => health.hasMemberWithoutTokens() });
     this.#wakings = new Wakings(time);
     this.feed = new Feed(config.eventsMax, options.events ?? { floor: store.appliedIndex, events: [] }, waitsMax, time);
   }
