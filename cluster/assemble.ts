@@ -43,7 +43,7 @@ export interface NodeHooks {
   /** Wire JSON of a hand-out, for callbacks. */
   readonly render: (handOut: HandOut) => Buffer;
   /** A state returned by a callback, as a put-back. @throws SlctError */
-  readonly parseReturned: (sent: State, body: Buffer) => Command;
+  readonly parseReturned: (sent: State, body: Buffer) => Command | Promise<Command>;
   /** The node must end: nothing that was in flight is acknowledged. */
   readonly onFatal: (error: unknown) => void;
   /** The node has to be closed and opened again: opening installs a snapshot. Default: it ends. */
@@ -98,8 +98,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
   const metrics = createMetrics(hooks.registry, gaugesOf(host));
   const raft = createRaft(config, opened, { random: host.environment.random, limits: hooks.raftLimits });
   const health = new Health({
-    ...opened.upkeep,
-    self: config.id,
+    ...{ ...opened.upkeep, self: config.id, files: hooks.files },
     others: () => raft.configuration.members.map(({ id }) => id).filter((id) => id !== config.id),
     voters: () => votersOf(raft.configuration),
     store,
@@ -109,7 +108,6 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
     isOpen: () => config.isOpen === true && versionOf(store.get(keys.meta) as Meta | undefined) > 1,
-    files: hooks.files,
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => host.onFatal(error),
   });
@@ -123,7 +121,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     log,
     store,
     metrics,
-    limit: () => health.limit(),
+    health,
     events: opened.events?.read(store.appliedIndex),
     leadership: () => host.leadership(),
   });

@@ -65,6 +65,10 @@ export class RestartingNode implements Node {
     return this.#serving().requests.waits.submit((ref) => this.#inVersion(build(ref)), options);
   }
 
+  async sharesId(request: Parameters<Node["sharesId"]>[0]): Promise<boolean> {
+    return this.#serving().requests.sharedIds.isUsedBy(request);
+  }
+
   async fresh(freshness: Freshness): Promise<void> {
     const replica = this.#serving();
     await replica.requests.reads.fresh(freshness, replica.leadership());

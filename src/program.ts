@@ -77,12 +77,16 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     registry,
     onFatal,
     files: () => credentials.status(),
-    render: renderHandOut,
+    render: (handOut) => {
+      tokens.checkCall(handOut.state);
+      return renderHandOut(handOut);
+    },
     onRemoved: () => removal.abort(),
     ...(workers > 0 && { scrape: () => pool.metrics() }),
-    parseReturned: (state, body) => tokens.checkAnswer(parseReturned(state, body, rules), state.callback?.by),
+    parseReturned: async (state, body) => tokens.checkAnswer(parseReturned(state, body, rules), state, await starting),
   };
-  const node = await serveNode(config.node, hooks, credentials.peerLinks(config.node));
+  const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));
+  const node = await starting;
   const listener =
     workers === 0
       ? await serve(node, config, credentials, { ...rules, logger, registry })

@@ -187,6 +187,11 @@ export class Health {
     this.#checkFiles();
   }
 
+  /** As the last status of each says. A member that has sent none does not count. */
+  hasMemberWithoutTokens(): boolean {
+    return this.#options.others().some((id) => this.#heard.has(id) && this.#heard.get(id)?.tokens === undefined);
+  }
+
   #checkFiles(): void {
     const { files, others, time } = this.#options;
     if (files === undefined) return;

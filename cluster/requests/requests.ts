@@ -20,6 +20,7 @@ import { Intake } from "./intake.js";
 import { Proposals, type Leadership } from "./proposals.js";
 import { Pulses } from "./pulses.js";
 import { Reads } from "./reads.js";
+import { SharedIds } from "./shared-ids.js";
 import { Timers } from "./timers.js";
 import { Waits } from "./waits.js";
 
@@ -38,8 +39,12 @@ export interface RequestsOptions {
   readonly raft: Raft;
   readonly log: Pick<LogStore, "lastIndex">;
   readonly store: Store & { readonly congested: boolean };
-  /** What the leader must not take just now. */
-  readonly limit: () => Limit | undefined;
+  readonly health: {
+    /** What the leader must not take just now. */
+    limit(): Limit | undefined;
+    /** Whether the last status of another member named no tokens: it has none, or runs 0.2.0. */
+    hasMemberWithoutTokens(): boolean;
+  };
   /** Of the last run, if it ended at the index that is applied now. */
   readonly events: EventsPart | undefined;
   readonly leadership: () => Leadership;
@@ -66,17 +71,19 @@ export class Requests {
   readonly pulses: Pulses;
   readonly feed: Feed;
   readonly inspector: Inspector;
+  readonly sharedIds: SharedIds;
   readonly #wakings: Wakings;
   readonly #options: RequestsOptions;
   #isDrained = false;
 
   constructor(options: RequestsOptions) {
-    const { host, config, epoch, raft, log, store, metrics } = options;
+    const { host, config, epoch, raft, log, store, health, metrics } = options;
     const { id: node, requestTimeoutMs: timeoutMs, waitsMax } = config;
     const { time } = host.environment;
     const applied = () => store.appliedIndex;
     const clock = () => host.stampMs();
     const wake = () => host.wake();
+    const fresh = () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership());
     this.#options = options;
     this.proposals = new Proposals({
       node,
@@ -95,7 +102,7 @@ export class Requests {
       clock,
       applied,
       congested: () => store.congested,
-      limit: options.limit,
+      limit: () => health.limit(),
       refuse: (origin, refused) => {
         if (origin === node) this.proposals.refused(refused);
         else host.links.send(origin, { kind: "refused", ...refused });
@@ -126,11 +133,12 @@ export class Requests {
       store,
       time,
       tell: (workers) => this.#sendToOthers({ kind: "pulses", workers }),
-      fresh: () => this.reads.fresh({ stale: false, minIndex: 0 }, options.leadership()),
+      fresh,
       submit: (command) => host.submit(command),
       onError: (message, error) => host.onError(message, error),
     });
     this.inspector = new Inspector(store, time);
+    this.sharedIds = new SharedIds({ store, time, fresh, othersShare: () => health.hasMemberWithoutTokens() });
     this.#wakings = new Wakings(time);
     this.feed = new Feed(config.eventsMax, options.events ?? { floor: store.appliedIndex, events: [] }, waitsMax, time);
   }

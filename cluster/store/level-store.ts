@@ -269,7 +269,9 @@ export class LevelStore implements Store {
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#clean = { slots: overlay.slots, bytes: overlay.bytes };
+    // After congestion the next two overlays are as large as this one, so there is no room for it.
+    const isKept = overlay.bytes <= 2 * this.#overlayBytesMax;
+    this.#clean = isKept ? { slots: overlay.slots, bytes: overlay.bytes } : { slots: new Map(), bytes: 0 };
     this.#frozen = undefined;
     this.#frozenIndex = undefined;
     this.#flushing = undefined;

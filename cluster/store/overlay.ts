@@ -195,7 +195,8 @@ function lowerBound(sorted: readonly string[], wanted: string, compare: Compare,
 
 /** After so many members of a value, the size of the others is estimated from them. */
 const sampleMax = 64;
-const slotBytes = 96;
+/** A slot, its entry in the map, and the head of its key, as V8 stores them without pointer compression. */
+const slotBytes = 176;
 let sampleLeft = 0;
 
 /** Rough, but proportional to the size, which is enough to bound memory. */
@@ -207,7 +208,7 @@ function estimateBytes(value: unknown): number {
 function sizeOf(value: unknown): number {
   if (typeof value === "string") return 16 + value.length;
   if (typeof value !== "object" || value === null) return 8;
-  if (value instanceof Uint8Array) return 64 + value.length;
+  if (value instanceof Uint8Array) return 112 + value.length;
   let bytes = 0;
   let seen = 0;
   let all = 0;

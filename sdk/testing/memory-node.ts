@@ -88,6 +88,7 @@ export class MemoryNode implements Node {
     return (isPlain ? this.#plain : this.#polls).submit(build, options);
   };
 
+  sharesId: Node["sharesId"] = () => Promise.resolve(false);
   fresh: Node["fresh"] = ({ minIndex }) => {
     if (minIndex <= this.#index) return Promise.resolve();
     return Promise.reject(new SlctError("timeout", `index ${minIndex} was not reached in time`));
