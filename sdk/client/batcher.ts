@@ -95,10 +95,16 @@ export class Batcher {
     if (!isOk(answer)) return sendEach();
     const { Answers } = JSON.parse(answer.text) as Answers;
     if (Answers.length !== waiting.length) return sendEach();
+    const warning = answer.headers.get("slct-warning");
     for (const [n, { Status: status, Index, Body }] of Answers.entries()) {
       const type = status < 400 ? "application/json" : "application/problem+json";
       const later = [429, 503].includes(status) && { "retry-after": "1" };
-      const own = { "content-type": type, "slct-index": `${Index}`, ...later };
+      const own = {
+        "content-type": type,
+        "slct-index": `${Index}`,
+        ...later,
+        ...(n === 0 && warning && { "slct-warning": warning }),
+      };
       waiting[n]?.resolve({ status, headers: new Map(Object.entries(own)), text: JSON.stringify(Body) });
     }
   }

@@ -7,6 +7,7 @@
 import type { Json, ProblemOut } from "../../api/answers.js";
 import { joinCopies } from "./copies.js";
 import { detailsOf, Excerpt, wellFormed, type Fields } from "./excerpt.js";
+import { hideSecrets } from "./secrets.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =
@@ -42,7 +43,7 @@ export class SlctError extends Error {
     message: string,
     more: { status?: number; details?: Readonly<Record<string, unknown>>; cause?: unknown } = {},
   ) {
-    super(message, more.cause === undefined ? undefined : { cause: more.cause });
+    super(hideSecrets(message), more.cause === undefined ? undefined : { cause: more.cause });
     this.code = code;
     this.status = more.status;
     this.details = more.details ?? {};
@@ -63,14 +64,15 @@ export function unless(...codes: readonly SlctErrorCode[]): (error: unknown) => 
   };
 }
 
-/** Errors of the code of a process. It gives them again at every retry. */
-const lastingCodes = ["bug", "journal_mismatch", "not_durable", "too_large"] as const;
+/** Errors of the code or the ID of a process. It gives them again at every retry. */
+const lastingCodes = ["bug", "journal_mismatch", "not_durable", "too_large", "bad_id"] as const;
 /** So does the service with a request that it refuses because of its content. */
-const lastingStatus: ReadonlySet<number | undefined> = new Set([400, 413, 422]);
+const lastingStatus: ReadonlySet<number> = new Set([400, 413, 422]);
 
-/** Whether every retry would give this error again, so that only a person can help. */
+/** Whether every retry would give this error again, so that only a person can help. Trouble on the way never counts. */
 export function isLasting(error: unknown): error is SlctError {
-  return isSlctError(error, ...lastingCodes) || (isSlctError(error) && lastingStatus.has(error.status));
+  if (!isSlctError(error) || error.code === "bad_answer" || error.code === "unreachable") return false;
+  return error.status === undefined ? isSlctError(error, ...lastingCodes) : lastingStatus.has(error.status);
 }
 
 /** What a {@link Failure} can say besides its message. */

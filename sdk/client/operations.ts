@@ -44,12 +44,17 @@ export function operationCalls(requester: Requester) {
       return response.body ?? new ReadableStream({ start: (controller) => controller.close() });
     },
 
-    /** Resolves if the node that gets the request is alive. */
-    async health(options: CallOptions = {}): Promise<void> {
-      await requester.send("GET", "/healthz", options);
+    /** Resolves if the node that gets the request is alive. With `ready` it must also know a leader and be up to date. */
+    async health(options: CallOptions & { readonly ready?: boolean } = {}): Promise<void> {
+      const { headers } = await requester.send("GET", "/healthz", options, { needsReady: options.ready });
+      // Release 0.1.0 does not send the header.
+      if (options.ready && !headers.get("slct-ready")) await requester.send("GET", "/readyz", options);
     },
 
-    /** Resolves if the node that gets the request knows a leader and is up to date. */
+    /**
+     * The check of a load balancer: resolves if the node knows a leader, is up to date, and does not stop. A node that is
+     * asked repeatedly waits for the balancer when it stops, so other programs call `health({ ready: true })`.
+     */
     async ready(options: CallOptions = {}): Promise<void> {
       await requester.send("GET", "/readyz", options);
     },

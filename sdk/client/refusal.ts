@@ -5,6 +5,7 @@ import type { ProblemOut } from "../../api/answers.js";
 import { SlctError } from "./errors.js";
 import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
+import { hideSecrets } from "./secrets.js";
 
 export function refusal(endpoint: string, answer: Answer, namespace: Namespace): SlctError {
   const { status, headers, text } = answer;
@@ -12,10 +13,13 @@ export function refusal(endpoint: string, answer: Answer, namespace: Namespace):
   const retryAfter = after > 0 ? { retryAfterMs: after } : {};
   const problem = headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
   if (problem === undefined) {
-    const details = { ...retryAfter, text: text.slice(0, 200) };
+    const details = { ...retryAfter, text: hideSecrets(text.slice(0, 1000)).slice(0, 200) };
     const message = `${endpoint} gave an answer of status ${status} that is not the service's`;
     return new SlctError("bad_answer", message, { status, details });
   }
+  // Without `instance` the node has not read as far as the path: the request was damaged or late on its way.
+  if (problem.instance === undefined && (status === 400 || status === 413))
+    return new SlctError("unreachable", `${endpoint} could not read the request: ${problem.detail}`, { status });
   return problemError(namespace.local(problem), { status, details: retryAfter });
 }
 
@@ -35,14 +39,20 @@ export function problemError(
 ): SlctError {
   const { code, title, detail } = problem;
   const members = Object.entries(problem).filter(([member]) => !standardMembers.has(member));
-  return new SlctError(code, detail ?? title, { status, details: { ...Object.fromEntries(members), ...details } });
+  return new SlctError(code, String(detail ?? title), {
+    status,
+    details: { ...Object.fromEntries(members), ...details },
+  });
 }
 
 const standardMembers: ReadonlySet<string> = new Set(["type", "title", "status", "code", "detail", "instance"]);
 
+/** Undefined for the problem document of a gateway. */
 function parseProblem(text: string): ProblemOut | undefined {
   try {
-    return JSON.parse(text) as ProblemOut;
+    const problem = JSON.parse(text) as ProblemOut;
+    const { code, type = `/problems/${code}` } = problem;
+    return typeof code === "string" && type === `/problems/${code}` ? problem : undefined;
   } catch {
     return undefined;
   }

@@ -20,7 +20,10 @@ export interface CallOptions {
   readonly minIndex?: number;
   /** The name under which the caller holds the states that it gets, at most 128 bytes. Default: its address. */
   readonly worker?: string | undefined;
-  /** Called with the last error each time that all endpoints have failed and the call goes on. */
+  /**
+   * Called each time that all endpoints have failed and the call goes on: with a 429 if one gave it, otherwise with the
+   * last error. If it throws, the call ends with that error.
+   */
   readonly onRetry?: (error: SlctError) => void;
   /** Called when an attempt has failed that may have been applied: its answer is lost. */
   readonly onUnknown?: (error: SlctError) => void;
@@ -47,6 +50,7 @@ interface Content {
   readonly body?: Call["body"];
   /** How long the service may hold the request. */
   readonly waitMs?: number | undefined;
+  readonly needsReady?: Call["needsReady"];
 }
 
 type Options = MutationOptions & ReadOptions & { readonly ifVersion?: number; readonly lock?: string };
@@ -65,11 +69,11 @@ export class Requester {
   /** Each change has a `Request-Id`. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<Answer> {
     const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
-    const { query, body, waitMs } = content;
+    const { query, body, waitMs, needsReady } = content;
     const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
     return this.transport.send({
       method,
-      ...{ path, body, waitMs, signal, timeoutMs, retry, onRetry, onUnknown },
+      ...{ path, body, waitMs, needsReady, signal, timeoutMs, retry, onRetry, onUnknown },
       query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
         "request-id": requestId,

@@ -19,9 +19,11 @@ import {
   type Head,
   type Sent,
 } from "./exchange.js";
+import { checkedHeaders, tokenHeader, warningsOf } from "./headers.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
+import { hideSecrets } from "./secrets.js";
 import type { Target } from "./target.js";
 import type * as web from "./web.js";
 
@@ -51,6 +53,8 @@ export interface TransportOptions {
   /** Headers of every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly retry?: RetryOptions;
+  /** Gets each `Slct-Warning` of an answer, such as `ignored Customer` for a field that the service has dropped. */
+  readonly onWarning?: (warning: string) => void;
   /** Reads are as new as everything that anyone has seen (`linearizable`, default) or this client (`session`). */
   readonly freshness?: "linearizable" | "session";
   readonly clock?: Clock;
@@ -74,7 +78,9 @@ export interface Call {
   readonly timeoutMs?: number | undefined;
   /** False: only one attempt. */
   readonly retry?: boolean | undefined;
-  /** Called with the last error when all endpoints have failed, before the pause. */
+  /** An answer with `Slct-Ready: false` counts as a 503. */
+  readonly needsReady?: boolean | undefined;
+  /** Called when all endpoints have failed, before the pause: with a 429 if one gave it, otherwise the last error. */
   readonly onRetry?: ((error: SlctError) => void) | undefined;
   /** Called when an attempt has failed that may have been applied. */
   readonly onUnknown?: ((error: SlctError) => void) | undefined;
@@ -109,6 +115,7 @@ export class Transport {
   readonly #isDirect: boolean;
   readonly #session: boolean;
   readonly #random: () => number;
+  readonly #onWarning: TransportOptions["onWarning"];
   /** Undefined with one endpoint: there is no other to go to. */
   readonly #liveness: Liveness | undefined;
   #index = 0;
@@ -123,8 +130,8 @@ export class Transport {
     const single = own ? exchangeBy(own) : globalExchange;
     this.#fetch = (input, init) => (own ?? fetch)(input, init);
     this.#exchange = batch ? new Batcher(single).exchange : single;
-    const { token = variable("SLCT_TOKEN"), headers } = options;
-    this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...headers };
+    this.#headers = { ...tokenHeader(options.token), ...options.headers };
+    this.#onWarning = options.onWarning;
     this.#isDirect = own === undefined;
     this.#retry = { ...defaults, ...options.retry };
     this.#session = options.freshness === "session";
@@ -164,6 +171,7 @@ export class Transport {
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
     let pauseMs = this.#retry.pauseMs;
     const { inOrder } = this.#endpoints;
+    let limited: SlctError | undefined;
     for (let tries = 0, silences = 0; ;) {
       call.signal?.throwIfAborted();
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
@@ -175,10 +183,12 @@ export class Transport {
       if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
       if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
       silences = outcome.cut === "silence" ? silences + 1 : 0;
+      if (outcome.error.status === 429) limited = outcome.error;
       if (tries % inOrder.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
       if (clock.now() + pause >= end) throw outcome.error;
-      call.onRetry?.(outcome.error);
+      call.onRetry?.(limited ?? outcome.error);
+      limited = undefined;
       await sleep(clock, pause, call.signal);
       pauseMs = Math.min(pauseMs * 2, this.#retry.pauseMaxMs);
     }
@@ -202,6 +212,8 @@ export class Transport {
       const url = `${endpoint}${call.path}${queryText(call.query)}`;
       const answer = await ask(url, Object.assign({}, call.init, { signal: controller.signal }));
       this.#see(answer);
+      if (call.needsReady && answer.headers.get("slct-ready") === "false")
+        throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
       const isServed = !retried.has(answer.status);
       if (isServed) this.#liveness?.served(endpoint);
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
@@ -211,7 +223,7 @@ export class Transport {
       return answer as T;
     } catch (error) {
       if (error instanceof SlctError) {
-        if (error.status === undefined || !retried.has(error.status)) throw error;
+        if (error.status === undefined || !(retried.has(error.status) || error.code === "unreachable")) throw error;
         return new Retryable(error);
       }
       if (call.signal?.aborted) throw call.signal.reason;
@@ -234,21 +246,20 @@ export class Transport {
       if (value !== undefined) headers[name.toLowerCase()] = value;
     if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
     if (body !== undefined) headers["content-type"] = "application/json";
+    const head = { method, headers: checkedHeaders(headers) };
     try {
-      return {
-        method,
-        // This also removes white space around values, such as the line end of a token.
-        headers: Object.fromEntries(new Headers(headers)),
-        ...(body !== undefined && { body: typeof body === "string" ? body : JSON.stringify(body) }),
-      };
+      return body === undefined
+        ? head
+        : Object.assign(head, { body: typeof body === "string" ? body : JSON.stringify(body) });
     } catch (cause) {
       throw new SlctError("bad_request", `The request cannot be sent: ${(cause as Error).message}`, { cause });
     }
   }
 
-  #see({ headers }: Head): void {
-    const index = Number(headers.get("slct-index"));
+  #see(head: Head): void {
+    const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
+    if (this.#onWarning) for (const warning of warningsOf(head)) this.#onWarning(warning);
   }
 }
 
@@ -271,7 +282,11 @@ class Retryable {
 
 function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctError {
   if (cut === "timeout" || cut === "deadline") return new SlctError("timeout", `${endpoint} did not answer in time`);
-  return new SlctError("unreachable", `${endpoint} cannot be reached`, { cause });
+  // `fetch` refuses a URL with a password, and repeats it.
+  const text = hideSecrets(String(cause));
+  return new SlctError("unreachable", `${endpoint} cannot be reached`, {
+    cause: text === String(cause) ? cause : text,
+  });
 }
 
 function queryText(query: Call["query"]): string {
@@ -279,9 +294,4 @@ function queryText(query: Call["query"]): string {
     [value ?? []].flat().map((one) => `${name}=${encodeURIComponent(one)}`),
   );
   return parts.length === 0 ? "" : `?${parts.join("&")}`;
-}
-
-/** A variable of the environment, where there is one. */
-function variable(name: string): string | undefined {
-  return (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env?.[name];
 }

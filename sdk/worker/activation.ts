@@ -7,6 +7,7 @@
 import type { Json, ResultOut, StateOut } from "../../api/answers.js";
 import { decode, encode } from "../client/codec.js";
 import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import { prefixOf } from "../client/names.js";
 import { isProcessData, type JournalEntry, type StoredData } from "../client/process-data.js";
 import { storedData } from "../client/stored.js";
 import { Execution } from "../process/execution.js";
@@ -26,11 +27,14 @@ import type { Runtime } from "./runtime.js";
 
 /**
  * Returns the state if it can go on at once.
- * @throws SlctError `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests; Retake
+ * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests; Retake
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<StateOut | undefined> {
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
+  // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
+  if (!state.ID.startsWith(prefixOf(data.process)))
+    throw new SlctError("bad_id", `state ${state.ID} names the process ${data.process}, but its ID is that of another`);
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.putBack(await endedAgain(state, data, holder, runtime));
   const first = await (data.gaps ? mended(state, data, holder, runtime) : admission(state, data, runtime));

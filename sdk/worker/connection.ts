@@ -4,20 +4,27 @@
 import { createClient, type Client, type ClientOptions } from "../client.js";
 import { randomHex, workerHeader } from "../client/request.js";
 
-/** A `client`, or the `endpoints` and the `namespace` to make one. */
-export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "namespace" | "clock">> {
+/** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
+export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "token" | "namespace" | "clock">> {
   readonly client?: Client;
   /** Names this program in the history of states, at most 119 bytes. Default: its host and process ID. */
   readonly name?: string;
 }
 
 /** @throws TypeError if the client is of another namespace */
-export function clientOf({ client, endpoints, namespace, clock, name = ownName() }: Connection): Client | undefined {
+export function clientOf(connection: Connection): Client | undefined {
+  const { client, endpoints, token, namespace, clock, name = ownName() } = connection;
   if (client && namespace !== undefined && namespace !== client.namespace)
     throw new TypeError(`the client is not of the namespace ${namespace}`);
   if (client || endpoints === undefined) return client;
   const headers = name ? { "slct-worker": workerHeader(name) } : {};
-  return createClient({ endpoints, headers, ...(namespace !== undefined && { namespace }), ...(clock && { clock }) });
+  return createClient({
+    endpoints,
+    headers,
+    namespace,
+    ...(token !== undefined && { token }),
+    ...(clock && { clock }),
+  });
 }
 
 /** A name that no other worker has, also no earlier run of this program in the same container. */

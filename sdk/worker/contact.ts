@@ -18,7 +18,7 @@ const pauseMs = 1000;
 const everyMs = 5000;
 
 export interface ContactOptions {
-  readonly client: Pick<Client, "ready">;
+  readonly client: Pick<Client, "health">;
   readonly clock: Clock;
   readonly reports: Reports;
   /** Aborts when the worker stops. */
@@ -53,7 +53,7 @@ export class Contact {
     this.#isAsking = true;
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        await client.ready({ timeoutMs: patienceMs, signal });
+        await client.health({ ready: true, timeoutMs: patienceMs, signal });
         // It may answer this and refuse polls.
         if (failures > 0) this.answered();
         break;

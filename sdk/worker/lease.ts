@@ -6,12 +6,13 @@ import type { Client } from "../client.js";
 import { sleep } from "../client/clock.js";
 import { isLasting, isSlctError } from "../client/errors.js";
 import { eitherOf } from "../client/signals.js";
-import { isHandedOut } from "../client/states.js";
+import { isHandedOut, type PutOptions } from "../client/states.js";
 import { journalOf, type JournalAccess } from "./journals.js";
 import type { Holder, Patch } from "./holder.js";
 import { subjectOf, type Subject } from "./logger.js";
 import { News, type NewsOptions } from "./news.js";
 import type { Trial } from "./trial.js";
+import { unlessRefused } from "./waits.js";
 
 interface Wait {
   readonly waitMs: number;
@@ -214,15 +215,13 @@ export class Lease implements Holder, Trial {
 
   #patch(patch: Patch, hold: boolean, { waitMs, signal: own, requestId }: Partial<Wait & { requestId: string }> = {}) {
     const signal = own ? eitherOf(this.signal, own) : this.signal;
-    const { leaseMs: lease, worker } = this.#options;
-    const options = { lease, worker, signal, ...(requestId && { requestId }), ...(waitMs && { wait: waitMs }) };
-    return this.#locked((Lock) =>
-      this.#options.client.patchState(
-        this.id,
-        Object.assign({}, patch, hold ? { Lock, Hold: true } : { Lock }),
-        options,
-      ),
-    );
+    const { client, reports, leaseMs: lease, worker } = this.#options;
+    const options = { lease, worker, signal, ...(requestId && { requestId }) };
+    return this.#locked(async (Lock) => {
+      const body = Object.assign({}, patch, hold ? { Lock, Hold: true } : { Lock });
+      const send = (more?: PutOptions) => client.patchState(this.id, body, Object.assign({}, options, more));
+      return (waitMs && (await unlessRefused(reports, (onRetry) => send({ wait: waitMs, onRetry })))) || send();
+    });
   }
 
   /** Sends a request with the lock. If that has run out, takes the state again. */

@@ -5,10 +5,13 @@ import type { ResultOut, StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
 import { sleep, type Clock } from "../client/clock.js";
 import { isSlctError } from "../client/errors.js";
+import type { Reports } from "./reports.js";
+import { unlessRefused } from "./waits.js";
 
 export interface NewsOptions {
   readonly client: Client;
   readonly clock: Clock;
+  readonly reports: Reports;
   /** How long steps run before the worker looks for new results, ms. */
   readonly newsAfterMs: number;
 }
@@ -38,7 +41,7 @@ export class News {
   }
 
   async next(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]> {
-    const { client, clock, newsAfterMs } = this.#options;
+    const { client, clock, reports, newsAfterMs } = this.#options;
     for (let pauseMs = newsAfterMs; ;) {
       await sleep(clock, pauseMs, signal);
       const leftMs = (oldest() ?? clock.now()) + newsAfterMs - clock.now();
@@ -50,9 +53,10 @@ export class News {
         const now = await client.getState(this.#id, { journal: false, signal });
         const news = this.#untold(now);
         if (news.length > 0) return news;
-        const later = this.#untold(
-          await client.getState(this.#id, { after: now.Version, wait: lookMs, journal: false, signal }),
+        const changed = await unlessRefused(reports, (onRetry) =>
+          client.getState(this.#id, { after: now.Version, wait: lookMs, journal: false, signal, onRetry }),
         );
+        const later = changed ? this.#untold(changed) : [];
         if (later.length > 0) return later;
       } catch (error) {
         signal.throwIfAborted();

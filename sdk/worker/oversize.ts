@@ -2,7 +2,7 @@
  * What a worker says and does about a put-back that is too much for the service. Operators set these limits, so only
  * the service can tell.
  */
-import { isSlctError, SlctError, writeError } from "../client/errors.js";
+import { isLasting, isSlctError, SlctError, writeError } from "../client/errors.js";
 import type { Commit } from "../process/commit.js";
 import type { Execution } from "../process/execution.js";
 import { bytesOf, describeSize, fullestPart, warningSize } from "../process/payload.js";
@@ -28,7 +28,7 @@ export function warnOfSize({ id, patch, commit }: PutBack, { warn }: Runtime): v
 
 /** A refusal for size, with the part that has caused it. Other errors stay as they are. */
 export function explained(error: unknown, { id, patch, commit }: PutBack): unknown {
-  if (!isSlctError(error, "too_large", "too_many")) return error;
+  if (!isSlctError(error, "too_large", "too_many") || !isLasting(error)) return error;
   const { code, status = 413, details } = error;
   const why =
     code === "too_large"

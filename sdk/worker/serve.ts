@@ -103,9 +103,9 @@ interface Storing {
 /** Stores the new state through the API. The answer has no body. */
 async function store(state: StateOut, { runtime, client, returns, ...limits }: Storing): Promise<Response> {
   const { withinMs, waitUntil } = limits;
-  const { clock } = runtime;
+  const { clock, reports } = runtime;
   const linger = <T>(_: Lease, putBack: PutBack<T>) => putBack();
-  const lease = new Lease(state, { client, clock, leaseMs, newsAfterMs, linger });
+  const lease = new Lease(state, { client, clock, reports, leaseMs, newsAfterMs, linger });
   const stopBeat = heartbeat(lease, clock);
   const work = activate(state, lease, runtime)
     .catch((error: unknown) => returns.after(lease, error))

@@ -6,7 +6,7 @@
  */
 import type { StateOut } from "../../api/answers.js";
 import type { Client } from "../client.js";
-import { isSlctError } from "../client/errors.js";
+import { isSlctError, type SlctError } from "../client/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
 import type { CallOptions } from "../client/request.js";
 import type { PollOptions } from "../client/states.js";
@@ -23,6 +23,7 @@ import { Runtime } from "./runtime.js";
 import { Slots } from "./slots.js";
 import { giveBackStrays } from "./strays.js";
 import { mustWait } from "./trial.js";
+import { unlessRefused } from "./waits.js";
 
 /** A running worker. Made by {@link worker}. */
 export interface Worker {
@@ -38,7 +39,7 @@ const pollWaitMs = 30_000;
 const pollMax = 100;
 /** How long a worker that stops still takes what arrives. */
 const drainMs = 200;
-/** Pause after a failed poll. */
+/** Pause after a poll that has failed, or that was not allowed to wait and found nothing. */
 const pollPauseMs = 1000;
 /** Patience with a request about strays: between two polls, and at the stop. */
 const straysMs = 5000;
@@ -170,21 +171,29 @@ class PollingWorker implements Worker {
     name: string,
     options: Required<Pick<PollOptions, "max" | "wait" | "lease" | "onUnknown">>,
   ): Promise<readonly StateOut[]> {
+    const { reports, clock } = this.#runtime;
     return this.#untilStop(async (signal) => {
       if (this.#stop.signal.aborted) return [];
       try {
-        const onRetry = () => void this.#contact.ask();
+        const poll = (wait: typeof options.wait, giveUp?: (error: SlctError) => void) => {
+          const onRetry = (error: SlctError) => {
+            giveUp?.(error);
+            void this.#contact.ask();
+          };
+          return this.#client.poll({ ...options, prefix: prefixOf(name), worker: this.#name, wait, signal, onRetry });
+        };
         const wait = this.#contact.isTroubled ? 0 : options.wait;
-        const own = { prefix: prefixOf(name), worker: this.#name, wait, signal, onRetry };
-        const states = await this.#client.poll({ ...options, ...own });
+        const first = await (wait === 0 ? poll(0) : unlessRefused(reports, (giveUp) => poll(wait, giveUp)));
+        const states = first ?? (await poll(0));
         this.#contact.answered();
-        this.#runtime.reports.polled(states.length === 0 ? "none" : "work");
+        reports.polled(states.length === 0 ? "none" : "work");
+        if (first === undefined && states.length === 0) await sleep(clock, pollPauseMs, signal);
         return states;
       } catch (error) {
         signal.throwIfAborted();
         this.#contact.refused(error);
-        this.#runtime.reports.polled("failed");
-        await sleep(this.#runtime.clock, pollPauseMs, signal);
+        reports.polled("failed");
+        await sleep(clock, pollPauseMs, signal);
         return [];
       }
     }).catch(() => []);
@@ -220,12 +229,9 @@ class PollingWorker implements Worker {
 
   #leaseOf(state: StateOut): Lease {
     const { leaseMs, newsAfterMs } = this.#options;
+    const { clock, reports } = this.#runtime;
     return new Lease(state, {
-      client: this.#client,
-      clock: this.#runtime.clock,
-      leaseMs,
-      newsAfterMs,
-      worker: this.#name,
+      ...{ client: this.#client, worker: this.#name, clock, reports, leaseMs, newsAfterMs },
       linger: (lease, putBack) => this.#linger(lease, putBack),
     });
   }

@@ -1,0 +1,129 @@
+/**
+ * What stands between a worker and its runs: gateways, the limits of a token, and states that name a foreign process.
+ */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { createClient, type Fetch } from "../../../sdk/client.js";
+import { process, serve, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
+import { callOnce, secret } from "./calls.js";
+
+useTestCluster();
+
+const order = process("order", { version: 1 }, async (p) => {
+  await p.sleep(50);
+  return p.step("charge", () => "paid");
+});
+
+const problem = (status: number, members: object) =>
+  Response.json({ status, ...members }, { status, headers: { "content-type": "application/problem+json" } });
+const own = (status: number, code: string, detail: string, instance?: string) =>
+  problem(status, { type: `/problems/${code}`, title: code, code, detail, instance });
+
+type Gateway = (url: URL, method?: string) => Response | Promise<never> | false;
+
+/** Starts a worker for which `gateway` answers some requests. @returns what the worker says */
+function behind(gateway: Gateway, options: Partial<WorkerOptions> = {}, endpoints = ["http://slct"]): string[] {
+  const texts: string[] = [];
+  const fetch: Fetch = async (url, init) => gateway(new URL(url), init.method) || cluster.fetch(url, init);
+  const client = createClient({ endpoints, fetch, clock: cluster.time, random: () => 0 });
+  worker({ processes: [order], client, clock: cluster.time, warn: (text) => void texts.push(text), ...options });
+  return texts;
+}
+
+async function statusAfter(ms: number): Promise<string> {
+  const { id } = await cluster.client.start(order, null);
+  await cluster.advance(ms);
+  return (await cluster.client.getState(id)).Status;
+}
+
+test.each([
+  ["a page with 400", "done", () => new Response("<h1>Bad Request</h1>", { status: 400 })],
+  ["a page with 413", "done", () => new Response("<h1>Too Large</h1>", { status: 413 })],
+  ["a gateway's problem", "done", () => problem(422, { type: "about:blank", code: "too_large" })],
+  ["a problem without a code", "done", () => problem(400, { title: "Blocked" })],
+  ["too many headers", "done", () => own(431, "too_large", "The headers are too large.", "/state")],
+  ["a request that the node could not read", "done", () => own(400, "bad_request", "It is not valid HTTP/1.1.")],
+  ["a refusal of the content", "paused", () => own(400, "too_deep", "Nested too deeply.", "/state")],
+])("after put-backs got %s, the run is %s", async (_, status, answer) => {
+  behind((_, method) => method === "PATCH" && cluster.time.now() < endMs && answer());
+  const endMs = cluster.time.now() + 500;
+  expect(await statusAfter(5000)).toBe(status);
+});
+
+describe("a token that allows no further wait", () => {
+  const limit = (url: URL) =>
+    Number(url.searchParams.get("wait")) > 0 && own(429, "overloaded", "The token a has 4 requests that wait.", "/");
+
+  test("is named at once, and runs go on", async () => {
+    const texts = behind(limit);
+    await cluster.untilQuiescent();
+    expect(texts).toEqual([expect.stringMatching(/^a wait is refused.*has 4 requests that wait/)]);
+    expect(await statusAfter(2500)).toBe("done");
+  });
+
+  test("is noticed also while another node is down", async () => {
+    const down = () => Promise.reject(new TypeError("fetch failed"));
+    behind((url) => (url.host === "down" ? down() : limit(url)), {}, ["http://slct", "http://down"]);
+    expect(await statusAfter(2500)).toBe("done");
+  });
+
+  test("does not delay the cancellation of a step", async () => {
+    let [signal, refusals] = [undefined as AbortSignal | undefined, 0];
+    const slow = process("slow", { version: 1 }, (p) =>
+      p.step("slow", (step) => once((signal = step.signal), "abort").then(() => null)),
+    );
+    const { id } = await cluster.client.start(slow, null);
+    const count = (url: URL) => url.pathname.includes("slow") && limit(url) && (refusals += 1);
+    behind((url) => (count(url), limit(url)), { processes: [slow] });
+    const stepUntil = (condition: () => boolean) =>
+      until(() => condition() || (cluster.time.step(cluster.time.now() + 2), false));
+    await stepUntil(() => signal !== undefined && refusals > 0);
+    await cluster.client.cancel(id);
+    const cancelledMs = cluster.time.now();
+    await stepUntil(() => signal?.aborted === true);
+    expect(cluster.time.now() - cancelledMs).toBeLessThan(5000);
+  });
+});
+
+describe("a state whose Data names another process than its ID is not run", () => {
+  const paid: unknown[] = [];
+  const pay = process("pay", { version: 1 }, (p) => p.step("transfer", () => paid.push(p.info.id)));
+  const report = process("pay.report", { version: 1 }, () => Promise.resolve(null));
+
+  async function store(ID: string): Promise<void> {
+    const { Data } = await cluster.client.getState((await cluster.client.start(pay, null, { startAt: 8e12 })).id);
+    await cluster.client.putState(ID, { Data, Selects: [{ ID: "start", Cases: [{ Op: 4 }] }] });
+  }
+
+  test.each(["pay.report/1", "other:pay/1", "pay"])("by serve: %s", async (id) => {
+    await store(id);
+    const handler = serve({ processes: [pay], secrets: [secret], clock: cluster.time, warn: () => undefined });
+    expect([await callOnce(cluster, handler, id), paid]).toEqual([410, []]);
+  });
+
+  test("by a worker that has both", async () => {
+    await store("pay.report/1");
+    quietWorker({ processes: [pay, report] });
+    await cluster.untilQuiescent();
+    const { PausedReason } = await cluster.client.getState("pay.report/1");
+    expect([PausedReason, paid]).toEqual([expect.stringContaining("names the process pay"), []]);
+  });
+});
+
+test("a worker sends its token, and does not ask as a balancer does", async () => {
+  const seen = new Map<string | undefined, string | undefined>();
+  const node = createServer(({ url, headers }, answer) => {
+    seen.set(url?.split("?")[0], headers.authorization);
+    if (url === "/healthz") answer.setHeader("slct-ready", "true").end("{}");
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => node.close().closeAllConnections());
+  await once(node, "listening");
+  const endpoints = `http://127.0.0.1:${(node.address() as AddressInfo).port}`;
+  const running = worker({ processes: [order], endpoints, token: "mine", lease: "30s" });
+  while (seen.size < 2) await once(node, "request");
+  await running.stop();
+  expect(Object.fromEntries(seen)).toEqual({ "/healthz": "Bearer mine", "/state/poll": "Bearer mine" });
+});
