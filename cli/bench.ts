@@ -14,7 +14,7 @@ export async function bench(
   { client, requester, out, signal }: Shell,
   { duration, pairs, bytes }: { readonly duration: string; readonly pairs: number; readonly bytes: number },
 ): Promise<void> {
-  await client.ready({ signal });
+  await client.health({ ready: true, signal });
   setMaxListeners(0, signal);
   const post = (path: string, body?: object) =>
     requester.call<ResultOut>("POST", path, { signal }, { body, waitMs: partnerMs });

@@ -16,12 +16,14 @@ export function since(ms: number): string {
   return ageText(Date.now() - ms);
 }
 
-/** `<-paid-17`, `audit <- {"a":1}` or `<-at(2027-01-01T00:00:00.000Z)`. */
+/** `<-paid-17`, `audit <- {"a":1}`, `<-at(2027-01-01T00:00:00.000Z)` or `default`. */
 export function caseText({ Op, Chan, Data, At }: CaseOut): string {
   if (Op === 1) return `<-${Chan ?? "nil"}`;
   if (Op === 2) return `${Chan ?? "nil"} <- ${short(Data)}`;
-  return `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})`;
+  return Op === 3 ? `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})` : "default";
 }
+
+const clauseOf = (one: CaseOut) => (one.Op === 4 ? "default" : `case ${caseText(one)}`);
 
 export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
   if (Op > 2) return Op === 3 ? "its time came" : "no other case was ready";
@@ -45,7 +47,7 @@ export function stateText(state: StateOut): string {
   const { ID, Status, Version, UpdatedAt, Callback, Vars, Data, JournalLength, PausedReason, LastError } = state;
   const selects = state.Selects.flatMap(({ ID: name, Cases, Result }) => [
     `select {  // ${name}`,
-    ...Cases.map((one, at) => `case ${caseText(one)}:${Result?.Case === at ? `  // ${resultText(Result)}` : ""}`),
+    ...Cases.map((one, at) => `${clauseOf(one)}:${Result?.Case === at ? `  // ${resultText(Result)}` : ""}`),
     "}",
   ]);
   const fields = {

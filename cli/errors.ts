@@ -4,6 +4,7 @@
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
 import { Failure, isSlctError, type SlctErrorCode } from "../sdk/client.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 import { visible } from "./text.js";
 
 export const exits = {
@@ -85,6 +86,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof Unfinished) return exitCodeOf(error.cause);
   if (error instanceof UsageError) return exits.usage;
   if (error instanceof Failure) return 1;
+  if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
   if (!isSlctError(error)) return byName[(error as Error).name] ?? exits.failed;
   const { code, status = 0 } = error;
   return byCode[code] ?? byStatus[status] ?? (status >= 400 && status < 500 ? exits.data : exits.failed);
@@ -93,9 +95,15 @@ export function exitCodeOf(error: unknown): number {
 /** What went wrong, and what to type next. */
 export function messageOf(error: unknown): string {
   // Settings and logs have several lines. Text of other users must not look like a line of advice.
-  const isRemote = isSlctError(error) || error instanceof Failure;
+  const cause = error instanceof Unfinished ? error.cause : error;
+  const isRemote = isSlctError(cause) || cause instanceof Failure;
   const lines = isRemote ? [textOf(error)] : textOf(error).split(/\n */);
-  return "slct: " + [...lines, ...adviceOf(error)].map(visible).join("\n  ") + "\n";
+  return noteOf(...lines, ...adviceOf(error));
+}
+
+/** Lines for the standard error. They show no secret, also if the user has put one in the wrong place. */
+export function noteOf(...lines: readonly string[]): string {
+  return `slct: ${lines.map(hideSecrets).map(visible).join("\n  ")}\n`;
 }
 
 /** `fetch` wraps the error that tells a closed port from a wrong name or certificate. */

@@ -28,7 +28,8 @@ export async function* inputLines(signal: AbortSignal): AsyncGenerator<string> {
 /** A small file, without white space around it. With `fatal` it must be UTF-8 throughout. @throws UsageError */
 export function readText(file: string, { fatal = false } = {}): string {
   try {
-    return decoded(() => new TextDecoder("utf-8", { fatal }).decode(readFileSync(file))).trim();
+    const bytes = readFileSync(file);
+    return decoded(() => new TextDecoder("utf-8", { fatal }).decode(bytes)).trim();
   } catch (error) {
     throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
   }

@@ -3,6 +3,7 @@
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
 import type { Json } from "../api/answers.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 import { UsageError } from "./errors.js";
 
 /** Numbers that JavaScript writes as they were read. The others stay text in a {@link LosslessNumber}. */
@@ -37,7 +38,9 @@ export function valueOf(text: string, plain = false): Json {
   try {
     return readJson(text);
   } catch (error) {
-    const shown = text.replace(/\s+/g, " ").replace(/^(.{60}).+/u, "$1…");
+    const shown = hideSecrets(text)
+      .replace(/\s+/g, " ")
+      .replace(/^(.{60}).+/u, "$1…");
     const lineOf = (_: string, at: string) => `in line ${text.slice(0, Number(at)).split("\n").length}`;
     const { message } = error as Error;
     const reason = text.includes("\n") ? message.replace(/at position (\d+)$/, lineOf) : message;

@@ -2,6 +2,7 @@
  * The command `slct`: all commands, their common options, and the end with an exit code.
  */
 import { Command, CommanderError, Option } from "@commander-js/extra-typings";
+import { hideSecrets } from "../sdk/client/secrets.js";
 import { flagOf, options } from "../src/options.js";
 import { onSignal } from "../src/signals.js";
 import { addCluster } from "./commands/cluster.js";
@@ -37,6 +38,7 @@ export function buildProgram(): Command {
     .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name() })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))
+    .configureOutput({ outputError: (text, write) => write(hideSecrets(text)) })
     .showHelpAfterError("(--help shows all options)")
     .exitOverride();
   for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(program.commandsGroup(title));
@@ -77,7 +79,6 @@ function isReported(error: unknown): boolean {
 }
 
 function codeOf(error: unknown): number {
-  if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
   if (!(error instanceof CommanderError)) return exitCodeOf(error);
   return error.exitCode === 0 ? 0 : exits.usage;
 }

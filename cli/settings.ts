@@ -3,11 +3,12 @@
  *
  * Contexts are in `slct/contexts.json` below the user's configuration directory (XDG). Only the user can read it.
  */
-import { mkdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { baseUrl } from "../api/addresses.js";
 import { replaceFile } from "../cluster/disk/directory.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 import { UsageError } from "./errors.js";
 import { readText } from "./input.js";
 
@@ -42,11 +43,21 @@ export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: r
     written !== undefined && chosen.context === undefined ? undefined : contextOf(readContexts(env), name);
   const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);
   const tokenFile = chosen.tokenFile ?? context?.tokenFile;
-  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(tokenFile);
+  // `slct token new` prints the token, and then its line for the nodes.
+  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(checkedTokenFile(tokenFile)).split(/\r?\n/)[0];
   return {
     endpoints: endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints),
     ...(token && { token }),
   };
+}
+
+/** @throws UsageError if the token stands in place of its file */
+export function checkedTokenFile(file: string): string {
+  if (hideSecrets(file) === file || existsSync(file)) return file;
+  throw new UsageError(
+    `there is no such file: ${file}`,
+    "--token-file takes a file. SLCT_TOKEN takes the token itself.",
+  );
 }
 
 /** Endpoints are separated by commas or spaces. `10.0.0.1:8081` is short for `http://10.0.0.1:8081`. */

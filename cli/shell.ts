@@ -7,7 +7,7 @@ import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { createClient, type CallOptions, type Client, type Json } from "../sdk/client.js";
 import { Requester, type MutationOptions } from "../sdk/client/request.js";
 import { Transport, type Call } from "../sdk/client/transport.js";
-import { isPassing, messageOf } from "./errors.js";
+import { isPassing, messageOf, noteOf } from "./errors.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
 import { placeOf } from "./settings.js";
@@ -48,7 +48,7 @@ export function outputOf(command: CommandUnknownOpts): Output {
 function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
-  const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs } };
+  const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs }, onWarning };
   const requester = new Requester(new Transport(place));
   const client = createClient(place);
   let contact: Promise<CallOptions> | undefined;
@@ -65,6 +65,17 @@ function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
       return names.local(readJson((await requester.send(method, path, { signal, ...options }, content)).text));
     },
   };
+}
+
+const warned = new Set<string>();
+/** The most warnings that are remembered, so that they are not repeated. */
+const warnedMax = 10_000;
+
+function onWarning(warning: string): void {
+  if (warned.has(warning)) return;
+  if (warned.size < warnedMax) warned.add(warning);
+  const meaning = warning === "soft-limit" ? " (the request is larger than recommended)" : "";
+  process.stderr.write(noteOf(`warning of the service: ${warning}${meaning}`));
 }
 
 const stopped = new AbortController();

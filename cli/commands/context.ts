@@ -3,9 +3,9 @@
  */
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
-import { UsageError } from "../errors.js";
+import { noteOf, UsageError } from "../errors.js";
 import type { Columns } from "../output.js";
-import { contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
+import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
 import { outputOf } from "../shell.js";
 
 export function addContexts(program: Command): void {
@@ -30,12 +30,17 @@ export function addContexts(program: Command): void {
     .command("set <name>")
     .description("store the --endpoints and the --token-file of this command line under a name, and use it")
     .action((name) => {
-      const { endpoints, tokenFile }: Chosen = program.opts();
+      const given: Chosen & { readonly namespace?: string } = program.opts();
+      const { contexts } = readContexts(process.env);
+      const before = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
+      const endpoints = given.endpoints === undefined ? before?.endpoints : listOf(given.endpoints);
       const example = `slct context set ${name} --endpoints URL,…`;
       if (endpoints === undefined) throw new UsageError("--endpoints is missing", example);
-      const { contexts } = readContexts(process.env);
-      const place = { endpoints: listOf(endpoints), ...(tokenFile !== undefined && { tokenFile: resolve(tokenFile) }) };
+      const token = given.tokenFile !== undefined && { tokenFile: resolve(checkedTokenFile(given.tokenFile)) };
+      const place = { ...before, endpoints, ...token };
       writeContexts(process.env, { current: name, contexts: { ...contexts, [name]: place } });
+      if (given.namespace !== undefined)
+        process.stderr.write(noteOf("a context does not store --namespace", "Set the variable SLCT_NAMESPACE."));
     });
 
   context

@@ -6,6 +6,7 @@ import type { EventOut } from "../../sdk/client.js";
 import { key, time, whole } from "../arguments.js";
 import { inputOf, writeJson } from "../json.js";
 import { each } from "../many.js";
+import { repeatable } from "../repeatable.js";
 import { act, show, type Shell } from "../shell.js";
 
 export function addProcesses(program: Command): void {
@@ -16,9 +17,10 @@ export function addProcesses(program: Command): void {
     .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z", key)
     .option("--code-version <version>", "the version of its code", "1")
     .action(
-      act(async ({ client, out }, name, input, { id, at, codeVersion: version }) => {
+      act(async ({ client, out }, name, input, { id = crypto.randomUUID(), at, codeVersion: version }) => {
         const given = input === undefined ? undefined : inputOf(input);
-        const started = await client.start({ name, version }, given, { ...(id && { id }), ...(at && { startAt: at }) });
+        const options = { id, ...(at && { startAt: at }) };
+        const started = await repeatable(`--id ${id}`, () => client.start({ name, version }, given, options));
         await out.done(started, started.id);
       }),
     );

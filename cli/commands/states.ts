@@ -47,7 +47,7 @@ export function addStates(program: Command): void {
     .command("resume <ids...>")
     .description(`let paused ones go on. ${idsHelp}`)
     .action(act((shell, ids) => each(shell, ids, (id) => shell.client.resumeState(id))));
-  addRemoval(state, statePath);
+  addRemoval(state, statePath, { force: true });
 }
 
 function addList(state: Command): void {
@@ -130,7 +130,7 @@ export function addChannels(program: Command): void {
 }
 
 /** `rm`, which asks first if somebody sits at the terminal. */
-function addRemoval(group: Command, pathOf: (name: string) => string): void {
+function addRemoval(group: Command, pathOf: (name: string) => string, query: Request["query"] = {}): void {
   group
     .command("rm <names...>")
     .description("delete them; - stands for the names in the input")
@@ -138,7 +138,7 @@ function addRemoval(group: Command, pathOf: (name: string) => string): void {
     .action(
       act(async (shell, names, { yes }) => {
         if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
-        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query: { force: true } }));
+        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query }));
       }),
     );
 }

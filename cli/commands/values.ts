@@ -11,11 +11,11 @@ import { channelPath } from "../../sdk/client/channels.js";
 import { inLegs, randomHex } from "../../sdk/client/request.js";
 import { key, time } from "../arguments.js";
 import { readCase } from "../cases.js";
-import { Unfinished, UsageError } from "../errors.js";
+import { noteOf, Unfinished, UsageError } from "../errors.js";
 import { inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
+import { repeatable, type OnEffect } from "../repeatable.js";
 import { act, type Shell } from "../shell.js";
-import { visible } from "../text.js";
 
 interface Options {
   readonly wait?: string;
@@ -40,9 +40,11 @@ export function addValues(program: Command): void {
         if (cases.length > casesMax) throw new UsageError(`a select has at most ${casesMax} cases here`);
         const read = cases.map((one) => readCase(one, options.text));
         const body = (elapsedMs: number) => ({ Cases: read.map((one) => one(elapsedMs)) });
-        const result = await repeatable(options, (id) => run(shell, options, { id, path: "/select", body }));
-        await shell.out.json(result);
-        return result.Case;
+        return withId(options, async (id, onEffect) => {
+          const result = await run(shell, options, { id, onEffect, path: "/select", body });
+          await shell.out.json(result);
+          return result.Case;
+        });
       }),
     );
 
@@ -57,7 +59,7 @@ export function addValues(program: Command): void {
         // Only a pipe may have empty lines. An empty argument usually comes from a variable that is not set.
         if (value !== undefined) valueOf(value, options.text);
         const lines = value === undefined ? inputLines(shell.signal) : [value];
-        await repeatable(options, (id) => send(shell, { ...options, chan, id, lines }));
+        await withId(options, (id, onEffect) => send(shell, { ...options, chan, id, onEffect, lines }));
       }),
     );
 
@@ -68,7 +70,11 @@ export function addValues(program: Command): void {
     .option("--text", "print text without quotes")
     .option("--wait <time>", waitHelp, time)
     .option("--request-id <id>", idHelp, key)
-    .action(act((shell, chan, options) => repeatable(options, (id) => receive(shell, { ...options, chan, id }))));
+    .action(
+      act((shell, chan, options) =>
+        withId(options, (id, onEffect) => receive(shell, { ...options, chan, id, onEffect })),
+      ),
+    );
 
   program
     .command("close <chan> [value]")
@@ -76,22 +82,30 @@ export function addValues(program: Command): void {
     .option("--text", "the value is text, not JSON")
     .option("--request-id <id>", idHelp, key)
     .action(
-      act(async (shell, chan, value, { text, requestId }) => {
-        const body = value === undefined ? {} : { Value: valueOf(value, text) };
-        await shell.call("POST", `${channelPath(chan)}/close`, { body, ...(requestId && { requestId }) });
+      act(async (shell, chan, value, options) => {
+        const body = value === undefined ? {} : { Value: valueOf(value, options.text) };
+        const path = `${channelPath(chan)}/close`;
+        await withId(options, (requestId, onUnknown) => shell.call("POST", path, { body, requestId, onUnknown }));
       }),
     );
 }
 
+/** Runs a command under the ID that the user gave, or a new one. */
+function withId<T>({ requestId = randomHex(8) }: Options, run: (id: string, onEffect: OnEffect) => Promise<T>) {
+  return repeatable(`--request-id ${requestId}`, (onEffect) => run(requestId, onEffect));
+}
+
 interface One {
   readonly id: string;
+  readonly onEffect: OnEffect;
   readonly path: string;
   readonly body?: (elapsedMs: number) => { readonly Cases: readonly CaseBody[] } | { readonly Data: Json };
 }
 
 /** Waits for one result. @throws SlctError `not_ready` when the time of `--wait` is over */
-async function run({ requester, call, patient }: Shell, { wait }: Options, { id: requestId, path, body }: One) {
-  const options = { requestId, ...(await patient()) };
+async function run({ requester, call, patient }: Shell, { wait }: Options, one: One) {
+  const { id: requestId, onEffect, path, body } = one;
+  const options = { requestId, onUnknown: onEffect, ...(await patient()) };
   const waited = await inLegs(requester, wait ?? Infinity, async (leg) => {
     const content = { waitMs: leg.waitMs, ...(body && { body: body(leg.elapsedMs) }) };
     try {
@@ -102,21 +116,23 @@ async function run({ requester, call, patient }: Shell, { wait }: Options, { id:
     }
   });
   if (waited === undefined) throw new SlctError("not_ready", `nothing happened within ${wait}`, { status: 409 });
+  // A closed channel has neither taken nor given a value.
+  if (waited.Ok !== false) onEffect();
   return waited;
 }
 
-type Channel = Options & { readonly chan: string; readonly id: string };
+type Channel = Options & Pick<One, "id" | "onEffect"> & { readonly chan: string };
 
 async function send(
   shell: Shell,
-  { chan, id, lines, ...options }: Channel & { lines: Iterable<string> | AsyncIterable<string> },
+  { chan, id, onEffect, lines, ...options }: Channel & { lines: Iterable<string> | AsyncIterable<string> },
 ) {
   let line = 0;
   for await (const text of lines) {
     line += 1;
     if (text.trim() === "" && !options.text) continue;
     const Data = lineValue(text, { ...options, line, id });
-    const one = { id: `${id}/${line}`, path: `${channelPath(chan)}/send`, body: () => ({ Data }) };
+    const one = { id: `${id}/${line}`, onEffect, path: `${channelPath(chan)}/send`, body: () => ({ Data }) };
     const { Ok } = await run(shell, options, one);
     if (!Ok) throw new SlctError("closed", `channel ${chan} is closed`, { status: 409 });
   }
@@ -128,16 +144,23 @@ function lineValue(text: string, { line, id, text: plain }: Options & { readonly
   } catch (error) {
     if (line === 1) throw error;
     const next = `Each line is a value. Correct it, and go on with --request-id ${id}`;
-    throw new UsageError(`line ${line} is ${(error as Error).message}`, next);
+    throw new Unfinished(new UsageError(`line ${line} is ${(error as Error).message}`), next);
   }
 }
 
-async function receive(shell: Shell, { chan, id, follow, ...options }: Channel & { follow?: true }): Promise<number> {
+async function receive(
+  shell: Shell,
+  { chan, id, onEffect, follow, ...options }: Channel & { follow?: true },
+): Promise<number> {
   for (let line = 1; ; line++) {
-    const { Ok, Data } = await run(shell, options, { id: `${id}/${line}`, path: `${channelPath(chan)}/recv` });
+    const { Ok, Data } = await run(shell, options, {
+      id: `${id}/${line}`,
+      onEffect,
+      path: `${channelPath(chan)}/recv`,
+    });
     const json = writeJson(Data);
     if (!Ok) {
-      process.stderr.write(`slct: channel ${visible(chan)} is closed${Data === null ? "" : `: ${json}`}\n`);
+      process.stderr.write(noteOf(`channel ${chan} is closed${Data === null ? "" : `: ${json}`}`));
       return follow ? 0 : 1;
     }
     try {
@@ -146,17 +169,5 @@ async function receive(shell: Shell, { chan, id, follow, ...options }: Channel &
       throw new Error(`nobody has read the last value: ${json}`);
     }
     if (!follow) return 0;
-  }
-}
-
-/** Runs a command under the ID that the user gave, or a new one. If it breaks off, the user learns how to go on. */
-async function repeatable<T>({ requestId }: Options, run: (id: string) => Promise<T>): Promise<T> {
-  const id = requestId ?? randomHex(8);
-  try {
-    return await run(id);
-  } catch (error) {
-    if (error instanceof UsageError || (isSlctError(error) && error.status !== undefined && error.status < 500))
-      throw error;
-    throw new Unfinished(error, `To go on where it stopped, repeat the command with --request-id ${id}`);
   }
 }

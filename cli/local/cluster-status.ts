@@ -7,10 +7,12 @@ import type { ClusterOut, NodeOut } from "../../api/answers.js";
 const requestMs = 2000;
 const stepMs = 50;
 
-/** Whether the node knows a leader and has caught up. */
+/** Whether the node knows a leader and has caught up. It takes those that ask `/readyz` for balancers. */
 export async function isReady(api: string): Promise<boolean> {
-  const response = await get(`${api}/readyz`);
-  return response?.status === 200;
+  const health = await get(`${api}/healthz`);
+  if (health?.status !== 200) return false;
+  // Release 0.1.0 does not send the header.
+  return health.ready === null ? (await get(`${api}/readyz`))?.status === 200 : health.ready === "true";
 }
 
 /** All members, as the node at `api` reports them; undefined if it does not answer. */
@@ -44,10 +46,10 @@ export function tokenHeader(): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
 }
 
-async function get(url: string): Promise<{ status: number; body: string } | undefined> {
+async function get(url: string): Promise<{ status: number; ready: string | null; body: string } | undefined> {
   try {
     const response = await fetch(url, { headers: tokenHeader(), signal: AbortSignal.timeout(requestMs) });
-    return { status: response.status, body: await response.text() };
+    return { status: response.status, ready: response.headers.get("slct-ready"), body: await response.text() };
   } catch {
     // The node is down. The caller tries again.
     return undefined;
