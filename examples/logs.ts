@@ -18,6 +18,8 @@ export const welcome = process("welcome", { version: 1 }, async (p, { to }: { to
 export function observed(client: Client, port: number, logger: Logger = pino()) {
   const register = new Registry();
   const running = worker({ processes: [welcome], client, logger, metrics: register });
-  const page = createServer((_, answer) => void register.metrics().then((text) => answer.end(text)));
+  const page = createServer((_, answer) => {
+    void register.metrics().then((text) => answer.setHeader("content-type", register.contentType).end(text));
+  });
   return { running, page: page.listen(port, "127.0.0.1") };
 }

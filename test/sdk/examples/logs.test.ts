@@ -20,7 +20,9 @@ test("a worker with a log and a page of metrics", async () => {
   await cluster.client.send("confirmed-ada", true, { wait: "1m" });
   await cluster.client.result(started, { wait: "1m" });
   expect(lines).toEqual(["waiting for the address to be confirmed", "sending", "welcomed"]);
-  const metrics = await (await fetch(`http://127.0.0.1:${(page.address() as AddressInfo).port}`)).text();
+  const answer = await fetch(`http://127.0.0.1:${(page.address() as AddressInfo).port}`);
+  expect(answer.headers.get("content-type")).toMatch(/^text\/plain; version=0\.0\.4/);
+  const metrics = await answer.text();
   const names = [...metrics.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, type]) => `| \`${name}\` | ${type} |`);
   const rows = [...text.matchAll(/^\| `slct_\w+` \| \w+ \|/gm)].map(([row]) => row);
   expect(rows.sort()).toEqual(names.sort());
