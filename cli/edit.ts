@@ -49,11 +49,14 @@ function readEdited(text: string): Edited {
 
 /** Ctrl-C belongs to the editor meanwhile. */
 async function openEditor(file: string): Promise<void> {
-  const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
+  const isWindows = process.platform === "win32";
+  const editor = process.env["VISUAL"] || process.env["EDITOR"] || (isWindows ? "notepad" : "vi");
   const before = onSignal(() => undefined);
-  const [code] = (await once(spawn("sh", ["-c", `${editor} "$0"`, file], { stdio: "inherit" }), "exit")) as [
-    number | null,
-  ];
+  // A path on Windows cannot have a quote.
+  const child = isWindows
+    ? spawn(`${editor} "${file}"`, { stdio: "inherit", shell: true })
+    : spawn("sh", ["-c", `${editor} "$0"`, file], { stdio: "inherit" });
+  const [code] = (await once(child, "exit")) as [number | null];
   onSignal(before);
   if (code !== 0) throw new UsageError(`the editor has failed: ${editor}`, "Name another one: EDITOR=nano slct …");
 }

@@ -55,11 +55,16 @@ Or in another terminal:
   }
 }
 
+const openers: Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>> = {
+  darwin: ["open"],
+  win32: ["rundll32", "url.dll,FileProtocolHandler"],
+};
+
 /** If there is none, the user has the printed address. */
 function openBrowser(url: string): void {
-  const usual = process.platform === "darwin" ? "open" : "xdg-open";
-  const program = process.env["BROWSER"] || (process.stdout.isTTY ? usual : "none");
+  const chosen = process.env["BROWSER"] || (process.stdout.isTTY ? undefined : "none");
+  const [program, ...before] = chosen ? [chosen] : (openers[process.platform] ?? ["xdg-open"]);
   if (program === "none") return;
-  const browser = spawn(program, [url], { stdio: "ignore", detached: true });
+  const browser = spawn(program, [...before, url], { stdio: "ignore", detached: true });
   browser.on("error", () => undefined).unref();
 }

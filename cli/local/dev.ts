@@ -15,6 +15,9 @@ interface DevOptions extends Wanted {
   readonly demo?: true;
 }
 
+/** On Windows a virus scanner may still have a file open. */
+const removalsMax = 5;
+
 export async function dev(flags: readonly string[], { data, demo, ...wanted }: DevOptions) {
   onSignal(() => undefined);
   // npm does not pass on every signal, so the cluster ends with it. Otherwise it may outlive its shell.
@@ -44,7 +47,7 @@ Data: ${data ?? `${dir}, deleted at the end (--data DIR keeps it)`}. Stop: Ctrl-
       if (await ended) throw new Error("all nodes have ended");
     });
   } finally {
-    if (data === undefined) rmSync(dir, { recursive: true, force: true });
+    if (data === undefined) rmSync(dir, { recursive: true, force: true, maxRetries: removalsMax });
   }
 }
 

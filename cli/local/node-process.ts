@@ -120,7 +120,9 @@ function flagsOf(cluster: ClusterFile, member: ClusterMember, dataDir: string): 
 
 /** Sends SIGINT, after which a node does not wait for a load balancer, and SIGKILL after 8 seconds. */
 export async function stop(child: ChildProcess, ended: Promise<unknown>): Promise<void> {
-  child.kill("SIGINT");
+  // On Windows every signal kills. A node also stops cleanly when its IPC channel is closed.
+  if (process.platform === "win32" && child.connected) child.disconnect();
+  else child.kill("SIGINT");
   const patience = setTimeout(() => child.kill("SIGKILL"), stopMs);
   await ended;
   clearTimeout(patience);

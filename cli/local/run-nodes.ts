@@ -5,6 +5,7 @@ import type { ClusterFile } from "./cluster-file.js";
 import { isReady, leaderAt, poll } from "./cluster-status.js";
 import { isFree } from "./free-ports.js";
 import { logTail, startNode, type NodeProcess } from "./node-process.js";
+import { onOrphaned } from "./parent.js";
 
 interface Run {
   readonly dir: string;
@@ -20,7 +21,6 @@ interface Run {
 const readyMs = 60_000;
 /** An added node first copies all records, which can take long. */
 const joinMs = 24 * 3_600_000;
-const orphanCheckMs = 500;
 
 /** Calls `use` when all nodes serve requests, and stops them when it has ended. */
 export async function runNodes(
@@ -46,11 +46,10 @@ export async function runNodes(
 
 /** Resolves on a signal, and `withParent` also at the end of the parent process. */
 export function untilStopped({ withParent }: { readonly withParent: boolean }): Promise<void> {
-  const parent = process.ppid;
   return new Promise((resolve) => {
     // A terminal and npm may both send a signal. The second one must not end this process before the nodes have stopped.
-    for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => resolve());
-    if (withParent) setInterval(() => process.ppid !== parent && resolve(), orphanCheckMs).unref();
+    for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGBREAK"]) process.on(signal, () => resolve());
+    if (withParent) onOrphaned(resolve);
   });
 }
 

@@ -1,28 +1,73 @@
 /**
  * Files and directories that survive a crash: directories whose names are durable, and small files that are replaced as
  * a whole. All of them can be read by their owner only.
+ *
+ * Windows flushes only files that are open for writing, so no directory. NTFS writes changes of names to its journal in
+ * order, and the next flush of the file makes them durable.
  */
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { mkdir, open, rename } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { failpoint } from "../failpoint.js";
 import { isMissing } from "./storage-error.js";
+
+const isWindows = () => process.platform === "win32";
 
 /** Creates `path` and its parents with mode 0700. Their names are durable when it resolves. */
 export async function makeDirectory(path: string): Promise<void> {
   const made = await mkdir(path, { recursive: true, mode: 0o700 });
-  if (made === undefined) return;
+  if (made === undefined || isWindows()) return;
   const top = dirname(resolve(made));
   for (let dir = resolve(path); dir !== top; dir = dirname(dir)) await syncDirectory(dirname(dir));
 }
 
 /** Makes the names in `path` durable. */
 export async function syncDirectory(path: string): Promise<void> {
-  const dir = await open(path, "r");
+  if (!isWindows()) await sync(path, "r");
+}
+
+async function sync(path: string, flags: string): Promise<void> {
+  const handle = await open(path, flags);
   try {
-    await dir.sync();
+    await handle.sync();
   } finally {
-    await dir.close();
+    await handle.close();
+  }
+}
+
+/** What must be synced to make the new name of `file` durable, and how to open it. */
+function holderOfName(file: string): [path: string, flags: string] {
+  return isWindows() ? [file, "r+"] : [dirname(file), "r"];
+}
+
+/** Windows refuses a rename while another program, such as a virus scanner, has the file open. */
+const busy = { codes: ["EPERM", "EACCES", "EBUSY"], triesMax: 40, pauseMs: 50 };
+
+function mayRenameAgain(error: unknown, tries: number): boolean {
+  return isWindows() && tries < busy.triesMax && busy.codes.includes((error as NodeJS.ErrnoException).code ?? "");
+}
+
+/** Renames a file or a directory. */
+export async function move(from: string, to: string): Promise<void> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await rename(from, to);
+    } catch (error) {
+      if (!mayRenameAgain(error, tries)) throw error;
+      await pause(busy.pauseMs);
+    }
+  }
+}
+
+function moveSync(from: string, to: string): void {
+  for (let tries = 1; ; tries++) {
+    try {
+      return renameSync(from, to);
+    } catch (error) {
+      if (!mayRenameAgain(error, tries)) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, busy.pauseMs);
+    }
   }
 }
 
@@ -46,8 +91,8 @@ export async function replaceFileLater(file: string, text: string): Promise<void
   } finally {
     await handle.close();
   }
-  await rename(temporary, file);
-  await syncDirectory(dirname(file));
+  await move(temporary, file);
+  await sync(...holderOfName(file));
 }
 
 /**
@@ -63,9 +108,9 @@ export function replaceFile(file: string, text: string): void {
     closeSync(fd);
   }
   failpoint("file.before-rename");
-  renameSync(temporary, file);
+  moveSync(temporary, file);
   failpoint("file.after-rename");
-  const dir = openSync(dirname(file), "r");
-  fsyncSync(dir);
-  closeSync(dir);
+  const holder = openSync(...holderOfName(file));
+  fsyncSync(holder);
+  closeSync(holder);
 }

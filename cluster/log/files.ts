@@ -1,13 +1,13 @@
 /**
  * The file operations that the log needs, as an interface, so that tests can make each of them fail.
  *
- * A write is durable when it resolves, because files are opened with O_DSYNC (docs/decisions/006-log-sync.md). A new
- * file is filled with zeros first, so that later writes change no metadata.
+ * A write is durable when it resolves: by O_DSYNC on Linux, elsewhere by fdatasync (docs/decisions/006-log-sync.md). A
+ * new file is filled with zeros first, so that later writes change no metadata.
  */
-import { close, constants, fstatSync, openSync, readSync } from "node:fs";
-import { open, readdir, rename, rm } from "node:fs/promises";
+import { close, constants, fdatasync, fstatSync, openSync, readSync } from "node:fs";
+import { open, readdir, rm } from "node:fs/promises";
 import { promisify } from "node:util";
-import { syncDirectory } from "../disk/directory.js";
+import { move, syncDirectory } from "../disk/directory.js";
 import { lockDirectory, type DirectoryLock } from "../disk/lock.js";
 import { writeAll } from "../disk/write.js";
 
@@ -36,6 +36,7 @@ export interface Files {
 
 const fillBytes = 1024 * 1024;
 const closeFile = promisify(close);
+const syncFile = promisify(fdatasync);
 
 export const diskFiles: Files = {
   lock: lockDirectory,
@@ -63,7 +64,7 @@ export const diskFiles: Files = {
     return new DiskFile(path);
   },
 
-  rename,
+  rename: move,
 
   remove(path) {
     return rm(path);
@@ -76,15 +77,18 @@ class DiskFile implements LogFile {
   readonly path: string;
   readonly bytes: number;
   readonly #fd: number;
+  /** On macOS O_DSYNC leaves data in the cache of the drive, and on Windows Node does not have it. */
+  readonly #hasDsync = process.platform === "linux";
 
   constructor(path: string) {
     this.path = path;
-    this.#fd = openSync(path, constants.O_RDWR | constants.O_DSYNC);
+    this.#fd = openSync(path, constants.O_RDWR | (this.#hasDsync ? constants.O_DSYNC : 0));
     this.bytes = fstatSync(this.#fd).size;
   }
 
   write(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    return writeAll(this.#fd, buffers, position);
+    const written = writeAll(this.#fd, buffers, position);
+    return this.#hasDsync ? written : written.then(() => syncFile(this.#fd));
   }
 
   read(target: Uint8Array, position: number): void {

@@ -8,9 +8,10 @@
  * Some file systems have no hard links. There the tables are copied, a part of the time and while writes go on. So the
  * clone is made in several steps: each takes what is new since the one before.
  */
-import { copyFile, link, mkdir, readdir, rename, stat, writeFile } from "node:fs/promises";
+import { copyFile, link, mkdir, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import { move } from "../disk/directory.js";
 import { isMissing, StorageError } from "../disk/storage-error.js";
 import { isTable } from "./level-format.js";
 import type { Manifest } from "./level-manifest.js";
@@ -112,8 +113,10 @@ async function linkTables({ from, to, names, tables }: Listed, taken: Set<string
   return unlinked;
 }
 
-/** @returns false when the file system has no hard links */
+/** @returns false when the table must be copied */
 async function isLinked(from: string, to: string): Promise<boolean> {
+  // Windows cannot delete any name of a table while LevelDB has it open.
+  if (process.platform === "win32") return false;
   try {
     await link(from, to);
     return true;
@@ -129,7 +132,7 @@ async function copyTable(from: string, to: string, { name, bytes }: Table, taken
   await copyFile(join(from, name), part);
   if ((await stat(part)).size !== bytes)
     throw new StorageError("io", `only a part of a table could be copied`, { file: join(from, name) });
-  await rename(part, join(to, name));
+  await move(part, join(to, name));
   taken.add(name);
 }
 

@@ -6,6 +6,7 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
+import { syncDirectory } from "../disk/directory.js";
 import { isMissing, readErrorOf, storageErrorOf } from "../disk/storage-error.js";
 
 /**
@@ -91,7 +92,7 @@ export class Db {
   }
 
   put(key: string, value: Buffer, options: WriteOptions = {}): Promise<void> {
-    return this.#run(() => this.#level.put(key, value, options));
+    return this.#write(() => this.#level.put(key, value, options), options);
   }
 
   batch(): Batch {
@@ -105,13 +106,20 @@ export class Db {
         operations.del(key);
         return batch;
       },
-      write: (options = {}) => this.#run(() => operations.write(options)),
+      write: (options = {}) => this.#write(() => operations.write(options), options),
     };
     return batch;
   }
 
   close(): Promise<void> {
     return this.#run(() => this.#level.close());
+  }
+
+  /** On macOS the `fsync` of LevelDB leaves data in the cache of the drive. That of Node empties the whole cache. */
+  #write(write: () => Promise<void>, { sync }: WriteOptions): Promise<void> {
+    return this.#run(
+      sync && process.platform === "darwin" ? () => write().then(() => syncDirectory(this.#dir)) : write,
+    );
   }
 
   async #run<T>(use: () => Promise<T>, errorOf = storageErrorOf): Promise<T> {
