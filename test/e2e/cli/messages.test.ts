@@ -1,8 +1,7 @@
 /**
  * What the command says: no secret, every warning, the ID of what broke off, and the real reason.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { placeOf } from "../../../cli/settings.js";
@@ -10,16 +9,12 @@ import { newToken } from "../../../cli/token.js";
 import { TestCluster } from "../harness.js";
 import { slct as run } from "./command.js";
 
-const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));
 let cluster: TestCluster;
 beforeAll(async () => void (cluster = await TestCluster.open(1)));
-afterAll(async () => {
-  await cluster.close();
-  rmSync(dir, { recursive: true });
-});
+afterAll(() => cluster.close());
 
 const slct = (line: string, input?: string | Uint8Array) =>
-  run(cluster.member("n1").api, line.split(" "), input, { XDG_CONFIG_HOME: dir });
+  run(cluster.member("n1").api, line.split(" "), input, { XDG_CONFIG_HOME: cluster.dir });
 const { Token, Line } = newToken("ci", { admin: true });
 
 test.each(["status --token-file TOKEN", "status --token=TOKEN", "context set a -e a:1 --token-file TOKEN"])(
@@ -32,7 +27,7 @@ test.each(["status --token-file TOKEN", "status --token=TOKEN", "context set a -
 );
 
 test("a token file may have both lines of `slct token new`; a missing one is called missing", () => {
-  const chosen = { endpoints: "a:1", tokenFile: join(dir, "ci.token") };
+  const chosen = { endpoints: "a:1", tokenFile: join(cluster.dir, "ci.token") };
   expect(() => placeOf(chosen, {})).toThrow(/ci.token cannot be read: ENOENT/);
   writeFileSync(chosen.tokenFile, `${Token}\r\n${Line}\r\n`);
   expect(placeOf(chosen, {}).token).toBe(Token);
@@ -40,7 +35,7 @@ test("a token file may have both lines of `slct token new`; a missing one is cal
 
 test("context set keeps what is not given, and says what it does not store", async () => {
   const stored = () =>
-    (JSON.parse(readFileSync(join(dir, "slct/contexts.json"), "utf8")) as { contexts: object }).contexts;
+    (JSON.parse(readFileSync(join(cluster.dir, "slct/contexts.json"), "utf8")) as { contexts: object }).contexts;
   await slct("context set prod -e a:1 --token-file /old");
   expect((await slct("context set prod -e b:1 --namespace shop")).err).toContain("does not store --namespace");
   expect(stored()).toEqual({ prod: { endpoints: ["http://b:1"], tokenFile: "/old" } });
