@@ -17,6 +17,7 @@ import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
 import { sizeText } from "./text.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 
 type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
 
@@ -64,7 +65,7 @@ export async function check(out: Output, argv: readonly string[], settings?: str
     try {
       return { Check, Result: "ok", Detail: await run() };
     } catch (error) {
-      return { Check, Result: error instanceof Warning ? "warning" : "failed", Detail: (error as Error).message };
+      return { Check, Result: error instanceof Warning ? "warning" : "failed", Detail: hideSecrets((error as Error).message) };
     }
   });
   const findings = await Promise.all(running);

@@ -7,6 +7,7 @@ import { createSecureContext } from "node:tls";
 import { parseTokens, type Token } from "../api/access/tokens.js";
 import type { Certificate } from "../api/http.js";
 import { parsePeerKeys, type PeerKey } from "../cluster/peers/keys.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 
 export interface Reading<T> {
   readonly value: T;
@@ -21,12 +22,11 @@ export type Reader<T> = (texts: readonly string[], nowMs: number) => Reading<T>;
 
 export function readTokens([text = ""]: readonly string[]): Reading<readonly Token[]> {
   // The file may have a token in place of its hash.
-  const hidden = (message: string) => message.replace(/slct_[\w-]{20,}/g, "slct_…");
   const problems: string[] = [];
   try {
-    return { value: parseTokens(text, (slip) => problems.push(hidden(slip))), problems };
+    return { value: parseTokens(text, (slip) => problems.push(hideSecrets(slip))), problems };
   } catch (error) {
-    throw new Error(hidden((error as Error).message));
+    throw new Error(hideSecrets((error as Error).message));
   }
 }
 

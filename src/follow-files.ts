@@ -66,7 +66,8 @@ export class FollowedFiles {
       const texts = files.map((file) => readFileSync(file, "utf8"));
       return { texts, reading: reader(texts, Date.now()) };
     } catch (error) {
-      throw new StartError(`--${flag} ${files[0]}: ${(error as Error).message}`);
+      // A peer key may have been given in place of its file.
+      throw new StartError(`--${flag} ${files[0]}: ${(error as Error).message}`.replace(/(?<![/\\])\b[0-9a-f]{64,}/gi, "…"));
     }
   }
 

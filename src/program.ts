@@ -28,6 +28,7 @@ import { openLog, stopOn } from "./process.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { parseSettings } from "./settings-file.js";
 import { closeServer, drain, shutDown, type Listener } from "./shutdown.js";
+import { hideSecrets } from "../sdk/client/secrets.js";
 
 const exitConfig = 78;
 
@@ -44,7 +45,7 @@ function takeSettings(): void {
   try {
     Object.assign(process.env, parseSettings(readFileSync(file, "utf8")).variables);
   } catch (error) {
-    process.stderr.write(`--settings ${file}: ${(error as Error).message}\n`);
+    process.stderr.write(hideSecrets(`--settings ${file}: ${(error as Error).message}\n`));
     process.exit(exitConfig);
   }
 }
@@ -57,7 +58,7 @@ function readConfig(): Config {
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     const help = argv.length === 0 ? "\nTo try slct: slct dev. All commands: slct --help\n" : "";
-    process.stderr.write(`${error.message}\n${help}`);
+    process.stderr.write(`${hideSecrets(error.message)}\n${help}`);
     process.exit(exitConfig);
   }
 }
@@ -148,7 +149,7 @@ else {
   for (const warning of config.warnings) logger.warn({ event: "configuration" }, warning);
   await run(config, logger, onFatal).catch((error: unknown) => {
     if (!(error instanceof StartError)) return onFatal(error);
-    logger.fatal({ event: "configuration" }, error.message);
+    logger.fatal({ event: "configuration" }, hideSecrets(error.message));
     process.exit(exitConfig);
   });
 }

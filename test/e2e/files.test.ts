@@ -75,3 +75,16 @@ test("a bad file keeps the last good one, and it and different tokens are alarms
   await alarms("bad_file | ");
   expect(second.node.printed.err).toContain("SIGHUP is not needed");
 });
+
+test.for([
+  ["--token", admin.Token],
+  ["--settings", admin.Token],
+  ["--tokens-file", admin.Token],
+  ["--peer-key-file", "ab".repeat(32)],
+])("a node does not print a secret that is given to %s", async ([flag = "", secret = ""]) => {
+  const own = ["--id", "n1", "--cluster-id", "c", "--data-dir", join(tmpdir(), "slct-unused"), "--callback-slots", "0"];
+  const { code, err } = await slct("", ["serve", ...own, flag, secret]);
+  expect(code).toBe(78);
+  expect(err).toContain(flag);
+  expect(err).not.toContain(secret.slice(-20));
+});
