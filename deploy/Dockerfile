@@ -16,7 +16,8 @@ ENV SLCT_DATA_DIR=/var/lib/slct SLCT_HOST=0.0.0.0
 VOLUME /var/lib/slct
 EXPOSE 8081 7001
 # It does not ask /readyz: a node without a leader needs the other nodes, not a restart.
+# It follows the node's variables, also to HTTPS. It sends no secret, so it does not verify the certificate.
 HEALTHCHECK --interval=10s --start-period=60s \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.SLCT_PORT ?? 8081}/healthz`).then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "const { SLCT_TLS_CERT, SLCT_HOST = '127.0.0.1', SLCT_PORT = 8081 } = process.env; require(SLCT_TLS_CERT ? 'https' : 'http').get({ host: SLCT_HOST.replace(/[[\\]]/g, ''), port: SLCT_PORT, path: '/healthz', rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1))"]
 ENTRYPOINT ["slct"]
 CMD ["serve"]

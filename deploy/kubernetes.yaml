@@ -59,10 +59,13 @@ spec:
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports: [{ name: api, containerPort: 8081 }, { name: peer, containerPort: 7001 }]
+          # For nodes with HTTPS, write "scheme: HTTPS" in all three probes. The kubelet does not verify the certificate.
           # After a crash the start may have to check all records.
-          startupProbe: { httpGet: { path: /healthz, port: api }, periodSeconds: 2, failureThreshold: 900 }
-          livenessProbe: { httpGet: { path: /healthz, port: api }, timeoutSeconds: 5, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /readyz, port: api }, timeoutSeconds: 2, periodSeconds: 2 }
+          startupProbe:
+            { httpGet: { path: /healthz, port: api, scheme: HTTP }, periodSeconds: 2, failureThreshold: 900 }
+          livenessProbe:
+            { httpGet: { path: /healthz, port: api, scheme: HTTP }, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: api, scheme: HTTP }, timeoutSeconds: 2, periodSeconds: 2 }
           # There is no CPU limit: a throttled leader misses its heartbeats.
           resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
           securityContext:

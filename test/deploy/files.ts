@@ -14,6 +14,14 @@ export const run = promisify(execFile);
 export const deployFile = (name: string) => join(projectDir, "deploy", name);
 export const shipped = (name: string) => readFileSync(deployFile(name), "utf8");
 
+/** A file after the changes that its comments ask for when the nodes speak HTTPS. */
+export function withHttps(name: string, caFile: string): string {
+  return shipped(name)
+    .replace(/^( +)#https /gm, "$1")
+    .replaceAll("proxy_pass http:", "proxy_pass https:")
+    .replaceAll("/etc/slct/ca.pem", caFile);
+}
+
 /** An empty folder until the end of the test. */
 export function scratch(): string {
   const dir = mkdtempSync(join(tmpdir(), "slct-deploy-"));

@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shipped } from "../../deploy/files.js";
+import { shipped, withHttps } from "../../deploy/files.js";
 import { waitFor } from "../harness.js";
 
 export const proxies = ["nginx", "haproxy"] as const;
@@ -24,6 +24,8 @@ interface Front {
   readonly port: number;
   /** host:port of each node. */
   readonly nodes: readonly string[];
+  /** The nodes speak HTTPS, with certificates of the authority in this file. */
+  readonly caFile?: string;
 }
 
 export async function startProxy(name: ProxyName, front: Front): Promise<Proxy> {
@@ -54,8 +56,8 @@ export async function startProxy(name: ProxyName, front: Front): Promise<Proxy> 
 }
 
 /** A file of deploy/ with the addresses of this test. In a cluster of one, that node stands for all three. */
-function adapted(file: string, { port, nodes }: Front): string {
-  return shipped(file)
+function adapted(file: string, { port, nodes, caFile }: Front): string {
+  return (caFile === undefined ? shipped(file) : withHttps(file, caFile))
     .replace(/:?8080/, `127.0.0.1:${port}`)
     .replace(/10\.0\.0\.(\d):8081/g, (_, n: string) => nodes[(Number(n) - 1) % nodes.length] ?? "");
 }
