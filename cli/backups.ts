@@ -6,43 +6,69 @@ import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "../cluster/disk/directory.js";
 import { checkUnused, inspectArchive, restoreNode, type Inspected } from "../cluster/snapshots/restore.js";
+import { rescue } from "../cluster/rescue.js";
 import { SlctError } from "../sdk/client.js";
 import { randomHex } from "../sdk/client/request.js";
 import { ConfigError, parseConfig } from "../src/config.js";
 import { variableOf } from "../src/options.js";
 import { Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
+import type { Output } from "./output.js";
 import type { Shell } from "./shell.js";
 
 const downloadsMax = 3;
 /** A node writes its records to its disk before it answers. */
 const firstByteMs = 60_000;
+const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 
 export async function backUp(shell: Shell, file: string, stale?: boolean): Promise<void> {
+  const { archive, summary } = await save(file, (partial) => download(shell, partial, stale));
+  await shell.out.done(summary, file, described(archive));
+  if (stale) process.stderr.write(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
+}
+
+/** `slct backup --data-dir`: needs no running node. */
+export async function backUpDirectory(out: Output, file: string, dataDir: string): Promise<void> {
+  const { archive, summary, made } = await save(file, (partial) => rescue({ dataDir, file: partial }));
+  const { nodeId, term, index, unconfirmed } = made;
+  await out.done({ ...summary, Term: term, Unconfirmed: unconfirmed }, file, described(archive));
+  const lines = [
+    `The log of ${nodeId} ends at term ${term}, index ${index}. Of several survivors, take the highest term, then index.`,
+    `Warning: writes that ${nodeId} had not received are lost, and unacknowledged writes may appear ` +
+      `(${unconfirmed} entries were not known to be committed).`,
+    `Next, with a new cluster ID: slct restore --from ${file}`,
+  ];
+  process.stderr.write(`${lines.join("\n")}\n`);
+}
+
+/** Replaces `file` only by an archive that is complete and valid. */
+async function save<T>(file: string, write: (partial: string) => Promise<T>) {
   if (file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false)
     throw new UsageError(`${file} is not a file`, "For example: slct backup prod.slctarc");
   const partial = `${file}.${randomHex(4)}.partial`;
   try {
-    await download(shell, partial, stale);
+    const made = await write(partial);
     const archive = { ...(await inspectArchive(partial)), file };
     await rename(partial, file);
     await syncDirectory(dirname(file));
-    const summary = { File: file, Index: archive.header.index, Records: archive.trailer.records };
-    await shell.out.done(summary, file, described(archive));
+    return { made, archive, summary: { File: file, Index: archive.header.index, Records: archive.trailer.records } };
   } finally {
     await rm(partial, { force: true });
   }
 }
 
 async function download({ client, requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
-  await client.health({ signal });
+  const { Nodes } = await client.cluster({ signal });
+  if (!stale && !Nodes.some(({ Role, Reachable }) => Role === "leader" && Reachable))
+    process.stderr.write(`Waiting for a leader. --stale needs none. ${rescueHint}\n`);
   const call = { path: "/cluster/backup", query: stale ? { consistency: "stale" } : {}, timeoutMs: firstByteMs };
   for (let tries = 0; tries < downloadsMax; tries++) {
     try {
       const { body } = await requester.transport.open({ method: "GET", ...call, signal });
       return await writeFile(file, body ?? "", { mode: 0o600, flush: true });
     } catch (error) {
-      if (error instanceof SlctError && error.code === "no_leader") throw new Unfinished(error, "Or add --stale.");
+      if (error instanceof SlctError && error.code === "no_leader")
+        throw new Unfinished(error, `Or add --stale. ${rescueHint}`);
       // `fetch` reports a broken connection as a TypeError.
       if (!(error instanceof TypeError)) throw error;
     }
@@ -56,6 +82,8 @@ interface Restore extends Partial<Record<"settings" | "dataDir" | "id" | "cluste
 }
 
 export async function restore({ from, check, settings, ...flags }: Restore): Promise<void> {
+  if (statSync(from, { throwIfNoEntry: false })?.isDirectory())
+    throw new UsageError(`${from} is a directory`, `Make a backup from it first: slct backup --data-dir ${from} FILE`);
   if (check) return void process.stdout.write(`${described(await inspectArchive(from))}\n`);
   const env = settings === undefined ? {} : readSettings(settings);
   for (const [name, value] of Object.entries(flags)) env[variableOf(name)] = value;
@@ -67,6 +95,8 @@ export async function restore({ from, check, settings, ...flags }: Restore): Pro
   process.stdout.write(`${described(archive)}\n`);
   await restoreNode(archive, node);
   process.stdout.write(`${node.dataDir}: node ${node.id} of cluster ${node.clusterId}\n`);
+  if (process.geteuid?.() === 0 && statSync(node.dataDir).uid === 0)
+    process.stderr.write(`root owns the files. If the node runs as another user: chown -R USER: ${node.dataDir}\n`);
 }
 
 /** Describes the archive in one line for the user. */

@@ -33,6 +33,7 @@ slct member add n4=10.0.0.4 && slct wait --healthy
 slct member move n3=10.0.0.9:7001=http://10.0.0.9:8081
 slct lead n2 && slct member rm n1
 slct backup prod.slctarc
+slct backup --data-dir /var/lib/slct rescued.slctarc
 slct restore --from prod.slctarc --settings /etc/slct/slct.env
 slct bench --duration 30s --pairs 64
 slct check --settings /etc/slct/slct.env

@@ -43,15 +43,25 @@ export function init(hosts: readonly string[], { out, clusterId, join: other }: 
   const endpoints = machines.map(({ api }) => api).join(",");
   const context = `slct context set prod --endpoints ${endpoints} --token-file ${quoted(join(out, "admin.token"))}`;
   return [
+    ...(other ? [copiedText(other)] : []),
     ...machines.map(({ id, api }) => `Copy the files of ${join(out, id)} to /etc/slct/ on ${new URL(api).hostname}.`),
     "Test them there, and start the node:\n  slct check --settings /etc/slct/slct.env",
     `Then, here:\n  ${other ? `slct member add ${quoted(members)}` : context}\n  slct wait --healthy\n`,
   ].join("\n");
 }
 
+/** The folder may be older than the files on the nodes, and an old tokens file revives the tokens that were removed. */
+function copiedText(folder: string): string {
+  return (
+    `The settings, peer-keys and tokens are copies of those in ${folder}. If you have changed them on the nodes since,\n` +
+    "take the files from /etc/slct/ of a running node instead: a token that you removed there would be valid again."
+  );
+}
+
 function newCluster(id = `slct-${randomBytes(4).toString("hex")}`): Variables {
   return {
     SLCT_CLUSTER_ID: id,
+    SLCT_FOUNDING: "all",
     SLCT_DATA_DIR: "/var/lib/slct",
     SLCT_TOKENS_FILE: "/etc/slct/tokens",
     SLCT_PEER_KEY_FILE: "/etc/slct/peer-keys",

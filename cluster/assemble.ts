@@ -17,6 +17,7 @@ import { raftLimits, type NodeConfig, type RaftLimits } from "./config.js";
 import type { EventsFile } from "./disk/events-file.js";
 import type { Identity } from "./disk/identity.js";
 import type { Instances } from "./disk/instances.js";
+import { Refusals } from "./disk/refusals.js";
 import type { Environment } from "./environment.js";
 import { Health, type Upkeep } from "./health/health.js";
 import type { Host } from "./host.js";
@@ -57,6 +58,10 @@ export interface NodeHooks {
 export interface Opened {
   readonly identity: Identity;
   readonly instances: Instances;
+  /** Absent: they are kept in memory. */
+  readonly refusals?: Refusals;
+  /** Stores `Identity.seed`; absent: nothing is on a disk. */
+  readonly keepSeed?: (seed: string) => void;
   readonly log: LogStore;
   readonly store: Store & { readonly congested: boolean };
   readonly machine: Machine;
@@ -138,11 +143,10 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
   const members = new Members({
     host,
     config,
-    identity,
-    instances: opened.instances,
+    ...{ identity, log, store, instances: opened.instances, refusals: opened.refusals ?? new Refusals() },
+    keepSeed: opened.keepSeed,
     version: hooks.version,
     raft,
-    store,
     health,
     timers: requests.timers,
     snapshots,

@@ -12,6 +12,8 @@ export interface NodeConfig {
   readonly members: readonly Address[];
   /** At the first start: this node joins a cluster that exists. */
   readonly join: boolean;
+  /** How many of `members` must meet to found the cluster (members/founding.ts). Default: a majority. */
+  readonly founding?: "majority" | "all";
   /** `host:port` on which this node listens for the others, if they dial another address. */
   readonly peerListen?: string | undefined;
   /** The keys that the nodes of this cluster share (peers/keys.ts). Absent: the links between them are not encrypted. */

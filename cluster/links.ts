@@ -36,14 +36,21 @@ export const closedLinks: Omit<Peers, "close"> = {
   },
 };
 
+/**
+ * Lasting refusals. `removed`: the ID was removed from the cluster. `instance`: it belongs to another data directory.
+ * `other data`: the refusing node has the data of another cluster of the same name.
+ */
+export const bans = ["removed", "instance", "other data"] as const;
+export type Ban = (typeof bans)[number];
+
 export interface PeersHandler {
   onFrame(from: NodeId, frame: Frame): void;
   /** The link to `to` was established, perhaps again: frames sent before may be lost. */
   onLink(to: NodeId): void;
   /** The address of `node` refuses connections: its process does not run. */
   onStopped(node: NodeId): void;
-  /** `by` refuses this node for good: its id was removed, or belongs to another data directory. */
-  onBanned(by: NodeId, ban: "removed" | "instance"): void;
+  /** `by` refuses this node, and another attempt will not help. */
+  onBanned(by: NodeId, ban: Ban): void;
   /** `by` asks for the stream at `path`; undefined: there is none. */
   onPull(by: NodeId, path: string): AsyncIterable<Uint8Array> | undefined;
 }
@@ -102,7 +109,7 @@ export type Restriction = (typeof restrictions)[number];
  * any.
  */
 export interface ClusterMark {
-  /** Hash of the IDs of the nodes that founded the cluster. Unknown to a node that joined later. */
+  /** Hash of the IDs of the nodes that founded the cluster, and of their backup if they were restored. Unknown to a node that joined later. */
   readonly founders: string;
   /** Hash of the random seed that the first leader wrote into the log. */
   readonly seed: string;

@@ -15,7 +15,7 @@ import { Driver, type AppliedEntry, type DriverHost } from "./driver.js";
 import { systemEnvironment, type Cancel, type Environment } from "./environment.js";
 import type { Health } from "./health/health.js";
 import type { Host } from "./host.js";
-import { closedLinks, type Frame, type PeersHandler } from "./links.js";
+import { closedLinks, type Ban, type Frame, type PeersHandler } from "./links.js";
 import type { Members } from "./members/members.js";
 import type { Metrics } from "./metrics.js";
 import type { Committed } from "./node.js";
@@ -26,8 +26,6 @@ import type { Snapshots } from "./snapshots/snapshots.js";
 
 /** How often the log is cut below what the store has flushed. */
 const compactMs = 2000;
-/** A node that is no member here takes part in consensus and answers; nothing else that it says counts. */
-const guestKinds: ReadonlySet<Frame["kind"]> = new Set(["raft", "snapshot", "told"]);
 
 export class Replica implements RoomsHost, DriverHost, PeersHandler {
   readonly id: NodeId;
@@ -179,7 +177,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
   // ---------------------------------------------------------------------------------------------- what other members send
 
   onFrame(from: NodeId, frame: Frame): void {
-    if (!guestKinds.has(frame.kind) && this.members.find(from) === undefined) return;
+    if (!this.members.heeds(from, frame)) return;
     switch (frame.kind) {
       case "raft":
         this.raft.step(frame.message);
@@ -212,7 +210,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.wake();
   }
 
-  onBanned(by: NodeId, ban: "removed" | "instance"): void {
+  onBanned(by: NodeId, ban: Ban): void {
     this.members.onBanned(by, ban);
   }
 
@@ -286,7 +284,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
 
   #tick(): void {
     this.health.tick();
-    this.raft.tick();
+    if (!this.members.founding.waits()) this.raft.tick();
     this.requests.intake.release();
     this.members.observe();
     this.requests.sweep();

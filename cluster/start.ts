@@ -10,8 +10,10 @@ import { Machine } from "../src/select/machine.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
 import type { NodeConfig } from "./config.js";
 import { EventsFile } from "./disk/events-file.js";
-import { correctAddresses, findIdentity, openIdentity } from "./disk/identity.js";
-import { Instances } from "./disk/instances.js";
+import { correctAddresses, findIdentity, keepSeed, openIdentity } from "./disk/identity.js";
+import { Instances, strangerText } from "./disk/instances.js";
+import { foreignOwnerText } from "./disk/owner.js";
+import { Refusals } from "./disk/refusals.js";
 import { spaceOf } from "./health/disk-space.js";
 import { SegmentLog } from "./log/segment-log.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";
@@ -51,6 +53,15 @@ export async function openNode(
   hooks: NodeHooks,
   openLinks: OpenLinks = openPeers,
 ): Promise<Replica> {
+  try {
+    return await openReplica(config, hooks, openLinks);
+  } catch (error) {
+    const text = error instanceof StartError ? undefined : foreignOwnerText(config.dataDir);
+    throw text === undefined ? error : new StartError(text, { cause: error });
+  }
+}
+
+async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: OpenLinks): Promise<Replica> {
   const { id, clusterId, dataDir, overlayBytesMax } = config;
   const known = findIdentity(dataDir, clusterId, id);
   const log = await SegmentLog.open({
@@ -66,6 +77,8 @@ export async function openNode(
     invariant(known !== undefined || log.lastIndex() === 0, `${dataDir} has a log, but its identity.json is missing`);
     let identity = openIdentity(dataDir, clusterId, id, config.join ? [] : config.members);
     const instances = new Instances(dataDir);
+    const refusals = new Refusals(dataDir);
+    checkRefusals(id, refusals);
     const onError = (error: unknown) => {
       reportDamage(dataDir, error);
       hooks.onFatal(error);
@@ -93,14 +106,21 @@ export async function openNode(
     };
     const { needsSnapshot } = found;
     const events = new EventsFile(dataDir);
-    const opened = { identity, instances, log, store, machine, upkeep, snapshots, events, needsSnapshot };
-    const replica = new Replica(config, hooks, opened);
+    const opened = { identity, instances, refusals, log, store, machine, upkeep, snapshots, events, needsSnapshot };
+    const replica = new Replica(config, hooks, { ...opened, keepSeed: (seed) => keepSeed(dataDir, identity, seed) });
     await replica.start(openLinks);
     return replica;
   } catch (error) {
     await Promise.allSettled([store?.close(), log.close()]);
     throw error;
   }
+}
+
+/** @throws StartError when a member has refused this directory for good, also if that member is away now */
+function checkRefusals(id: string, refusals: Refusals): void {
+  if (refusals.by("removed").length > 0) throw new StartError(removedText(id));
+  const [by] = refusals.by("instance");
+  if (by !== undefined) throw new StartError(`${strangerText(id, by)}. This refusal is stored in ${refusals.file}`);
 }
 
 /** @throws StartError when `--members` describes another cluster than the directory */

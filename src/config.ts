@@ -171,6 +171,7 @@ function assemble(values: Values, areCallbacksCounted: boolean): Config {
         "proposalsMax",
         "proposalBytesMax",
         "join",
+        "founding",
         "waitsMax",
         "logSegmentBytes",
         "logTailBytes",

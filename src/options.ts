@@ -41,6 +41,11 @@ export const options = {
       "for the first start: all members of the new cluster, including this one (ID, address for the other nodes, base URL of the API). Empty: a cluster of one. Before others can join it, restart it with its own addresses here. Later the cluster stores its members itself",
   }),
   join: flag("for the first start: the cluster runs already, and this node is or will be added to it"),
+  founding: choice(["majority", "all"], {
+    default: "majority",
+    about:
+      "how many of `--members` must meet to found the cluster. With `all`, which `slct init` sets, nodes that lost their disks cannot found an empty cluster while one with the data is away",
+  }),
   clusterVersionMax: integer("version", {
     default: newestVersion,
     min: 1,

@@ -12,6 +12,8 @@ const abilities: Readonly<Record<string, () => boolean>> = {
   unshare: canMountSmallDisk,
   /** To mount a file system that this process sees. */
   mount: () => process.getuid?.() === 0 && canMountSmallDisk(),
+  /** To give files to another user, and to run a process as that user. */
+  root: () => process.getuid?.() === 0,
   /** A second file system, to which no hard links lead. */
   "/dev/shm": () => existsSync("/dev/shm") && statSync("/dev/shm").dev !== statSync(tmpdir()).dev,
 };

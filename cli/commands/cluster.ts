@@ -8,7 +8,7 @@ import { machineOf, time, whole } from "../arguments.js";
 import { bench } from "../bench.js";
 import { isPassing, Unfinished } from "../errors.js";
 import { confirm } from "../input.js";
-import { act, show, type Shell } from "../shell.js";
+import { act, outputOf, show, type Shell } from "../shell.js";
 import { problemsOf, statusText } from "../status.js";
 
 /** The time for a change of the members or the leader. It may have to wait for an election. */
@@ -41,7 +41,12 @@ export function addCluster(program: Command): void {
     .command("backup <file>")
     .description("save all records. The file appears only when it is complete and checked")
     .option("--stale", "take what one node has, also without a leader")
-    .action(act(async (shell, file, { stale }) => (await import("../backups.js")).backUp(shell, file, stale)));
+    .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
+    .action(async (file, { stale, dataDir }, command) => {
+      const { backUp, backUpDirectory } = await import("../backups.js");
+      if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
+      return act<[unknown]>((shell) => backUp(shell, file, stale))(command);
+    });
   program
     .command("bench")
     .description("measure how fast the cluster passes values from senders to receivers")

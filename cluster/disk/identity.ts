@@ -8,7 +8,9 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { readIfThere, replaceFile } from "./directory.js";
-import type { Address } from "../../raft/types.js";
+import type { Address, Index } from "../../raft/types.js";
+
+export const identityName = "identity.json";
 
 export interface Identity {
   readonly clusterId: string;
@@ -19,6 +21,15 @@ export interface Identity {
   readonly epoch: number;
   /** The voters that the cluster was founded with, fixed at the first start. Empty in a node that joined later. */
   readonly members: readonly Address[];
+  /** The directory was made from this backup, and its log ended at `index` then. Release 0.2.0 did not write it. */
+  readonly restored?: { readonly backup: string; readonly index: Index };
+  /** Hash of the cluster's seed, once this node has applied it. After a crash the records may lack it. */
+  readonly seed?: string;
+}
+
+/** The identity of `dir`, whichever node it belongs to; undefined if it is new. @throws Error when it is damaged */
+export function readIdentity(dir: string): Identity | undefined {
+  return read(fileOf(dir));
 }
 
 /**
@@ -26,7 +37,7 @@ export interface Identity {
  * @throws Error when it belongs to another node or cluster, or its identity file is damaged
  */
 export function findIdentity(dir: string, clusterId: string, nodeId: string): Identity | undefined {
-  const found = read(fileOf(dir));
+  const found = readIdentity(dir);
   if (found !== undefined && (found.clusterId !== clusterId || found.nodeId !== nodeId)) {
     throw new Error(
       `${dir} belongs to node ${found.nodeId} of cluster ${found.clusterId}, not to node ${nodeId} of cluster ${clusterId}: ` +
@@ -38,13 +49,26 @@ export function findIdentity(dir: string, clusterId: string, nodeId: string): Id
 
 /**
  * Counts one more start of the node in `dir`, which is created with mode 0700 if it is new.
- * @param members the founding members; ignored unless the directory is new
+ * @param members the founding members; ignored, like `restored`, unless the directory is new
  * @throws Error as {@link findIdentity}
  */
-export function openIdentity(dir: string, clusterId: string, nodeId: string, members: readonly Address[]): Identity {
+export function openIdentity(
+  dir: string,
+  clusterId: string,
+  nodeId: string,
+  members: readonly Address[],
+  restored?: Identity["restored"],
+): Identity {
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const found = findIdentity(dir, clusterId, nodeId);
-  const before = found ?? { clusterId, nodeId, instance: randomUUID(), epoch: 0, members };
+  const before = found ?? {
+    clusterId,
+    nodeId,
+    instance: randomUUID(),
+    epoch: 0,
+    members,
+    ...(restored && { restored }),
+  };
   const identity = { ...before, epoch: before.epoch + 1 };
   replaceFile(fileOf(dir), JSON.stringify(identity));
   return identity;
@@ -59,8 +83,13 @@ export function correctAddresses(dir: string, identity: Identity, addresses: rea
   return corrected;
 }
 
+/** Stores {@link Identity.seed}, durably. */
+export function keepSeed(dir: string, identity: Identity, seed: string): void {
+  replaceFile(fileOf(dir), JSON.stringify({ ...identity, seed }));
+}
+
 function fileOf(dir: string): string {
-  return join(dir, "identity.json");
+  return join(dir, identityName);
 }
 
 function read(file: string): Identity | undefined {

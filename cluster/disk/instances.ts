@@ -145,7 +145,8 @@ export function setBackText(id: NodeId): string {
 export function strangerText(id: NodeId, by: NodeId): string {
   return (
     `node ${by} knows node ${id} with another data directory: this one was emptied, restored or copied, and has not what ` +
-    `${id} acknowledged. Start ${id} on its own directory, or remove it (DELETE /cluster/members/${id}) and join with an ` +
-    `empty directory under a new id`
+    `${id} acknowledged. Start ${id} on its own directory. If that is lost and the cluster has a leader, remove ${id} ` +
+    `(DELETE /cluster/members/${id}) and join with an empty directory under a new id. If most disks are lost, keep the ` +
+    `directory of ${by}, and rescue the cluster from it (slct backup --data-dir)`
   );
 }

@@ -31,6 +31,7 @@ export class Consistency {
   readonly #marks = new Map<NodeId, Map<Index, string>>();
   /** Replicas whose records differ from those here, and the latest index with different hashes. */
   readonly #different = new Map<NodeId, Index>();
+  #conflicts: readonly string[] = [];
   #latest: StateMark | undefined;
   #period: number;
   #seenIndex = -1;
@@ -112,6 +113,13 @@ export class Consistency {
     this.#judge();
   }
 
+  /** Members whose data cannot be compared at all, because it is that of another cluster: one text for each. */
+  onConflicts(conflicts: readonly string[]): void {
+    if (conflicts.length === 0 && this.#conflicts.length === 0) return;
+    this.#conflicts = conflicts;
+    this.#judge();
+  }
+
   #compared(other: NodeId, index: Index, isEqual: boolean): void {
     if (!isEqual) this.#different.set(other, index);
     else if (index >= (this.#different.get(other) ?? 0)) this.#different.delete(other);
@@ -122,8 +130,10 @@ export class Consistency {
     const members = others();
     for (const id of this.#different.keys()) if (!members.includes(id)) this.#different.delete(id);
     const found = [...this.#different].map(([id, index]) => `those of ${id} at index ${index}`);
-    if (found.length === 0) alarms.clear("state_mismatch");
-    else alarms.raise("state_mismatch", `the records of ${self} are not ${found.join(", nor ")}`);
+    const texts = [...this.#conflicts];
+    if (found.length > 0) texts.push(`the records of ${self} are not ${found.join(", nor ")}`);
+    if (texts.length === 0) alarms.clear("state_mismatch");
+    else alarms.raise("state_mismatch", texts.join("; "));
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * What makes a cluster more than its name, which people may give to two clusters. Nothing is stored for it: both parts follow from what
- * every node has had since 0.1.0.
+ * What makes a cluster more than its name, which people may give to two clusters. Both parts follow from the identity and the
+ * records of a node. In a restored cluster both depend on the backup, so nodes of different backups refuse each other.
  */
 import { createHash } from "node:crypto";
 import { keys } from "../../src/select/keys.js";
@@ -9,10 +9,16 @@ import type { Identity } from "../disk/identity.js";
 import type { ClusterMark } from "../links.js";
 import type { Store } from "../storage.js";
 
-export function markOf({ members }: Pick<Identity, "members">, store: Pick<Store, "get">): ClusterMark {
-  const ids = members.map(({ id }) => id).sort();
+export function markOf(identity: Identity, store: Pick<Store, "get">): ClusterMark {
+  const ids = identity.members.map(({ id }) => id).sort();
+  const founders = ids.length === 0 ? "" : hash(JSON.stringify(ids) + (identity.restored?.backup ?? ""));
+  return { founders, seed: identity.seed ?? seedOf(store) };
+}
+
+/** Hash of the seed in the records; empty if they have none yet. */
+export function seedOf(store: Pick<Store, "get">): string {
   const seed = (store.get(keys.meta) as Meta | undefined)?.seed;
-  return { founders: ids.length === 0 ? "" : hash(JSON.stringify(ids)), seed: seed === undefined ? "" : hash(seed) };
+  return seed === undefined ? "" : hash(seed);
 }
 
 function hash(content: string | Uint8Array): string {

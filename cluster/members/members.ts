@@ -15,18 +15,21 @@ import type { Address, Configuration, Index, Member, NodeId, Term } from "../../
 import type { NodeConfig } from "../config.js";
 import type { Identity } from "../disk/identity.js";
 import { setBackText, strangerText, type Instances } from "../disk/instances.js";
+import type { Refusals } from "../disk/refusals.js";
 import type { Health } from "../health/health.js";
 import type { Host } from "../host.js";
-import type { ClusterMark, NodeStatus, Peers, Versions } from "../links.js";
+import type { Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
 import type { ClusterStatus } from "../node.js";
 import type { Timers } from "../requests/timers.js";
-import type { Store } from "../storage.js";
+import type { LogStore, Store } from "../storage.js";
 import { CatchUp } from "./catch-up.js";
-import { markOf } from "./cluster-mark.js";
+import { markOf, seedOf } from "./cluster-mark.js";
 import { MemberChanges } from "./changes.js";
 import { firstConfiguration, readConfiguration } from "./configuration.js";
+import { Founding } from "./founding.js";
 import { LeaderDuties } from "./leader-duties.js";
 import { LeadershipWatch } from "./leadership.js";
+import { OtherData } from "./other-data.js";
 import { hasAddress } from "./start-check.js";
 import { StatusBoard, type OwnStatus } from "./status-board.js";
 
@@ -36,7 +39,10 @@ export interface MembersOptions {
   readonly version: string;
   readonly identity: Identity;
   readonly instances: Instances;
+  readonly refusals: Refusals;
+  readonly keepSeed: ((seed: string) => void) | undefined;
   readonly raft: Raft;
+  readonly log: Pick<LogStore, "lastIndex">;
   readonly store: Store;
   readonly health: Health;
   readonly timers: Timers;
@@ -49,6 +55,8 @@ export interface MembersOptions {
 
 /** Election timeouts of silence after which the requests that a node left waiting are dropped. */
 const forgetAfterTimeouts = 4;
+/** A node that is no member here takes part in consensus and answers; nothing else that it says counts. */
+const guestKinds: ReadonlySet<Frame["kind"]> = new Set(["snapshot", "told"]);
 
 export class Members {
   /** This node: where others reach it. */
@@ -58,11 +66,14 @@ export class Members {
   readonly board: StatusBoard;
   readonly duties: LeaderDuties;
   readonly catchUp: CatchUp;
+  readonly founding: Founding;
+  readonly #otherData: OtherData;
   readonly #options: MembersOptions;
   #applied: Configuration;
   /** What the links were last told; undefined: they have to be told again. */
   #followed: readonly [inForce: Configuration, applied: Configuration, version: number] | undefined;
   #isRemoved = false;
+  #isSeedKept = false;
 
   constructor(options: MembersOptions) {
     const { host, config, identity, instances, raft, store, health, timers, logger, metrics } = options;
@@ -73,6 +84,11 @@ export class Members {
     this.#options = options;
     this.#applied = readConfiguration(store) ?? firstConfiguration(identity.members);
     this.self = addressOf(config, this.#applied);
+    const isUp = (id: NodeId) => host.links.isUp(id);
+    const otherData = new OtherData({ ...options, members: () => this.all, isUp, time });
+    const hasConflict = () => otherData.conflicts.length > 0;
+    this.#otherData = otherData;
+    this.founding = new Founding({ ...options, needsAll: config.founding === "all", isUp, hasConflict });
     this.changes = new MemberChanges({
       self: config.id,
       raft,
@@ -101,8 +117,7 @@ export class Members {
       store,
       health,
       own: () => this.#ownStatus(),
-      send,
-      isUp: (id) => host.links.isUp(id),
+      ...{ instances, otherData, send, isUp },
       clock: () => time.wallMs(),
       time,
       onError: (error) => host.onFatal(error),
@@ -150,6 +165,12 @@ export class Members {
     return this.all.find((member) => member.id === id);
   }
 
+  /** Whether this node acts on the frame. */
+  heeds(from: NodeId, frame: Frame): boolean {
+    if (frame.kind === "raft") return !this.founding.isEarly(frame.message);
+    return guestKinds.has(frame.kind) || this.find(from) !== undefined;
+  }
+
   async status(): Promise<ClusterStatus> {
     const { config, raft } = this.#options;
     const nodes = await this.board.all();
@@ -176,6 +197,16 @@ export class Members {
   observe(): void {
     this.changes.observe();
     this.leadership.observe();
+    this.#options.health.consistency.onConflicts(this.#otherData.conflicts);
+    if (!this.#isSeedKept) this.#keepSeed();
+  }
+
+  /** Without its seed, a node that has crashed would pass for a new member of another cluster with the same founders. */
+  #keepSeed(): void {
+    const { identity, keepSeed } = this.#options;
+    const seed = identity.seed ?? seedOf(this.#options.store);
+    this.#isSeedKept = seed !== "";
+    if (this.#isSeedKept && identity.seed === undefined) keepSeed?.(seed);
   }
 
   /** An entry changed the members. */
@@ -210,8 +241,10 @@ export class Members {
     this.follow();
   }
 
-  /** `by` will never listen to this node: the node ends, and says what to do. */
-  onBanned(by: NodeId, ban: "removed" | "instance"): void {
+  /** `by` will never listen to this node. Unless they belong to two clusters, the node ends, and says what to do. */
+  onBanned(by: NodeId, ban: Ban): void {
+    if (ban === "other data") return this.#otherData.onAnswer(by);
+    this.#options.refusals.note(by, ban);
     if (ban === "removed") this.leave();
     else this.#options.host.onFatal(new Error(strangerText(this.self.id, by)));
   }

@@ -3,10 +3,12 @@
  */
 import type { Member, NodeId, Address } from "../../raft/types.js";
 import { systemTime, type Cancel, type Time } from "../environment.js";
+import type { Instances } from "../disk/instances.js";
 import type { Health } from "../health/health.js";
 import type { MemberStatus } from "../node.js";
 import type { Store } from "../storage.js";
 import type { Frame, NodeStatus, HealthStatus } from "../links.js";
+import type { OtherData } from "./other-data.js";
 
 /** The part of the status that comes from the node itself. */
 export type OwnStatus = Omit<NodeStatus, keyof HealthStatus | "dbBytes" | "atMs">;
@@ -18,6 +20,8 @@ export interface StatusOptions {
   readonly store: Pick<Store, "sizeBytes">;
   readonly health: Pick<Health, "status" | "onStatus" | "consistency">;
   readonly own: () => OwnStatus;
+  readonly instances: Pick<Instances, "get">;
+  readonly otherData: Pick<OtherData, "alarmOf" | "answers">;
   readonly send: (to: NodeId, frame: Frame) => void;
   /** Whether the link to it is up: so a node that dies is noticed at once. */
   readonly isUp: (id: NodeId) => boolean;
@@ -95,12 +99,14 @@ export class StatusBoard {
   async all(): Promise<MemberStatus[]> {
     const [stateHash] = await Promise.all([this.#options.health.consistency.hash(), this.#measure()]);
     const nowMs = this.#time.nowMs();
-    const { self, members, isUp } = this.#options;
+    const { self, members, isUp, instances, otherData } = this.#options;
     const all = this.#withSelf(members()).map((member): MemberStatus => {
       const { id, voter, peer } = member;
       if (id === self.id) return { ...this.#own(), stateHash, voter, peer, lagMs: 0, skewMs: 0, reachable: true };
+      const alarm = otherData.alarmOf(member);
+      if (alarm !== undefined) return { ...silent, ...member, alarms: [alarm], reachable: otherData.answers(id) };
       const heard = this.#heard.get(id);
-      if (heard === undefined) return { ...silent, ...member };
+      if (heard === undefined) return { ...silent, ...member, instance: instances.get(id) ?? "" };
       const lagMs = Math.round(nowMs - heard.receivedMs);
       return { ...heard.status, voter, peer, lagMs, skewMs: heard.skewMs, reachable: isUp(id) && lagMs < silentMs };
     });

@@ -11,7 +11,7 @@ import type { NodeId } from "../../raft/types.js";
 import { decodeFrame } from "./frame-decoder.js";
 import { FrameParser } from "./frame-parser.js";
 import { FrameError } from "./msgpack-reader.js";
-import type { Ban, ConnectionRule, Greeting } from "./connection-rule.js";
+import type { ConnectionRule, Greeting } from "./connection-rule.js";
 import {
   admitCaller,
   admitLink,
@@ -25,7 +25,7 @@ import {
 } from "./handshake.js";
 import { serve } from "./pull.js";
 import { guard, type PeerTls } from "./tls.js";
-import type { Frame } from "../links.js";
+import type { Ban, Frame } from "../links.js";
 import { snapshotPath } from "../links.js";
 
 export interface AcceptorOptions {

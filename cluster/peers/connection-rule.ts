@@ -8,7 +8,7 @@
  */
 import type { NodeId } from "../../raft/types.js";
 import type { Instances } from "../disk/instances.js";
-import type { ClusterMark, Versions } from "../links.js";
+import type { Ban, ClusterMark, Versions } from "../links.js";
 
 /** The fields that a node sends when it connects. A missing or unreadable field is an empty text or 0. */
 export interface Greeting {
@@ -28,14 +28,11 @@ export interface Greeting {
   readonly peer: string;
 }
 
-/** Permanent refusals: the ID was removed from the cluster, or belongs to another data directory. */
-export const bans = ["removed", "instance"] as const;
-export type Ban = (typeof bans)[number];
-
 export type Refusal =
   | Ban
   | "other cluster"
   | "other founders"
+  | "other instance"
   | "too old"
   | "other node"
   | "no name"
@@ -94,14 +91,17 @@ export class ConnectionRule {
   /** Why the sender of this greeting may not connect; undefined: it may. */
   refusalOf({ clusterId, mark, from, to, instance, epoch, peer, version }: Greeting): Refusal | undefined {
     if (clusterId !== this.#clusterId) return "other cluster";
-    if (!isSameCluster(mark, this.#mark())) return "other founders";
     if (to !== this.#self) return "other node";
+    const own = this.#mark();
+    if (!isSameCluster(mark, own)) return own.seed === "" ? "other founders" : "other data";
     if (from === "") return "no name";
     if (from === this.#self) return "itself";
     if (this.#removed.has(from)) return "removed";
     if (version < this.#inForce()) return "too old";
     if (instance === "") return "no instance";
-    if ((this.#instances.get(from) ?? instance) !== instance) return "instance";
+    // A node without data must not ban one with data: the directory that it met first may have been an empty one.
+    if ((this.#instances.get(from) ?? instance) !== instance)
+      return own.seed === "" && mark.seed !== "" ? "other instance" : "instance";
     if (!this.#members.has(from) && (peer === "" || this.#guests() >= guestsMax)) return "stranger";
     if (epoch === 0) return "no epoch";
     // An earlier run of a node must not speak for the later one.

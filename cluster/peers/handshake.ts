@@ -8,7 +8,8 @@ import type { IncomingHttpHeaders } from "node:http";
 import { crc32 } from "node:zlib";
 import type { NodeId } from "../../raft/types.js";
 import { instancePattern } from "../disk/instances.js";
-import { bans, type Ban, type ConnectionRule, type Greeting, type Refusal } from "./connection-rule.js";
+import { bans, type Ban } from "../links.js";
+import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.js";
 
 export const peerPath = "/peer";
 /** Name and version of the protocol after the upgrade. */
@@ -36,7 +37,9 @@ export interface Answer {
 /** The HTTP answer to each refusal. */
 const answers: Readonly<Record<Refusal, Answer>> = {
   "other cluster": { status: 412, reason: "another cluster" },
-  "other founders": { status: 412, reason: "another cluster of the same name" },
+  "other data": { status: 412, reason: "another cluster of the same name", ban: "other data" },
+  "other founders": { status: 412, reason: "another cluster of the same name, with other founders and no data yet" },
+  "other instance": { status: 412, reason: "this node has no data yet, and has met this id with another directory" },
   "other node": { status: 421, reason: "another node was meant" },
   "no name": { status: 400, reason: "slct-node is missing or damaged" },
   itself: { status: 403, reason: "this node does not speak with itself" },
@@ -135,8 +138,10 @@ export function reasonOf(headers: IncomingHttpHeaders): string {
   return typeof headers["slct-reason"] === "string" ? headers["slct-reason"] : "no reason given";
 }
 
-/** The reason if the refusal is permanent. */
+/** The reason if the refusal lasts. */
 export function banOf(headers: IncomingHttpHeaders): Ban | undefined {
+  // Nodes of release 0.2.0 send only the text of this one.
+  if (reasonOf(headers) === answers["other data"].reason) return "other data";
   return bans.find((one) => one === headers["slct-ban"]);
 }
 

@@ -8,7 +8,8 @@
 import { request } from "node:http";
 import type { Socket } from "node:net";
 import type { EncodedFrame } from "./frame-encoder.js";
-import type { Ban, Greeting } from "./connection-rule.js";
+import type { Ban } from "../links.js";
+import type { Greeting } from "./connection-rule.js";
 import { banOf, helloHeaders, peerPath, reasonOf, welcomedBy, type Host, type Lane } from "./handshake.js";
 import type { Dialer } from "./dialer.js";
 import { failureOf } from "./tls.js";
@@ -44,7 +45,7 @@ export interface LinkOptions {
   readonly onDown: (reason: string) => void;
   /** An attempt to open the link has failed. */
   readonly onFailed: (reason: string) => void;
-  /** The other node refuses this one permanently. */
+  /** The other node refuses this one, and another attempt will not help. */
   readonly onBanned: (ban: Ban) => void;
 }
 

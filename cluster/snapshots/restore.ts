@@ -5,7 +5,8 @@
  * All nodes of the new cluster are created from the same archive, cluster id and members, so they begin with the same
  * state: the records, a log that continues behind them, and one step from the old cluster to the new one. This step
  * removes the waiting requests of old clients, forgets the old members, and changes the seed of lock tokens, so that no
- * future lock of the old cluster is valid in the new one.
+ * future lock of the old cluster is valid in the new one. The new seed also depends on the archive, so nodes that were
+ * restored from different ones refuse each other (members/cluster-mark.ts).
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -20,7 +21,8 @@ import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer
 import { readArchive } from "./archive.js";
 import { configurationKey, forgetting } from "../members/configuration.js";
 import { makeDirectory, syncDirectory } from "../disk/directory.js";
-import { openIdentity } from "../disk/identity.js";
+import { identityName, openIdentity } from "../disk/identity.js";
+import { giveToOwner, lostAndFound } from "../disk/owner.js";
 import { isMissing } from "../disk/storage-error.js";
 import { loadIndexes } from "../store/load-indexes.js";
 import { SegmentLog } from "../log/segment-log.js";
@@ -49,6 +51,7 @@ export interface NewNode {
 }
 
 const logName = "log";
+const namesShownMax = 5;
 const readBytes = 1024 * 1024;
 const overlayBytesMax = 32 * 1024 * 1024;
 
@@ -69,7 +72,7 @@ export async function inspectArchive(file: string): Promise<Inspected> {
 }
 
 /**
- * Creates the directory. It is durable when this resolves. After a failure, nothing is left of it.
+ * Creates the directory, or fills an empty one for its owner. It is durable when this resolves. After a failure, nothing is left of it.
  * @throws Error when the directory is not empty, or the cluster id is the old one; as {@link inspectArchive}
  */
 export async function restoreNode(archive: Inspected, node: NewNode): Promise<void> {
@@ -98,9 +101,10 @@ export async function restoreNode(archive: Inspected, node: NewNode): Promise<vo
     }
     await copyRecords(archive, dataDir);
     await beginNewCluster(archive, node);
-    openIdentity(dataDir, clusterId, id, members);
+    openIdentity(dataDir, clusterId, id, members, { backup: fingerprintOf(archive), index });
+    giveToOwner(dataDir);
   } catch (error) {
-    for (const name of [logName, incomingName, storeName])
+    for (const name of [identityName, logName, incomingName, storeName])
       await rm(join(dataDir, name), { recursive: true, force: true });
     throw error;
   }
@@ -120,7 +124,9 @@ export async function checkUnused(dir: string): Promise<void> {
     if (isMissing(error)) return [];
     throw error;
   });
-  if (found.length > 0) throw new Error(`${dir} is not empty: nothing is restored over what is there`);
+  const names = found.filter((name) => name !== lostAndFound).sort();
+  const shown = names.slice(0, namesShownMax).join(", ") + (names.length > namesShownMax ? ", …" : "");
+  if (names.length > 0) throw new Error(`${dir} is not empty, and nothing is restored over what is there: ${shown}`);
 }
 
 async function copyRecords({ file, header, trailer }: Inspected, dataDir: string): Promise<void> {
@@ -138,7 +144,8 @@ async function copyRecords({ file, header, trailer }: Inspected, dataDir: string
 }
 
 /** Takes the step from the old cluster to the new one, at the index behind the archive. It is the same on all nodes. */
-async function beginNewCluster({ header, configuration }: Inspected, { dataDir, clusterId }: NewNode): Promise<void> {
+async function beginNewCluster(archive: Inspected, { dataDir, clusterId }: NewNode): Promise<void> {
+  const { header, configuration } = archive;
   const onError = (error: unknown) => {
     throw error;
   };
@@ -151,7 +158,8 @@ async function beginNewCluster({ header, configuration }: Inspected, { dataDir, 
     if (meta !== undefined) {
       for (const { id: node } of configuration.members)
         machine.apply({ index, nowMs: meta.nowMs, command: forgetting(node) });
-      store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed: seedOf(meta.seed, clusterId) } satisfies Meta);
+      const seed = seedOf(meta.seed, `${clusterId} ${fingerprintOf(archive)}`);
+      store.put(keys.meta, { ...(store.get(keys.meta) as Meta), seed } satisfies Meta);
     }
     store.del(configurationKey);
     store.advance(index, header.term);
@@ -162,7 +170,12 @@ async function beginNewCluster({ header, configuration }: Inspected, { dataDir, 
   await store.close();
 }
 
+/** Equal for two archives only if they have the same records at the same place in the log. */
+function fingerprintOf({ header, trailer }: Inspected): string {
+  return `${header.term}-${header.index}-${trailer.hash}`;
+}
+
 /** A new seed of the same length. Without the old one it cannot be computed. */
-function seedOf(seed: Uint8Array, clusterId: string): Uint8Array {
-  return createHash("sha256").update(seed).update(clusterId).digest().subarray(0, seed.length);
+function seedOf(seed: Uint8Array, origin: string): Uint8Array {
+  return createHash("sha256").update(seed).update(origin).digest().subarray(0, seed.length);
 }

@@ -1,4 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
+import { Instances } from "../../../cluster/disk/instances.js";
+import { Refusals } from "../../../cluster/disk/refusals.js";
+import { OtherData } from "../../../cluster/members/other-data.js";
 import { Health } from "../../../cluster/health/health.js";
 import { StatusBoard, type OwnStatus } from "../../../cluster/members/status-board.js";
 import { ManualTime } from "../manual-time.js";
@@ -48,11 +51,21 @@ function open() {
     logger: { warn: () => undefined, info: () => undefined },
     observeStall: () => undefined,
   });
+  const instances = new Instances();
   const board = new StatusBoard({
     ...{ self: memberOf("n1"), members: () => members, store, health, time, onError },
     ...{ own: () => said, clock: () => time.wallMs() },
     send: (to: string, frame: Frame) => frame.kind === "status" && sent.push({ to, status: frame.status }),
     isUp: (id) => !down.has(id),
+    instances,
+    otherData: new OtherData({
+      members: () => members,
+      instances,
+      refusals: new Refusals(),
+      identity: {},
+      isUp: () => false,
+      time,
+    }),
   });
   /** As asked for by a client. */
   const shown = async () => {

@@ -6,10 +6,10 @@ import { ConnectionRule, type Greeting, type Refusal } from "../../../cluster/pe
 
 const own = { founders: "abc", seed: "" };
 
-function ruleOf(members: readonly string[], removed: readonly string[] = []): ConnectionRule {
+function ruleOf(members: readonly string[], removed: readonly string[] = [], mark = own): ConnectionRule {
   const rule = new ConnectionRule({
     clusterId: "c",
-    mark: () => own,
+    mark: () => mark,
     versions: () => ({ inForce: 2, newest: 2 }),
     self: "a",
     instances: new Instances(),
@@ -170,5 +170,20 @@ test.each<[string, ClusterMark, ClusterMark, boolean]>([
     self: "a",
     instances: new Instances(),
   });
-  expect(rule.refusalOf(greetingOf("b", { mark: theirs }))).toBe(isOne ? undefined : "other founders");
+  expect(rule.refusalOf(greetingOf("b", { mark: theirs }))).toBe(isOne ? undefined : "other data");
+});
+
+test("only the node that was dialed answers that it has other data", () => {
+  const rule = ruleOf(["a", "b"], [], { ...own, seed: "1" });
+  expect(rule.refusalOf(greetingOf("b", { to: "c", mark: { ...own, seed: "2" } }))).toBe("other node");
+});
+
+test.each<[string, string, Refusal]>([
+  ["1", "", "instance"],
+  ["1", "1", "instance"],
+  ["", "1", "other instance"],
+])("a node without data bans no node with data: seeds '%s' and '%s'", (mine, theirs, refusal) => {
+  const rule = ruleOf(["a", "b"], [], { ...own, seed: mine });
+  rule.connected(greetingOf("b"));
+  expect(rule.refusalOf(greetingOf("b", { instance: "second", mark: { ...own, seed: theirs } }))).toBe(refusal);
 });

@@ -11,6 +11,7 @@ import { writeArchive } from "../../../cluster/snapshots/archive.js";
 import { configurationKey } from "../../../cluster/members/configuration.js";
 import { findIdentity } from "../../../cluster/disk/identity.js";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
+import { seedOf } from "../../../cluster/members/cluster-mark.js";
 import { inspectArchive, restoreNode, type NewNode } from "../../../cluster/snapshots/restore.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeConfiguration } from "../../../raft/configuration.js";
@@ -134,10 +135,20 @@ describe("a node of the new cluster", () => {
     await Promise.all(stores.map((store) => store.close()));
   });
 
+  test("has another seed if its backup is another one", async () => {
+    await restore(newNode("m1"));
+    await writeFile(file, await archive(records(5)));
+    await restore(newNode("m2"));
+    const stores = await Promise.all(["m1", "m2"].map((id) => openRestored(id)));
+    const [one, other] = stores.map(seedOf);
+    await Promise.all(stores.map((store) => store.close()));
+    expect(one).not.toBe(other);
+  });
+
   test("is refused in a directory with files, and with the old cluster id", async () => {
     await restore();
     const before = await readFile(join(root, "m1", "identity.json"), "utf8");
-    await expect(restore()).rejects.toThrow(/m1 is not empty/);
+    await expect(restore()).rejects.toThrow(/m1 is not empty.*: identity.json, log, store$/);
     expect(await readFile(join(root, "m1", "identity.json"), "utf8")).toBe(before);
     await expect(restore({ ...newNode("m2"), clusterId: "old" })).rejects.toThrow(/a name of its own/);
     expect(await readdir(root)).toEqual(["backup", "m1"]);

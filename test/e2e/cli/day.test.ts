@@ -39,7 +39,9 @@ async function ok(...args: string[]): Promise<string> {
 function start(n: number, main: string, ...flags: string[]): void {
   const env = readSettings(fileOf(n, "slct.env"));
   if (main === program) flags.push(...secrets(n));
-  else for (const name of ["TOKENS_FILE", "PEER_KEY_FILE", "PEER_TLS", "ENDPOINTS"]) delete env[`SLCT_${name}`];
+  else
+    for (const name of ["TOKENS_FILE", "PEER_KEY_FILE", "PEER_TLS", "ENDPOINTS", "FOUNDING"])
+      delete env[`SLCT_${name}`];
   nodes.set(n, spawn(process.execPath, [main, "--data-dir", fileOf(n, "data"), ...flags], { env, stdio: "ignore" }));
 }
 
@@ -68,6 +70,7 @@ test("three machines start, and take an order", async () => {
 
 test("one is added", async () => {
   const next = await ok("init", machine(4), "--join", join(site, "n1"), "--out", site);
+  expect(next).toContain(`peer-keys and tokens are copies of those in ${join(site, "n1")}`);
   expect(next).toContain(`slct member add ${machine(4)}`);
   expect(await ok("member", "add", machine(4))).toContain("n4 is added");
   start(4, released);
