@@ -58,8 +58,10 @@ async function save<T>(file: string, write: (partial: string) => Promise<T>) {
 }
 
 async function download({ client, requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
-  const { Nodes } = await client.cluster({ signal });
-  if (!stale && !Nodes.some(({ Role, Reachable }) => Role === "leader" && Reachable))
+  await client.health({ signal });
+  // It is only for the notice: the download reports errors.
+  const cluster = stale ? undefined : await client.cluster({ signal, retry: false }).catch(() => undefined);
+  if (cluster?.Nodes.every(({ Role, Reachable }) => Role !== "leader" || !Reachable))
     process.stderr.write(`Waiting for a leader. --stale needs none. ${rescueHint}\n`);
   const call = { path: "/cluster/backup", query: stale ? { consistency: "stale" } : {}, timeoutMs: firstByteMs };
   for (let tries = 0; tries < downloadsMax; tries++) {
