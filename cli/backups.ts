@@ -57,12 +57,10 @@ async function save<T>(file: string, write: (partial: string) => Promise<T>) {
   }
 }
 
-async function download({ client, requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
-  await client.health({ signal });
-  // It is only for the notice: the download reports errors.
-  const cluster = stale ? undefined : await client.cluster({ signal, retry: false }).catch(() => undefined);
-  if (cluster?.Nodes.every(({ Role, Reachable }) => Role !== "leader" || !Reachable))
-    process.stderr.write(`Waiting for a leader. --stale needs none. ${rescueHint}\n`);
+async function download({ requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
+  const { headers } = await requester.send("GET", "/healthz", { signal });
+  if (!stale && headers.get("slct-ready") === "false")
+    process.stderr.write(`The node is not ready, and the backup may wait for a leader. ${rescueHint}\n`);
   const call = { path: "/cluster/backup", query: stale ? { consistency: "stale" } : {}, timeoutMs: firstByteMs };
   for (let tries = 0; tries < downloadsMax; tries++) {
     try {
