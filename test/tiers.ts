@@ -64,7 +64,7 @@ export const tiers: readonly Tier[] = [
     paths: [
       ...below("cluster/disk", "enospc", "process"),
       ...below("e2e", "chaos", "chaos-operator", "conservation", "crash-sites", "disk/", "no-quorum", "overload"),
-      ...below("e2e", "sim", "stall"),
+      ...below("e2e", "disasters/volume", "sim", "stall"),
       ...below("e2e/sdk", "cut-off-node", "frozen-node", "leaving-node", "pulse", "sdk-storm"),
     ],
   },
@@ -73,7 +73,7 @@ export const tiers: readonly Tier[] = [
     runs: "alone",
     paths: [
       ...below("e2e", "cli/terminal", "clients/", "console/", "tls"),
-      ...below("deploy", "monitoring", "nodes", "readers"),
+      ...below("deploy", "https", "monitoring", "nodes", "readers"),
     ],
   },
   {

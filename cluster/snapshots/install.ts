@@ -10,10 +10,10 @@
  *   DIR/store.old      the old store, until it is removed
  */
 import { existsSync, rmSync } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Index, Term } from "../../raft/types.js";
-import { readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
+import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
 import { incomingName } from "./incoming.js";
 import { StorageError } from "../disk/storage-error.js";
 import type { LogStore } from "../storage.js";
@@ -61,11 +61,11 @@ export async function* installSteps(
   if (existsSync(incoming)) {
     if (existsSync(store)) {
       await rm(old, { recursive: true, force: true });
-      await rename(store, old);
+      await move(store, old);
       await syncDirectory(dataDir);
     }
     yield "aside";
-    await rename(incoming, store);
+    await move(incoming, store);
     await syncDirectory(dataDir);
   }
   yield "in place";

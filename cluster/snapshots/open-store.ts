@@ -9,10 +9,10 @@
  *   DIR/store.damaged       the damaged store, until there is a good one
  */
 import { existsSync, rmSync } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
+import { move, readIfThere, replaceFile, syncDirectory } from "../disk/directory.js";
 import { damaged, StorageError } from "../disk/storage-error.js";
 import { finishInstall, installSteps, intendedInstall, storeName } from "./install.js";
 import { LevelStore, type LevelStoreOptions } from "../store/level-store.js";
@@ -119,7 +119,7 @@ async function moveAside({ dataDir, log, hasOthers, logger }: RepairOptions, dam
   const [store, aside] = [join(dataDir, storeName), join(dataDir, asideName)];
   if (existsSync(store)) {
     await rm(aside, { recursive: true, force: true });
-    await rename(store, aside);
+    await move(store, aside);
     await syncDirectory(dataDir);
   }
   rmSync(join(dataDir, damageName), { force: true });
