@@ -65,7 +65,11 @@ export async function check(out: Output, argv: readonly string[], settings?: str
     try {
       return { Check, Result: "ok", Detail: await run() };
     } catch (error) {
-      return { Check, Result: error instanceof Warning ? "warning" : "failed", Detail: hideSecrets((error as Error).message) };
+      return {
+        Check,
+        Result: error instanceof Warning ? "warning" : "failed",
+        Detail: hideSecrets((error as Error).message),
+      };
     }
   });
   const findings = await Promise.all(running);

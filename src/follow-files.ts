@@ -67,7 +67,9 @@ export class FollowedFiles {
       return { texts, reading: reader(texts, Date.now()) };
     } catch (error) {
       // A peer key may have been given in place of its file.
-      throw new StartError(`--${flag} ${files[0]}: ${(error as Error).message}`.replace(/(?<![/\\])\b[0-9a-f]{64,}/gi, "…"));
+      throw new StartError(
+        `--${flag} ${files[0]}: ${(error as Error).message}`.replace(/(?<![/\\])\b[0-9a-f]{64,}/gi, "…"),
+      );
     }
   }
 

@@ -27,7 +27,11 @@ export const tiers: readonly Tier[] = [
   {
     name: "quick:isolated",
     runs: "isolated",
-    paths: ["e2e/sdk/kill", "cluster/store/overlay-heap", ...below("sdk", "examples/demos", "features/hooks", "worker/memory")],
+    paths: [
+      "e2e/sdk/kill",
+      "cluster/store/overlay-heap",
+      ...below("sdk", "examples/demos", "features/hooks", "worker/memory"),
+    ],
   },
   {
     name: "faults:simulated",

@@ -10,7 +10,16 @@ import type { Socket } from "node:net";
 import type { EncodedFrame } from "./frame-encoder.js";
 import type { Ban } from "../links.js";
 import type { Greeting } from "./connection-rule.js";
-import { banOf, helloHeaders, peerPath, reasonOf, statusFormatOf, welcomedBy, type Host, type Lane } from "./handshake.js";
+import {
+  banOf,
+  helloHeaders,
+  peerPath,
+  reasonOf,
+  statusFormatOf,
+  welcomedBy,
+  type Host,
+  type Lane,
+} from "./handshake.js";
 import type { Dialer } from "./dialer.js";
 import { failureOf } from "./tls.js";
 import type { Address } from "../../raft/types.js";

@@ -34,7 +34,12 @@ export class Loop {
   }
 
   after(delayMs: number, run: () => void): Event {
-    const event = { atMs: this.#nowMs + delayMs, number: ++this.#number, run, cancelled: false };
+    return this.at(this.#nowMs + delayMs, run);
+  }
+
+  /** Events of one time run in the order in which they were made. A delay could round that time up or down. */
+  at(atMs: number, run: () => void): Event {
+    const event = { atMs, number: ++this.#number, run, cancelled: false };
     this.#push(event);
     return event;
   }

@@ -187,7 +187,7 @@ export class Network {
       link.lastAtMs = atMs;
     }
     link.underWay += 1;
-    this.#loop.after(atMs - this.#loop.nowMs, () => {
+    this.#loop.at(atMs, () => {
       link.underWay -= 1;
       if (generation === link.generation) this.#arrive(link, frame);
     });
