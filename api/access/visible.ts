@@ -30,7 +30,10 @@ function visibleAnswer(token: Token, answer: Answer): Answer {
       if (op === "time" || chan == null || sees(token, chan)) return answer;
       throw new SlctError("forbidden", `The token ${token.name} may not read the first answer to this Request-Id.`);
     }
-    default:
+    case "done":
+    case "group":
+    case "lease":
+    case "state":
       return answer;
   }
 }
