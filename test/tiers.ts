@@ -55,6 +55,7 @@ export const tiers: readonly Tier[] = [
         "schedules-crash",
         "examples/order",
         "features/limits-crash",
+        "features/once-crash",
         "flow/crash",
         "flow/undo-crash",
         "testing/survival",

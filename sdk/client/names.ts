@@ -39,7 +39,11 @@ export function resultChannel(id: string): string {
 
 /** An inbox of a process. An object receives its messages in the one without a name. */
 export function inboxChannel(id: string, name?: string): string {
-  return name === undefined ? `${id}/in` : `${id}/~in/${partOf(name)}`;
+  return name === undefined ? `${id}/in` : `${inboxPrefix(id)}${partOf(name)}`;
+}
+
+export function inboxPrefix(id: string): string {
+  return `${id}/~in/`;
 }
 
 /** The channel that is closed with the values of a stream from `offset` on. */
@@ -83,7 +87,7 @@ export function ownChannels(id: string): readonly string[] {
 }
 
 export function isInboxOf(id: string, chan: string): boolean {
-  return chan.startsWith(`${id}/~in/`);
+  return chan.startsWith(inboxPrefix(id));
 }
 
 export function isPromiseOf(id: string, chan: string): boolean {

@@ -44,6 +44,8 @@ export type JournalEntry =
       readonly data?: Json;
       readonly ok?: false;
       readonly closed?: true;
+      /** The channel, if it was closed with an error: a run has failed, or a promise was rejected. */
+      readonly chan?: string;
       /**
        * Of a cancellation: the code is told even if it does not wait at that moment, and undoing is not interrupted. SDKs
        * before 0.2 do not write it.
@@ -75,6 +77,10 @@ export type JournalEntry =
       readonly round?: number;
       /** Of the mark `failed`: the processes whose results the code still waited for. */
       readonly calls?: readonly string[];
+      /** Of the mark `failed`: the operations whose errors have ended the run. */
+      readonly causes?: readonly string[];
+      /** Of the mark `undo`: operations that ended after the failure, in code that went on. */
+      readonly wentOn?: readonly string[];
     };
 
 /** The iteration in which a loop failed, for a retry. */
@@ -84,6 +90,8 @@ export interface FailedIteration {
   /** The loops that still ran in its threads, and the processes whose results it still waited for. */
   readonly loops?: { readonly [op: string]: LoopFrame };
   readonly calls?: readonly string[];
+  /** The operations whose errors have ended it. */
+  readonly causes?: readonly string[];
 }
 
 /** Where a loop is. */
@@ -135,7 +143,10 @@ export interface RunningData extends StoredInput {
   readonly loops?: { readonly [op: string]: LoopFrame };
   /** Steps that wait for their next attempt, by operation. */
   readonly retries?: { readonly [op: string]: StepRetry };
-  /** Steps that have ended, but whose results led to an error that paused the process. They do not run again. */
+  /**
+   * Results of steps that the code has not got. They do not run again. A step that runs at most once is here before it
+   * begins, with the error that counts if no result follows.
+   */
   readonly ended?: readonly JournalEntry[];
   /**
    * Values that came for an earlier version or a thread that has stopped. The next receive from their channel gets them.

@@ -16,11 +16,12 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
 }
 
 /**
- * @param from the name of a step or a called process; `true`: the first one; undefined: the one that threw `error`
+ * @param from the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
  * @throws SlctError `bad_request` if the journal has no such name
  */
 export function rollBack(data: RunningData, error: WrittenError, from: string | true | undefined): Rollback {
   const loops: Record<string, LoopFrame> = { ...data.loops };
+  const { wentOn = [] } = (entryOf(data.journal, marks.undo) ?? {}) as { readonly wentOn?: readonly string[] };
   let entries = before(data.journal, marks.undo);
   const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
   const calls = entries.flatMap((entry) => ("calls" in entry ? entry.calls : []));
@@ -33,23 +34,37 @@ export function rollBack(data: RunningData, error: WrittenError, from: string | 
     entries = [...entries.slice(0, at), ...entry.last.journal, ...entries.slice(at + 1)];
     return true;
   };
-  while (from !== true && reenter(culprit(entries, error)));
-  const late = entries.findIndex(({ op }) => op === cancelSelect);
-  const at =
-    from !== undefined ? first(entries, from) : isLate ? late : (timer(entries, error) ?? culprit(entries, error));
+  let causes = causesIn(entries, entryOf(entries, marks.failed), error);
+  /** The cause of a failed loop is in its last iteration. */
+  const enterCause = (op: string) => {
+    const at = entries.findIndex((entry) => entry.op === op);
+    const entry = entries[at];
+    if (from === true || entry === undefined || !("last" in entry) || !reenter(at)) return [op];
+    return causesIn(entry.last.journal, entry.last, error).flatMap((inner): string[] => enterCause(inner));
+  };
+  causes = causes.flatMap(enterCause);
+  const find = (isIt: (entry: JournalEntry) => boolean) => {
+    const at = entries.findIndex(isIt);
+    return at < 0 ? before(entries, marks.failed).length : at;
+  };
+  const isCause = ({ op }: JournalEntry) => (isLate ? op === cancelSelect : causes.includes(op));
+  const at = from === undefined ? find(isCause) : first(entries, from);
+  const handled = () => handledIn(entries, wentOn).filter((entry) => !isCause(entry));
   // Loops of other threads may have failed after it.
-  for (let n = at; from === undefined && n < entries.length;) if (!reenter(n)) n += 1;
+  for (let n = at, kept = new Set(handled()); from === undefined && n < entries.length;)
+    if (kept.has(entries[n] as JournalEntry) || !reenter(n)) n += 1;
   for (const [op, { cancelled, ...frame }] of Object.entries(loops)) if (cancelled) loops[op] = frame;
+  const kept = new Set(handled());
   const stays = (entry: JournalEntry, n: number) =>
     entry.op !== marks.failed &&
     entry.op !== cancelSelect &&
-    (n < at || (from === undefined && n > at && !errorOf(entry)));
-  const awaited = entries.filter((entry, n) => !stays(entry, n) && "closed" in entry).map(fired);
+    (n < at || (from === undefined && !isCause(entry) && (!errorOf(entry) || kept.has(entry))));
+  const awaited = entries.filter((entry, n) => !stays(entry, n) && "closed" in entry).map(closedChannel);
   return {
     journal: entries.filter(stays),
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
-    awaited: awaited.map((label) => label.replace(/^recv /, "")),
+    awaited,
     calls: calls.filter((id) => entries.some(({ is }) => is === `spawn ${id.split("/")[0]}`)),
   };
 }
@@ -67,22 +82,30 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
   throw new SlctError("bad_request", `the journal has no step or call ${JSON.stringify(from)}`, { status: 400 });
 }
 
-/** The last failure that `error` names, or else the one just before it. Other failures were handled. */
-function culprit(all: readonly JournalEntry[], error: WrittenError): number {
-  const entries = before(all, marks.failed);
-  const names = ({ message, cause }: WrittenError, other: WrittenError | undefined): boolean =>
-    other !== undefined && (message.includes(other.message) || (cause !== undefined && names(cause, other)));
-  const named = entries.findLastIndex((entry) => names(error, errorOf(entry)));
-  if (named >= 0) return named;
-  return entries.length - (entries.slice(-1).some(errorOf) ? 1 : 0);
+function entryOf(entries: readonly JournalEntry[], op: string): object | undefined {
+  return entries.find((entry) => entry.op === op);
 }
 
-/** The timer of the scope or call that took too long, unless that happened in a called process. */
-function timer(entries: readonly JournalEntry[], error: WrittenError): number | undefined {
+/** The causes that the worker has recorded. Without any, only a failure that is the last entry counts. */
+function causesIn(all: readonly JournalEntry[], record: object | undefined, error: WrittenError): readonly string[] {
+  const { causes = [] } = (record ?? {}) as { readonly causes?: readonly string[] };
+  const last = before(all, marks.failed).at(-1);
+  if (causes.length > 0 || last === undefined) return causes;
   const { Kind } = (error.details ?? {}) as { readonly Kind?: string };
-  if ((Kind !== "scope" && Kind !== "call") || "closed" in (entries[culprit(entries, error)] ?? {})) return undefined;
-  const at = entries.findLastIndex((entry) => fired(entry) === "time");
-  return at < 0 ? undefined : at;
+  const isTimeout = (Kind === "scope" || Kind === "call") && "at" in last && !("data" in last);
+  return isTimeout || errorOf(last) ? [last.op] : [];
+}
+
+/**
+ * Failures after which the code went on and finished other work. That work may depend on them, so they stay. What
+ * the end of the run has aborted is no such failure.
+ */
+function handledIn(entries: readonly JournalEntry[], wentOn: readonly string[]): readonly JournalEntry[] {
+  const { length } = before(entries, marks.failed);
+  const late = entries.findIndex(({ op }) => op === cancelSelect);
+  const own = entries.filter(({ op }, n) => (n < length && (late < 0 || n < late)) || wentOn.includes(op));
+  const isWork = (entry: JournalEntry) => "value" in entry || "did" in entry;
+  return own.slice(0, Math.max(own.findLastIndex(isWork), 0)).filter(errorOf);
 }
 
 function errorOf(entry: JournalEntry): WrittenError | undefined {
@@ -90,7 +113,8 @@ function errorOf(entry: JournalEntry): WrittenError | undefined {
   return "error" in entry ? entry.error : undefined;
 }
 
-/** The label of the case that ended a select. */
-function fired(entry: JournalEntry): string {
-  return "case" in entry ? (entry.is.split(/ \| (?=recv |send |time|default)/)[entry.case] ?? "") : "";
+/** Workers of 0.2.0 wrote only the label of the select. */
+function closedChannel(entry: JournalEntry): string {
+  if (!("case" in entry)) return "";
+  return entry.chan ?? entry.is.split(/ \| (?=recv |send |time|default)/)[entry.case]?.replace(/^recv /, "") ?? "";
 }

@@ -22,12 +22,15 @@ import { Operations } from "./operations.js";
 import { Program } from "./program.js";
 import type { Records } from "./records.js";
 import type { ExecutionOptions } from "./settings.js";
+import { causesOf } from "./causes.js";
 
 export class Code {
   readonly program: Program;
   readonly operations: Operations;
   readonly #options: ExecutionOptions;
   readonly #driver: Driver;
+  /** See `wentOn` of {@link JournalEntry}. */
+  readonly #wentOn: string[] = [];
   #nowMs = 0;
   #beginUndo: () => void = () => undefined;
 
@@ -73,6 +76,8 @@ export class Code {
   /** Gives the code one entry of the journal, and runs the turns that follow from it. */
   async give(entry: JournalEntry): Promise<void> {
     if ("at" in entry) this.#nowMs = Math.max(this.#nowMs, entry.at);
+    const isProtected = this.operations.open.get(entry.op)?.thread.cancellation.isProtected;
+    if (isProtected && (this.program.phase === "stopping" || this.program.signal.aborted)) this.#wentOn.push(entry.op);
     if (entry.op === startSelect) await this.#driver.run(() => this.#launch());
     else if (entry.op === cancelSelect) await this.#driver.run(() => this.#cancel(entry));
     else if (this.operations.has(entry.op)) await this.#driver.run(() => this.operations.resolve(entry));
@@ -123,9 +128,10 @@ export class Code {
     if (program.phase !== "running" || program.outcome !== undefined) return;
     if (!isOutcome(error)) return void this.break(bugOf(error));
     let written = writeError(error);
+    const causes = (program.causes = causesOf(error));
     if (program.isReplay && operations.records.journal.get(marks.failed) === undefined) program.phase = "undoingBeside";
     else {
-      this.#mark(marks.failed, program.callsOf(operations.open));
+      this.#mark(marks.failed, { ...program.callsOf(operations.open), ...(causes.length > 0 && { causes }) });
       program.phase = "stopping";
       operations.stop(new Failure(`the process has failed: ${written.message}`, { code: "cancelled" }));
       await new Promise<void>((resolve) => (this.#beginUndo = resolve));
@@ -148,7 +154,7 @@ export class Code {
 
   /** Nothing else runs any more. */
   async #undo(): Promise<void> {
-    this.#mark(marks.undo);
+    this.#mark(marks.undo, this.#wentOn.length > 0 ? { wentOn: this.#wentOn } : {});
     this.operations.end("");
     this.program.phase = "undoing";
     await this.#driver.run(() => this.#beginUndo());

@@ -3,7 +3,7 @@
  */
 import type { SelectBody } from "../../api/requests.js";
 import { SlctError } from "../client/errors.js";
-import { layouts, marks, type DoneData, type RunningData } from "../client/process-data.js";
+import { layouts, marks, type DoneData, type JournalEntry, type RunningData } from "../client/process-data.js";
 import { storedHeaders } from "../client/start.js";
 import { storedData } from "../client/stored.js";
 import { checkCalls, type Circle } from "./circles.js";
@@ -19,6 +19,8 @@ export interface Commit extends Pick<Outgoing, "published"> {
   readonly data: RunningData | DoneData;
   /** For the journal of the state, if the process uses it: then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
+  /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
+  readonly begun: readonly JournalEntry[];
   /** Only set if they have changed. */
   readonly vars?: Vars;
   readonly add: readonly SelectBody[];
@@ -40,6 +42,7 @@ export interface Parts {
   readonly vars: Vars;
   readonly process: AnyProcess;
   readonly outgoing: Outgoing;
+  readonly begun: Commit["begun"];
   readonly turns: number;
   readonly records: Records;
   readonly operations: Operations;
@@ -55,6 +58,7 @@ export function composeCommit(parts: Parts): Commit {
   const common = {
     mustEnd: process.mustEnd === true || (process.eager === true && turns > 0),
     ...("refused" in checked ? { effects: [], circle: checked } : { effects: checked }),
+    begun: parts.begun,
     published: parts.outgoing.published,
     disown: [...records.disowned],
     ...(text !== JSON.stringify(vars) && { vars: JSON.parse(text) as Vars }),

@@ -182,6 +182,11 @@ export interface ProcessContext {
   after(duration: Duration): Timer;
   /** A timer that starts now, for several selects: `duration` is the time for all of them. */
   deadline(duration: Duration): Timer;
+  /**
+   * A timer for `p.select` that loses to every case that fires before what follows from it is stored. So a run that
+   * returns on it ends only if the inboxes of that select are empty. It starts now.
+   */
+  idle(duration: Duration): Running<void>;
   /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that is past. */
   at(time: number | string | Date): Timer;
   /** Pauses the process. Throws the {@link Failure} `cancelled` if the process is cancelled in the meantime. */

@@ -20,8 +20,9 @@ import type { Outgoing } from "./outbox.js";
 import type { Program } from "./program.js";
 import { inRound, keySeed, Random } from "./random.js";
 import { readRetrySelect, Records, type Effect } from "./records.js";
-import { endAttempt, loseAttempt } from "./retry.js";
+import { endAttempt, isAtMostOnce, loseAttempt, lostEntry, lostRetry, type Begun } from "./retry.js";
 import type { DueStep, OpenStep, StepResult } from "./step.js";
+import { isPlumbing } from "./definition.js";
 
 export class Execution {
   readonly #options: ExecutionOptions;
@@ -36,6 +37,8 @@ export class Execution {
   #ended = new Map<string, JournalEntry>();
   /** Withdrawn selects whose results this run, or an earlier one, has dealt with. */
   #handled = new Set<string>();
+  /** Steps that run at most once, and that the service knows to have begun. */
+  #announced = new Set<string>();
   #stored: Pick<ExecutionOptions, "data" | "registered" | "vars">;
 
   private constructor(options: ExecutionOptions) {
@@ -69,6 +72,11 @@ export class Execution {
     return this.#turns;
   }
 
+  /** The SDK's own processes have no inboxes. */
+  get takesSignals(): boolean {
+    return !isPlumbing(this.#options.process);
+  }
+
   /** The activity and its input, if the process is a task. */
   get task(): { readonly activity: string; readonly input: unknown } | undefined {
     return this.#options.process.task && (inputOf(this.#options.data) as { activity: string; input: null });
@@ -80,8 +88,16 @@ export class Execution {
     return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
   }
 
-  /** Gives results to the code. Results that it already has are ignored. */
-  async deliver(results: readonly ResultOut[]): Promise<void> {
+  /**
+   * Gives results to the code. Results that it already has are ignored.
+   * @param isRepeated a worker that died had them before. Each step that it could begin has lost an attempt
+   */
+  async deliver(results: readonly ResultOut[], isRepeated = false): Promise<void> {
+    const lost = new Set<OpenStep>();
+    const look = () => {
+      if (isRepeated && !this.#hasChanges) for (const step of this.#due) lost.add(step);
+    };
+    look();
     this.#results.push(...results);
     this.#operations.arrived = new Set(results.map(({ Select }) => Select));
     // A cancellation comes last, so that the code still gets what was received before it.
@@ -90,25 +106,38 @@ export class Execution {
       if (this.#isStranded(result)) {
         this.#handled.add(result.Select);
         if (result.Op === 1 || this.program.phase !== "running") this.#records.takeover.keep(result);
-      } else if (this.program.isOver) this.#records.registered.delete(result.Select);
+      } else if (this.program.isOver) this.#dropLate(result);
       else await this.#deliverOne(result);
       await this.#deliverLeft();
+      look();
     }
+    for (const step of lost) {
+      const entry = this.hasStep("due") && this.#due.includes(step) && loseAttempt(step, this.#records);
+      if (entry) await this.#endStep(entry);
+    }
+  }
+
+  /** Steps that may begin, and whose results are not known. */
+  get #due(): readonly OpenStep[] {
+    return this.#operations.steps().filter(({ state, op }) => state === "due" && !this.#records.ended.has(op));
+  }
+
+  /** The run has ended without this result. A signal in it is unread. */
+  #dropLate(result: ResultOut): void {
+    const { registered, journal, loops, takeover } = this.#records;
+    const { Select, Op, Ok, Chan } = result;
+    const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
+    if (isNew && Op === 1 && Ok && isInboxOf(this.#options.id, String(Chan))) takeover.keep(result);
+  }
+
+  /** Values that have left their channels, and that the code has not got. */
+  get received(): readonly ResultOut[] {
+    return this.#records.takeover.received;
   }
 
   /** Takes the steps that may begin as soon as everything before them is stored. */
   takeDue(): readonly DueStep[] {
     return this.#operations.takeDue();
-  }
-
-  /** Counts the attempts that the last worker had begun when it died: those of all steps that may begin now. */
-  async loseAttempts(): Promise<void> {
-    if (this.mustStore) return;
-    for (const step of this.#operations.steps()) {
-      if (step.state !== "due" || this.#records.ended.has(step.op)) continue;
-      const entry = loseAttempt(step, this.#records);
-      if (entry) await this.#endStep(entry);
-    }
   }
 
   hasStep(...states: readonly OpenStep["state"][]): boolean {
@@ -135,17 +164,30 @@ export class Execution {
 
   /** Whether there is something to store before a step begins, or while one runs. */
   get mustStore(): boolean {
+    return this.#hasChanges || this.#atMostOnce.some(({ op }) => !this.#announced.has(op));
+  }
+
+  /** Steps that run at most once, and run now or are about to. */
+  get #atMostOnce(): readonly OpenStep[] {
+    const isOpen = ({ op, state, aborted }: OpenStep) =>
+      !this.#records.ended.has(op) && (state === "running" || !aborted);
+    return this.program.isOver ? [] : this.#operations.steps().filter((step) => isAtMostOnce(step) && isOpen(step));
+  }
+
+  get #hasChanges(): boolean {
     return this.#ended.size > 0 || this.#records.hasNews || this.#operations.newSelects().length > 0;
   }
 
   commit(outgoing: Outgoing): Commit {
     const { process, data } = this.#options;
     const parts = { records: this.#records, operations: this.#operations, program: this.program };
-    return composeCommit({ process, data, vars: this.#stored.vars, turns: this.#turns, outgoing, ...parts });
+    const begun = this.#atMostOnce.map(lostEntry);
+    return composeCommit({ process, data, vars: this.#stored.vars, turns: this.#turns, outgoing, begun, ...parts });
   }
 
   /** To be called when the service has stored `commit`. */
-  stored({ data, journal, vars, add }: Commit): void {
+  stored({ data, journal, vars, add, begun }: Commit): void {
+    this.#announced = new Set(begun.map(({ op }) => op));
     const { registered } = this.#records;
     for (const { ID } of add) registered.set(ID, this.#operations.open.get(ID)?.label ?? "time");
     this.#records.stored(journal);
@@ -161,7 +203,14 @@ export class Execution {
 
   /** Whether the process must run again with this result, of a select that it has withdrawn since the last put-back. */
   needs(result: ResultOut): boolean {
+    if (this.#results.some(({ Select }) => Select === result.Select)) return false;
     return this.#operations.interrupted.has(result.Select) || this.#isStranded(result);
+  }
+
+  /** Runs the process again from what is stored, with one more result. */
+  rewindWith(result: ResultOut): Promise<Execution> {
+    this.#results.push(result);
+    return this.#again(this.#options.refused);
   }
 
   /** A value was handed over for a thread that has stopped, and it matters: it is from an inbox, or a retry may follow. */
@@ -192,7 +241,7 @@ export class Execution {
   }
 
   async #again(refused: ExecutionOptions["refused"] = new Map(), error?: WrittenError): Promise<Execution> {
-    const data = this.rescued ?? this.#stored.data;
+    const data = this.rescued();
     const again = await Execution.open({ ...this.#options, ...this.#stored, data, refused, migrating: undefined });
     again.program.attempt = this.program.attempt;
     if (error) await again.#code.refuse(error);
@@ -200,12 +249,23 @@ export class Execution {
     return again;
   }
 
-  /** The stored data with the results of steps that have ended since then. Undefined if no step has ended. */
-  get rescued(): RunningData | undefined {
-    if (this.#ended.size === 0) return undefined;
-    const ended = [...this.#records.ended.values(), ...this.#ended.values()];
+  /**
+   * The stored data with what steps have done since then, so that a finished one does not run again.
+   * @param begun attempts whose end is not stored, by operation
+   */
+  rescued(begun: ReadonlyMap<string, OpenStep & Begun> = new Map(), hasResults = true): RunningData {
+    const { data } = this.#stored;
+    if (this.#ended.size + begun.size === 0) return data;
+    const results = [...(data.ended ?? []), ...(hasResults ? this.#ended.values() : [])];
+    const ended = new Map(results.map((entry) => [entry.op, entry]));
+    const retries = { ...data.retries };
+    for (const [op, step] of begun) {
+      if (ended.has(op)) continue;
+      if (isAtMostOnce(step)) ended.set(op, lostEntry(step));
+      else retries[op] = lostRetry(step, retries[op]);
+    }
     // No worker that has the process in memory must continue without them.
-    return { ...this.#stored.data, turn: this.#turns + 1, ended };
+    return { ...data, turn: this.#turns + 1, ended: [...ended.values()], retries };
   }
 
   async #deliverOne(result: ResultOut): Promise<void> {

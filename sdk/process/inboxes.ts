@@ -19,6 +19,7 @@ export function inboxes(scope: Scope, host: Host): Pick<ProcessContext, "inbox" 
   return {
     inbox: (topic) => {
       const name = topicName(topic);
+      program.hasInbox = true;
       const read = ({ Ok, Data }: ResultOut) => {
         if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
         const { value: input, headers = {} } = (Data ?? {}) as Partial<Letter>;

@@ -144,7 +144,7 @@ export class Journal {
 }
 
 /** The journal entry of a result. */
-export function entryOf({ Select, Case, At, Ok, Closed, Data }: ResultOut, is: string): JournalEntry {
+export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut, is: string): JournalEntry {
   return {
     op: Select,
     is,
@@ -153,6 +153,7 @@ export function entryOf({ Select, Case, At, Ok, Closed, Data }: ResultOut, is: s
     ...(Data !== undefined && { data: Data }),
     ...(!Ok && { ok: false }),
     ...(Closed === true && { closed: true }),
+    ...(Closed === true && typeof Data === "object" && Data !== null && "error" in Data && { chan: String(Chan) }),
   };
 }
 

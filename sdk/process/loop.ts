@@ -8,6 +8,7 @@ import type { LoopDone } from "./context.js";
 import type { Host } from "./host.js";
 import { newScope, type Scope } from "./journal.js";
 import { never, outcomeOf } from "./step.js";
+import { causedBy, causesOf } from "./causes.js";
 
 type Body<C, R> = (carry: C, iteration: Scope) => PromiseLike<C | LoopDone<R>>;
 
@@ -50,9 +51,11 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
       next = await body(structuredClone(restore({ value: carry, none })) as C, iteration);
     } catch (thrown) {
       const error = writeLoopError(thrown);
-      const last = !program.isCancelled && { last: failedIteration(op, iteration, host) };
+      const inner = causesOf(thrown);
+      const causes = inner.length > 0 && { causes: inner };
+      const last = !program.isCancelled && { last: { ...failedIteration(op, iteration, host), ...causes } };
       end(iteration, { op, is: label, error, ...last });
-      throw readLoopError(error, thrown);
+      throw causedBy(readLoopError(error, thrown), op);
     }
     if (isLoopDone<R>(next)) {
       const value = program.values.stored(next.value, "what a loop ends with");

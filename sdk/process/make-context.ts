@@ -12,6 +12,7 @@ import { lastOp, newScope, spawnsOf, type Scope } from "./journal.js";
 import { loopDone, runLoop } from "./loop.js";
 import { Random } from "./random.js";
 import { running, waiting } from "./waiting.js";
+import { causedBy } from "./causes.js";
 
 export function makeContext(scope: Scope, host: Host): OwnContext {
   const { program } = host;
@@ -43,7 +44,7 @@ export function makeContext(scope: Scope, host: Host): OwnContext {
   };
 }
 
-function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "step" | "loop"> {
+function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
   const { operations, program } = host;
   const { thread: outer } = scope;
 
@@ -64,6 +65,7 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
 
   return {
     go: (run) => begin("go", outer.cancellation, run),
+    idle: (duration) => begin("go", outer.cancellation, (p) => p.sleep(duration)),
     scope: (body, { timeout, cancel } = {}) => {
       const part = outer.cancellation.part(cancel === "ignore");
       return begin("scope", part, async (p, own) => {
@@ -73,7 +75,7 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
           operations.tell(outer);
           if (isLimit(timeout))
             p.after(timeout).then(
-              () => operations.interrupt(part, late()),
+              () => operations.interrupt(part, causedBy(late(), `${own.path}.1`)),
               () => undefined,
             );
           own.isPart = true;

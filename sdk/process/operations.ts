@@ -15,6 +15,7 @@ import type { Program } from "./program.js";
 import type { Effect, Records } from "./records.js";
 import { dueStep } from "./retry.js";
 import { never, outcomeOf, type DueStep, type OpenStep } from "./step.js";
+import { causedBy, causesOf } from "./causes.js";
 
 interface Asked {
   readonly thread: Thread;
@@ -111,7 +112,12 @@ export class Operations {
     this.tell(scope.thread);
     const state = this.records.isSleeping(op) ? "sleeping" : "due";
     const step = { kind: "step", op, label, run, options, state, aborted: undefined } as const;
-    return outcomeOf(await this.wait(op, scope, (asked) => Object.assign(step, asked)));
+    const entry = await this.wait(op, scope, (asked) => Object.assign(step, asked));
+    try {
+      return outcomeOf(entry);
+    } catch (error) {
+      throw causedBy(error, ...causesOf(step.aborted));
+    }
   }
 
   /**

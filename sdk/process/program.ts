@@ -4,6 +4,7 @@
  * All methods must be called in a turn. Nothing here is stored; the records of the execution are.
  */
 import type { Json } from "../../api/answers.js";
+import type { SelectBody } from "../../api/requests.js";
 import { codeOf, type SlctError, type WrittenError } from "../client/errors.js";
 import type { Completion, ProcessHeaders } from "../client/process-data.js";
 import type * as web from "../client/web.js";
@@ -11,6 +12,7 @@ import { Cancellation } from "./cancellation.js";
 import type { Interceptor } from "./interceptor.js";
 import type { ExecutionOptions } from "./settings.js";
 import { Values } from "./values.js";
+import { ownerOf, resultChannel } from "../client/names.js";
 
 /** The end of a warning about something that will never be done. */
 export const endsWithout = "the process ends without it";
@@ -54,6 +56,10 @@ export class Program {
   /** For steps of the SDK. A program without endpoints cannot ask. */
   readonly hasState: ((id: string) => Promise<boolean>) | undefined;
   isLaunched = false;
+  /** The code has asked for a signal. */
+  hasInbox = false;
+  /** The operations whose errors have ended it. */
+  causes: readonly string[] = [];
   /** The code gets what its journal has. */
   isReplay = true;
   /** See {@link RunningData.raw}. */
@@ -91,9 +97,12 @@ export class Program {
   }
 
   /** IDs of the processes whose results these operations await, if those go on without their caller. */
-  callsOf(open: ReadonlyMap<string, { readonly label: string }>, prefix = ""): { readonly calls?: string[] } {
-    const labels = [...open].filter(([op, { label }]) => op.startsWith(prefix) && !label.includes(" | "));
-    const ids = labels.flatMap(([, { label }]) => /^recv (.+)\/result$/.exec(label)?.[1] ?? []);
+  callsOf(open: ReadonlyMap<string, object>, prefix = ""): { readonly calls?: string[] } {
+    const ids = [...open].flatMap(([op, one]) => {
+      const [only, ...others] = (one as { readonly body?: Pick<SelectBody, "Cases"> }).body?.Cases ?? [];
+      const id = only?.Op === 1 && others.length === 0 && op.startsWith(prefix) && ownerOf(String(only.Chan));
+      return id && only.Chan === resultChannel(id) ? [id] : [];
+    });
     const calls = ids.filter((id) => !this.bound.has(id));
     return calls.length > 0 ? { calls } : {};
   }

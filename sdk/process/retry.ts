@@ -2,8 +2,8 @@
  * Whether a step is tried again, and when.
  */
 import { durationMs, limitMs } from "../client/duration.js";
-import { codeOf, Failure, writeError } from "../client/errors.js";
-import type { JournalEntry } from "../client/process-data.js";
+import { codeOf, Failure, writeError, type WrittenError } from "../client/errors.js";
+import type { JournalEntry, StepRetry } from "../client/process-data.js";
 import type { RetryPolicy } from "./context.js";
 import { Random } from "./random.js";
 import type { Records } from "./records.js";
@@ -54,12 +54,36 @@ export function endAttempt(
  * step runs at most once.
  * @returns the journal entry of the step if it may not be tried again
  */
-export function loseAttempt({ op, label: is, options }: OpenStep, records: Records): JournalEntry | undefined {
-  const { attempts = 0, lost = 0 } = records.retries.get(op) ?? {};
-  const error = { message: `the worker died during attempt ${attempts + lost + 1} of ${is}`, code: "worker_died" };
-  if (options.retry?.attempts === 1) return { op, is, error: { ...error, maybeDone: true } };
-  records.lose(op, { is, attempts, lost: lost + 1, error });
+export function loseAttempt(step: OpenStep, records: Records): JournalEntry | undefined {
+  const { op, label: is } = step;
+  if (isAtMostOnce(step)) return lostEntry(step);
+  const before = records.retries.get(op);
+  records.lose(op, lostRetry({ is, attempt: (before?.attempts ?? 0) + (before?.lost ?? 0) + 1 }, before));
   return undefined;
+}
+
+export function isAtMostOnce({ options }: OpenStep): boolean {
+  return options.retry?.attempts === 1;
+}
+
+/** How a step that runs at most once ends if its result is never stored. */
+export function lostEntry({ op, label: is }: OpenStep): JournalEntry {
+  return { op, is, error: { ...died({ is, attempt: 1 }), maybeDone: true } };
+}
+
+export interface Begun {
+  readonly is: string;
+  readonly attempt: number;
+}
+
+/** The record of a step whose attempts up to this one have begun. */
+export function lostRetry(begun: Begun, before: StepRetry | undefined): StepRetry {
+  const attempts = before?.attempts ?? 0;
+  return { ...before, is: begun.is, attempts, lost: begun.attempt - attempts, error: died(begun) };
+}
+
+function died({ is, attempt }: Begun): WrittenError {
+  return { message: `the worker died during attempt ${attempt} of ${is}`, code: "worker_died" };
 }
 
 /** The next attempt of a step. */

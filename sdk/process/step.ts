@@ -7,6 +7,7 @@ import { restore, type Stored } from "../client/json.js";
 import type { JournalEntry } from "../client/process-data.js";
 import { readLoopError } from "./bug.js";
 import type { StepContext, StepOptions } from "./context.js";
+import { causedBy } from "./causes.js";
 
 /** A step that the code has asked for and that has no result yet. */
 export interface OpenStep {
@@ -41,7 +42,7 @@ export type NextAttempt = { readonly After: number } | { readonly At: number };
 
 /** What the code gets when a step or a loop has ended. @throws Failure */
 export function outcomeOf(entry: JournalEntry): Json | undefined {
-  if ("error" in entry) throw readLoopError(entry.error);
+  if ("error" in entry) throw causedBy(readLoopError(entry.error), entry.op);
   if ("lost" in entry && entry.lost !== undefined) return unusable(entry.lost);
   return "value" in entry ? restore(entry) : null;
 }

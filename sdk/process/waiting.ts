@@ -12,6 +12,7 @@ import type { Thread } from "./cancellation.js";
 import { callSite, placeOf, withOrigin } from "./guard.js";
 import type { Host } from "./host.js";
 import { resultOf, type Scope } from "./journal.js";
+import { causedBy } from "./causes.js";
 
 export type Waiting = Pick<
   ProcessContext,
@@ -119,7 +120,9 @@ export async function selectIn<C extends Cases>(
   if ("at" in entry) first = undefined;
   for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
   if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
-  return synchronous(cases.readSelected(others, resultOf(entry)), "select");
+  const selected = synchronous(cases.readSelected(others, resultOf(entry)), "select");
+  causedBy((selected as { readonly error?: Failure }).error, entry.op);
+  return selected;
 }
 
 /** What the service takes. Each process has one select for its cancellation. */

@@ -6,6 +6,8 @@
  */
 import { pino } from "pino";
 import { Registry } from "prom-client";
+import { TokenList } from "../../api/access/token-list.js";
+import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import { createClient, type Client, type ClientOptions, type StateOut } from "../client.js";
@@ -35,6 +37,8 @@ export interface TestClusterOptions {
   readonly attemptsMax?: number;
   /** Workers keep no process in memory, so the code runs from its top each time. */
   readonly alwaysReplay?: boolean;
+  /** Clients and workers work in this namespace, with a token that may write only there. Default: no tokens. */
+  readonly namespace?: string | undefined;
 }
 
 /** `drop` loses a request, `lose` its answer, and `kill` ends its worker after the request has arrived. */
@@ -63,6 +67,7 @@ const quietTurns = 4;
 /** Further turns in which code that waited for quiet may begin something new. */
 const idleTurns = 8;
 const endpoint = "http://memory";
+const token = "slct_test";
 /**
  * The most requests that may fail at one moment of virtual time. Clients retry without a pause here, and that must end.
  */
@@ -93,11 +98,14 @@ export class TestCluster {
   #isClosed = false;
 
   constructor(options: TestClusterOptions = {}) {
-    const { seed = 1, attemptsMax } = options;
+    const { seed = 1, attemptsMax, namespace } = options;
     this.#options = options;
     const settings = attemptsMax === undefined ? {} : { attemptsMax };
     this.#node = new MemoryNode({ seed, settings, time: this.time, pollTime: this.time.pollTime });
+    const tokens = new TokenList();
+    if (namespace !== undefined) tokens.use(parseTokens(`test write ${namespace}: ${hashOf(token)}`));
     const server = createServer(this.#node, {
+      tokens,
       limits: defaultLimits,
       logger: pino({ level: "silent" }),
       registry: new Registry(),
@@ -220,7 +228,8 @@ export class TestCluster {
   #client(options: Partial<ClientOptions>): Client {
     const newSeed = () => chanceOf(this.#options.seed ?? 1, `process ${++this.#seeds}`).hex();
     const own = { endpoints: endpoint, fetch: this.fetch, clock: this.time, retry: patience, newSeed };
-    return createClient({ ...own, ...options });
+    const { namespace } = this.#options;
+    return createClient({ ...own, ...(namespace !== undefined && { namespace, token }), ...options });
   }
 
   async #hold<T>(call: () => T | Promise<T>): Promise<T> {

@@ -14,10 +14,11 @@ import { Execution } from "../process/execution.js";
 import { gate } from "../process/gate.js";
 import { Outbox } from "../process/outbox.js";
 import type { Effect } from "../process/records.js";
+import type { Begun } from "../process/retry.js";
 import type { DueStep, OpenStep } from "../process/step.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
-import { Retake, type Holder } from "./holder.js";
+import { type Holder } from "./holder.js";
 import { Inbox } from "./inbox.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
@@ -27,7 +28,7 @@ import type { Runtime } from "./runtime.js";
 
 /**
  * Returns the state if it can go on at once.
- * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests; Retake
+ * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<StateOut | undefined> {
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
@@ -58,6 +59,9 @@ class Activation {
   readonly #life: string;
   /** Running steps by operation, the oldest first. */
   readonly #steps = new Map<string, Running>();
+  /** Attempts whose end is not stored, by operation. */
+  readonly #begun = new Map<string, OpenStep & Begun>();
+  #lastStore: "known" | "unknown" | "refused" = "known";
   /** The last heartbeat details of each step. */
   readonly #reports: { [op: string]: Json } = {};
   /** Steps that have ended, and new results. */
@@ -79,16 +83,15 @@ class Activation {
 
   async run(data: StoredData): Promise<StateOut | undefined> {
     const { ID, Attempt, Results } = this.#state;
+    let execution =
+      this.#runtime.take(ID, this.#life, data.turn) ?? (await open(this.#state, data, this.#holder, this.#runtime));
     try {
-      let execution =
-        this.#runtime.take(ID, this.#life, data.turn) ?? (await open(this.#state, data, this.#holder, this.#runtime));
       execution.program.attempt = Attempt ?? 1;
-      await execution.deliver(await this.#decoded(Results));
-      if (execution.program.attempt > 1) await execution.loseAttempts();
+      await execution.deliver(await this.#decoded(Results), execution.program.attempt > 1);
       for (let hasWorked = false; ;) {
         this.#holder.signal.throwIfAborted();
         for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
-        if (execution.program.broken) throw await this.#rescue(execution, execution.program.broken);
+        if (execution.program.broken) throw execution.program.broken;
         const isWorking = execution.hasStep("due", "running");
         // A step that publishes all the time must not keep other steps and events waiting.
         const isPublishing = hasWorked && this.#outbox.size > 0;
@@ -104,22 +107,32 @@ class Activation {
         if (stored instanceof Execution) execution = stored;
         else if (!isWorking || execution.program.outcome) return this.#leave(execution, stored.next);
       }
+    } catch (error) {
+      this.#abortSteps();
+      if (!isSlctError(error, "lock_error", "not_found")) await this.#rescue(execution);
+      throw error;
     } finally {
       this.#stopListening();
-      for (const { controller } of this.#steps.values())
-        controller.abort(new SlctError("lock_error", `process ${ID} is no longer run here`));
+      this.#abortSteps();
       this.#outbox.release();
     }
   }
 
-  /** Before a process is left, stores the results of steps that have ended, so that these do not run again. */
-  async #rescue({ rescued }: Execution, error: Error): Promise<Error> {
-    if (rescued === undefined) return error;
+  #abortSteps(): void {
+    for (const { controller } of this.#steps.values())
+      controller.abort(new SlctError("lock_error", `process ${this.#state.ID} is no longer run here`));
+  }
+
+  /** Before a process is left, stores which steps have ended, and which attempts have begun. */
+  async #rescue(execution: Execution): Promise<void> {
+    if (this.#begun.size === 0) return;
+    if (this.#lastStore === "unknown") return this.#holder.rescue?.(undefined);
     const { codecs } = this.#runtime;
+    const isWhole = this.#lastStore === "known";
     const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
     const batches = published.size > 0 && { Close: await batchesOf(published, codecs), Own: [...published.keys()] };
-    await this.#holder.checkpoint({ Data: await encode(codecs, storedData({ ...rescued, ...streams })), ...batches });
-    return error;
+    const data = { ...execution.rescued(this.#begun, isWhole), ...(isWhole && streams) };
+    await this.#holder.rescue?.({ Data: await encode(codecs, storedData(data)), ...(isWhole && batches) });
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
@@ -183,6 +196,7 @@ class Activation {
       return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
     };
     const common = { attempt, publish, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
+    this.#begun.set(step.op, { ...step, is: step.label, attempt });
     this.#steps.set(step.op, { step, controller, begunMs: this.#runtime.clock.now() });
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => this.#inbox.push(end));
   }
@@ -200,13 +214,18 @@ class Activation {
     warnOfSize(whole, this.#runtime);
     for (;;) {
       try {
+        this.#lastStore = "unknown";
         const next = hold ? await this.#holder.checkpoint(patch) : await this.#holder.putBack(patch);
+        this.#lastStore = "known";
+        for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
         execution.stored(commit);
         this.#outbox.stored(outgoing);
         this.#refused = false;
         return { next: next ?? undefined };
       } catch (error) {
         const why = explained(error, whole);
+        if (isLasting(why)) this.#lastStore = "refused";
+        else if (isSlctError(error, "already_resolved", "closed", "exists")) this.#lastStore = "known";
         if (isLasting(why) && "run" in commit.data) {
           execution.program.keepsRun = false;
           return execution;
@@ -217,9 +236,13 @@ class Activation {
           this.#refused = true;
           return execution.rewind(() => false, writeError(why));
         } else if (isSlctError(error, "already_resolved")) {
-          const result = error.details["Result"] as ResultOut;
+          const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
           const select = result.Select;
-          if (execution.needs(result)) throw await this.#rescue(execution, new Retake(select));
+          if (execution.needs(result)) {
+            this.#holder.delivered?.([result]);
+            return execution.rewindWith(result);
+          }
+          if (execution.program.outcome) await execution.deliver([result]);
           // The code no longer waits for this result. It stays in the state, and the next run drops it.
           patch = { ...patch, Cancel: (patch.Cancel ?? []).filter((one) => one !== select) };
         } else if (isSlctError(error, "closed", "exists")) {
@@ -247,6 +270,9 @@ class Activation {
     if (execution.program.outcome) this.#runtime.reports.ended(this.#holder.subject, execution.program);
     else this.#runtime.keep(this.#state.ID, execution, this.#life);
     const { client, subject } = this.#holder;
+    const { program, received } = execution;
+    if (program.outcome && execution.takesSignals)
+      await this.#runtime.unread.report({ subject, hasInbox: program.hasInbox, received }, client);
     // A gate that stays does no harm.
     if (client && subject.process === gate.name && execution.program.vars["idle"] === true)
       await removeIfIdle(client, this.#state.ID).catch(() => undefined);

@@ -3,7 +3,7 @@
  */
 import type { Json } from "../../api/answers.js";
 import { durationMs, isLimit, type Duration } from "../client/duration.js";
-import { Failure, SlctError, writeError } from "../client/errors.js";
+import { Failure, SlctError } from "../client/errors.js";
 import { topicName } from "../client/inboxes.js";
 import { intercept } from "../client/intercept.js";
 import { lostKind, toPlainJson } from "../client/json.js";
@@ -60,8 +60,7 @@ function howEnded(
   const { thrown } = result;
   if (step.aborted && (thrown === step.aborted || controller.signal.reason === step.aborted))
     return { result: "cancelled", isLast: false };
-  const error = program.outcome && "error" in program.outcome ? program.outcome.error : undefined;
-  const isLast = !program.signal.aborted && error?.message === writeError(thrown).message;
+  const isLast = !program.signal.aborted && program.hasFailed && program.causes.includes(step.op);
   return { result: isRetried ? "retried" : "failed", thrown, isLast };
 }
 

@@ -6,7 +6,6 @@ import type { Client } from "../client.js";
 import { isLasting, isSlctError, writeError } from "../client/errors.js";
 import { wellFormed } from "../client/excerpt.js";
 import { hashOf } from "../client/fingerprint.js";
-import { Retake } from "./holder.js";
 import type { Lease } from "./lease.js";
 import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";
@@ -48,7 +47,6 @@ export class Returns {
   async after(lease: Lease, error: unknown): Promise<void> {
     const { reports } = this.#options;
     if (isSlctError(error, "lock_error", "not_found")) return reports.left("lost", lease.subject, error);
-    if (error instanceof Retake) return giveBack(lease);
     if (lease.signal.aborted) {
       reports.left("returned", lease.subject, lease.signal.reason);
       return giveBack(lease);

@@ -16,6 +16,11 @@ export interface Holder {
   subject: Subject;
   /** Stores a change and keeps the lock. */
   checkpoint(patch: Patch): Promise<void>;
+  /**
+   * Stores what steps have done, before the state is given back. Without a patch, or if it fails, the state is not given
+   * back: its lease runs out, and the next worker counts the attempts as lost. Never rejects.
+   */
+  rescue?(patch: Patch | undefined): Promise<void>;
   /** Makes the lock last for its whole time. To be called before something that must not happen twice. */
   secure?(): Promise<void>;
   /** Stores a change and gives up the lock. Returns the state if it already has the next result and is locked again. */
@@ -33,9 +38,4 @@ export interface Holder {
   news?(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]>;
   /** To be called when the code has got these results of {@link news}. */
   delivered?(results: readonly ResultOut[]): void;
-}
-
-/** The state must be taken again, because it has a result that this program did not get. */
-export class Retake extends Error {
-  override readonly name = "Retake";
 }

@@ -28,7 +28,7 @@ export function journalOf(
   signal: AbortSignal,
 ): JournalAccess {
   return {
-    isKnown: () => hasJournals(client, clock),
+    isKnown: () => hasJournals(state.ID, client, clock),
     async read() {
       const entries = await client.getJournal(state, { signal });
       if (entries === undefined) throw new SlctError("lock_error", `state ${state.ID} was changed by somebody else`);
@@ -37,16 +37,17 @@ export function journalOf(
   };
 }
 
-async function hasJournals(client: Client, clock: Clock): Promise<boolean> {
+/** Histories came with journals, and every token that may run a process may read its history. */
+async function hasJournals(id: string, client: Client, clock: Clock): Promise<boolean> {
   const lastMs = askedMs.get(client) ?? -Infinity;
   if (lastMs === Infinity) return true;
   if (clock.now() - lastMs < askAgainMs) return false;
   askedMs.set(client, clock.now());
   // Without an answer the process is stored as if there were none.
-  const version = await client.cluster({ retry: false, timeoutMs: answerMsMax }).then(
-    ({ ClusterVersion }) => ClusterVersion,
-    () => 1,
+  const isKnown = await client.getHistory(id, { retry: false, timeoutMs: answerMsMax }).then(
+    ({ Changes }) => Changes.length > 0,
+    () => false,
   );
-  if (version > 1) askedMs.set(client, Infinity);
-  return version > 1;
+  if (isKnown) askedMs.set(client, Infinity);
+  return isKnown;
 }

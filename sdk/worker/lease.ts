@@ -64,6 +64,7 @@ export class Lease implements Holder, Trial {
   /** Unless the state is `held`, a refused extension is normal, and no reason to take it again. */
   #phase: "held" | "putBack" | "released" = "held";
   #isRenewing = false;
+  #mustExpire = false;
   #details: Json | undefined;
   #isUnsent = false;
   #reportedAt = -Infinity;
@@ -140,9 +141,16 @@ export class Lease implements Holder, Trial {
     }
   }
 
+  async rescue(patch: Patch | undefined): Promise<void> {
+    const body = { ...patch, Lock: this.#lock, Hold: true };
+    const stored = patch && (await this.client.patchState(this.id, body, { timeoutMs: 2000 }).catch(() => undefined));
+    this.#mustExpire = stored === undefined;
+  }
+
   /** Gives the state back unchanged. */
   async release({ delayMs, timeoutMs }: { readonly delayMs: number; readonly timeoutMs: number }): Promise<void> {
     this.#phase = "released";
+    if (this.#mustExpire) return;
     const options = { timeoutMs, ...(delayMs > 0 && { delay: delayMs }) };
     await this.#options.client.unlockState(this.id, this.#lock, options);
   }

@@ -119,6 +119,13 @@ export class Reports {
     this.#failure(`${process} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
+  /** @param inboxes how many signals each has */
+  unread(subject: Subject, inboxes: string): void {
+    const { step, attempt, ...one } = subject;
+    const text = `${nameOf(one)} has ended with unread signals`;
+    this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes });
+  }
+
   /** Without a process, for example a call that was refused. */
   refused(text: string, error: unknown): void {
     this.#failure(text, { level: "warn", text, error });

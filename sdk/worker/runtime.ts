@@ -14,6 +14,7 @@ import type { MetricsRegister } from "./metrics.js";
 import { QuickSteps } from "./quick-steps.js";
 import { Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
+import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
 export interface RuntimeOptions {
@@ -57,6 +58,7 @@ export class Runtime {
   readonly guard: Guard | undefined;
   readonly foreignMs: number;
   readonly reports: Reports;
+  readonly unread: Unread;
   readonly quickSteps = new QuickSteps();
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
@@ -81,6 +83,7 @@ export class Runtime {
     this.interceptors = options.interceptors ?? [];
     this.codecs = codecList(codec);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
+    this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
     this.guard = guard === "off" ? undefined : { mode: guard, report: this.warn };
     this.foreignMs = options.foreignMs ?? defaults.foreignMs;

@@ -9,10 +9,13 @@ import { createTestCluster, type TestCluster, type TestClusterOptions } from "..
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
 export let cluster: TestCluster;
 
-/** Opens a new {@link cluster} before each test of this file, and closes it afterwards. */
+/**
+ * Opens a new {@link cluster} before each test of this file, and closes it afterwards. By default its clients and workers
+ * have the smallest token that the docs advise: one namespace.
+ */
 export function useTestCluster(options?: TestClusterOptions): void {
   beforeEach(() => {
-    cluster = createTestCluster(options);
+    cluster = createTestCluster({ namespace: "app", ...options });
   });
   afterEach(() => cluster.close());
 }

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { createClient, type ClientOptions, type Fetch } from "../../../sdk/client.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const secret = "S3cr3t".repeat(7);
 const echo: Fetch = (_, { headers }) => Promise.resolve(Response.json(headers, { status: 400 }));

@@ -6,7 +6,7 @@ import type { ListStatesOptions, PutBody } from "../../../sdk/client.js";
 import type { FindingsOut } from "../../../src/select/inspect/answers.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 const ready = [{ ID: "1", Cases: [{ Op: 4 }] }] as const;
 const waiting = [{ ID: "1", Cases: [{ Op: 1, Chan: "c" }] }] as const;
 const ids = async (options: ListStatesOptions) => (await cluster.client.listStates(options)).States.map(({ ID }) => ID);

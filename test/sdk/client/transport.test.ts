@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 interface Sent {
   readonly host: string;

@@ -18,7 +18,7 @@ import {
 } from "../../../sdk/sdk.js";
 import { cluster, dataOf, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 type Code = (p: ProcessContext) => PromiseLike<unknown>;
 let isDown = true;

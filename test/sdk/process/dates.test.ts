@@ -9,7 +9,7 @@ import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { accepts, activity, encrypted, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, dataOf, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const text = "2027-03-01T09:30:00.250Z";
 const at = new Date(text);

@@ -102,7 +102,7 @@ test("a codec encodes the entries", async () => {
 });
 
 test("on a service without journals all of it stays in Data, and moves when there are some", async () => {
-  watch(({ path }) => (path === "/cluster" ? "drop" : undefined));
+  watch(({ path }) => (path.includes("/history") ? "drop" : undefined));
   const first = cluster.worker({ processes: [pages], cached: 0 });
   const { id } = await cluster.client.start(pages);
   await cluster.untilQuiescent();

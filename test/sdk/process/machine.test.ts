@@ -18,7 +18,7 @@ import {
 } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 interface Order {
   readonly item: string;

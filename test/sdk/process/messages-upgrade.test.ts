@@ -9,7 +9,7 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 type Released = typeof sdk & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href)) as Released;
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 /** The same program with one of the two versions. */
 function program({ object, process }: typeof sdk) {

@@ -9,7 +9,7 @@ import { cluster, failureOf, quietWorker, start, useTestCluster } from "../clust
 type Released = typeof sdk & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href)) as Released;
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const value = { order: 17, tags: new Set(["new"]), share: NaN };
 const echo = sdk.process("echo", { version: 1 }, (_, input: unknown) => Promise.resolve(input));

@@ -8,7 +8,7 @@ import { createClient } from "../../../sdk/client.js";
 import { activity, implement, Failure, process, worker, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 /** Runs a process, on a worker without any activity. */
 async function run<T>(code: (p: ProcessContext) => PromiseLike<T>, key = "1") {

@@ -73,7 +73,7 @@ const account = object(
   },
 );
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 let handler: Handler;
 beforeEach(() => {
   sent = [];

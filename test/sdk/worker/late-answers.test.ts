@@ -4,7 +4,7 @@ import { createClient } from "../../../sdk/client.js";
 import { process, worker } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const inVirtualTime = (ms: number) => new Promise<void>((resolve) => void cluster.time.after(ms, resolve));
 

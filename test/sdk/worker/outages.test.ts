@@ -9,7 +9,7 @@ import { createClient } from "../../../sdk/client.js";
 import { process, worker, type ProcessContext, type StepContext } from "../../../sdk/sdk.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 /** Moves time on while a step runs. */
 async function pass(ms: number): Promise<void> {

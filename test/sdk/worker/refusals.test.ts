@@ -10,7 +10,7 @@ import { process, serve, worker, type WorkerOptions } from "../../../sdk/sdk.js"
 import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
 import { callOnce, secret } from "./calls.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const order = process("order", { version: 1 }, async (p) => {
   await p.sleep(50);

@@ -1,0 +1,59 @@
+/**
+ * Warns of signals that a run has not read when it ends.
+ */
+import type { ResultOut } from "../../api/answers.js";
+import type { Client } from "../client.js";
+import type { Clock } from "../client/clock.js";
+import { inboxPrefix, isInboxOf } from "../client/names.js";
+import type { Subject } from "./logger.js";
+import type { Reports } from "./reports.js";
+
+/** A look costs a request. So many a second are spent on runs of workflows that are not known to get signals. */
+const looksMax = 20;
+const answerMsMax = 2000;
+
+export interface Ended {
+  readonly subject: Subject;
+  /** Its code has asked for a signal. */
+  readonly hasInbox: boolean;
+  /** Values that had left their channels, and that the code did not get. */
+  readonly received: readonly ResultOut[];
+}
+
+export class Unread {
+  readonly #clock: Clock;
+  readonly #reports: Reports;
+  /** Workflows whose runs get signals. */
+  readonly #signalled = new Set<string>();
+  #second = { sinceMs: -Infinity, looks: 0 };
+
+  constructor(clock: Clock, reports: Reports) {
+    this.#clock = clock;
+    this.#reports = reports;
+  }
+
+  /** To be called when the end is stored: from then on `tell` is refused. Never rejects. */
+  async report({ subject, hasInbox, received }: Ended, client: Client | undefined): Promise<void> {
+    const { processId: id, process } = subject;
+    const prefix = inboxPrefix(id);
+    const counts = new Map<string, number>();
+    const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);
+    for (const { Op, Chan } of received) if (Op === 1 && isInboxOf(id, String(Chan))) add(String(Chan), 1);
+    if (hasInbox) this.#signalled.add(process);
+    if (client && this.#mayLook(process)) {
+      const found = await client.listChannels({ prefix, timeoutMs: answerMsMax }).catch(() => undefined);
+      for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
+    }
+    if (counts.size === 0) return;
+    this.#signalled.add(process);
+    const inboxes = [...counts].map(([chan, count]) => `${count} in inbox ${chan.slice(prefix.length)}`);
+    this.#reports.unread(subject, inboxes.join(", "));
+  }
+
+  #mayLook(process: string): boolean {
+    if (this.#signalled.has(process)) return true;
+    const nowMs = this.#clock.now();
+    if (nowMs >= this.#second.sinceMs + 1000) this.#second = { sinceMs: nowMs, looks: 0 };
+    return ++this.#second.looks <= looksMax;
+  }
+}
