@@ -4,6 +4,7 @@
 export { after, at, channel, otherwise, recv, send } from "./client.js";
 export { encrypted, packed } from "./client/codec.js";
 export { Failure, isSlctError, SlctError } from "./client/errors.js";
+export { external } from "./client/start.js";
 export type { Channel, ChannelLike, Codec, Json, Selected, StandardSchema } from "./client.js";
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-process.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";

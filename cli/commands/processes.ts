@@ -3,6 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { EventOut } from "../../sdk/client.js";
+import { external } from "../../sdk/client/start.js";
 import { key, time, whole } from "../arguments.js";
 import { inputOf, writeJson } from "../json.js";
 import { each } from "../many.js";
@@ -20,7 +21,7 @@ export function addProcesses(program: Command): void {
       act(async ({ client, out }, name, input, { id = crypto.randomUUID(), at, codeVersion: version }) => {
         const given = input === undefined ? undefined : inputOf(input);
         const options = { id, ...(at && { startAt: at }) };
-        const started = await repeatable(`--id ${id}`, () => client.start({ name, version }, given, options));
+        const started = await repeatable(`--id ${id}`, () => client.start(external({ name, version }), given, options));
         await out.done(started, started.id);
       }),
     );

@@ -6,6 +6,7 @@
  */
 import type { Json } from "../../api/answers.js";
 import { SlctError } from "./errors.js";
+import { copyOf, restore, type Stored } from "./json.js";
 
 /**
  * The interface of schemas from zod, valibot, arktype and others: https://standardschema.dev, version 1. `Out` is the
@@ -87,15 +88,41 @@ export function validate<Out>(chan: ChannelLike<never, Out>, value: unknown): Ou
 }
 
 /**
- * Checks `value` with `schema`. `about.what` names the value in the error message.
+ * As {@link validate}, for a message or a value of a stream. A schema that refuses its dates gets them as text.
+ * @throws SlctError `invalid_value`
+ */
+export function validateStored<Out>(chan: ChannelLike<never, Out>, stored: Stored): Out | Promise<Out> {
+  if (stored.dates === undefined) return validate(chan, restore(stored));
+  const asText = (refusal: unknown) =>
+    orElse(
+      () => validate(chan, stored.value),
+      () => {
+        throw refusal;
+      },
+    );
+  return orElse(() => validate(chan, restore(stored)), asText);
+}
+
+/** `try` and `catch` for a function that may be asynchronous. */
+function orElse<T>(run: () => T | Promise<T>, onError: (error: unknown) => T | Promise<T>): T | Promise<T> {
+  try {
+    const result = run();
+    return result instanceof Promise ? result.catch(onError) : result;
+  } catch (error) {
+    return onError(error);
+  }
+}
+
+/**
+ * Gives what `schema` makes of a copy of `value`. `about.what` names the value in the error message.
  * @throws SlctError `invalid_value` with `details.Issues`
  */
 export function checked<Out>(schema: StandardSchema<unknown, Out>, value: unknown, about: Checked): Out | Promise<Out> {
-  const result = schema["~standard"].validate(value);
+  const result = schema["~standard"].validate(copyOf(value));
   return result instanceof Promise ? result.then((later) => outputOf(later, about)) : outputOf(result, about);
 }
 
-interface Checked {
+export interface Checked {
   readonly what: string;
   readonly details?: Readonly<Record<string, unknown>>;
 }

@@ -4,12 +4,12 @@
 import type { Json } from "../../api/answers.js";
 import type { Access } from "./access.js";
 import { recv, send, type Cases } from "./cases.js";
-import { nameOf, validate, type Channel } from "./channel.js";
+import { nameOf, validateStored, type Channel } from "./channel.js";
 import { encode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
 import { longFingerprint } from "./fingerprint.js";
 import { intercept } from "./intercept.js";
-import { toJson } from "./json.js";
+import { store, type Stored } from "./json.js";
 import { inboxChannel, resultChannel } from "./names.js";
 import type { ProcessHeaders } from "./process-data.js";
 import type { MutationOptions } from "./request.js";
@@ -24,8 +24,7 @@ export interface TellOptions extends MutationOptions {
 }
 
 /** A message as its channel has it. */
-export interface Letter {
-  readonly value: Json;
+export interface Letter extends Omit<Stored, "none"> {
   readonly headers?: ProcessHeaders;
 }
 
@@ -56,9 +55,9 @@ export function inboxCalls({ calls, codecs, interceptors }: Access) {
       const headers = { ...options.headers };
       const chan = inboxChannel(id, topicName(name));
       await intercept(interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const json = toJson(value, "a message");
-        await validate(name, json);
-        const cases = delivery(id, chan, await encode(codecs, { value: json, ...storedHeaders(headers) }));
+        const stored = store(value ?? null, "a message");
+        await validateStored(name, stored);
+        const cases = delivery(id, chan, await encode(codecs, { ...stored, ...storedHeaders(headers) }));
         const ask = (some: Cases, requestId?: string) =>
           calls
             .select(some, { ...others, ...(requestId && { requestId }), choice: "order" })

@@ -2,7 +2,7 @@
  * Turns values of programs into JSON, and refuses those that would lose something on the way.
  *
  * As in JSON, properties that are undefined or functions are left out, `undefined` elsewhere is null, and `toJSON` is
- * called, so a `Date` becomes text. An `Error` keeps its name, message and fields.
+ * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where.
  */
 import type { Json } from "../../api/answers.js";
 import { SlctError } from "./errors.js";
@@ -52,15 +52,49 @@ export function toPlainJson(value: unknown, what: string): Json {
 export interface Stored {
   readonly value: Json;
   readonly none?: true | undefined;
+  /** The texts in `value` that were dates. SDKs up to 0.2 neither write nor read it: they leave them as text. */
+  readonly dates?: readonly Path[] | undefined;
 }
 
 /** @throws SlctError as {@link toJson} */
 export function store(value: unknown, what: string, code?: Code): Stored {
-  return value === undefined ? { value: null, none: true } : { value: toJson(value, what, code) };
+  if (value === undefined) return { value: null, none: true };
+  const json = toJson(value, what, code);
+  const dates: Path[] = [];
+  eachConverted(value, (one, path) => isDate(one) && dates.push([...path]));
+  return { value: json, ...(dates.length > 0 && { dates }) };
 }
 
-export function restore({ value, none }: Stored): Json | undefined {
-  return none ? undefined : value;
+/** The value that was stored. It is a copy if it has dates. */
+export function restore({ value, none, dates }: Stored): unknown {
+  if (none) return undefined;
+  // Anyone can send a message or settle a promise, so `dates` may be anything.
+  if (!Array.isArray(dates)) return value;
+  const paths = (dates as unknown[]).filter((path) => Array.isArray(path)) as Path[];
+  return paths.reduce(withDate, copyOf(value));
+}
+
+function withDate(value: unknown, [key, ...rest]: Path): unknown {
+  if (key === undefined)
+    return typeof value === "string" && new Date(value).toJSON() === value ? new Date(value) : value;
+  if (typeof value !== "object" || value === null || !Object.hasOwn(value, key)) return value;
+  const members = value as Record<string | number, unknown>;
+  members[key] = withDate(members[key], rest);
+  return value;
+}
+
+/** Jest runs tests with a `Date` of their own, so `instanceof` would miss those that Node makes. */
+export function isDate(value: unknown): value is Date {
+  return Object.prototype.toString.call(value) === "[object Date]";
+}
+
+/** Copies arrays and plain objects, and shares objects of classes. For schemas, which may change what they are given. */
+export function copyOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(copyOf);
+  if (typeof value !== "object" || value === null) return value;
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, copyOf(member)]));
 }
 
 function toText(value: unknown, what: string, code: Code): string | undefined {

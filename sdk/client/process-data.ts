@@ -5,7 +5,7 @@ import type { Json, ResultOut } from "../../api/answers.js";
 import type { StandardSchema } from "./channel.js";
 import type { Duration } from "./duration.js";
 import type { WrittenError } from "./errors.js";
-import type { StoredInput } from "./input.js";
+import type { Raw, StoredInput } from "./input.js";
 import type { Stored } from "./json.js";
 
 /**
@@ -93,6 +93,7 @@ export interface LoopFrame {
   readonly carry: Json;
   /** The carry is `undefined`, for which JSON has null. */
   readonly none?: true | undefined;
+  readonly dates?: Stored["dates"];
   /** `p.vars` at the start of the iteration, if there were any. */
   readonly vars?: { readonly [name: string]: Json };
   /** The process was cancelled before this iteration began, and the code was told of it or not. */
@@ -124,8 +125,13 @@ export interface RunningData extends StoredInput {
   readonly task?: true;
   /** IDs of the objects that wait for this process, the first caller first. */
   readonly callers?: readonly string[];
-  /** The input is as code has given it. {@link ingress} checks its own, and SDKs before 0.2 do not write it. */
-  readonly raw?: true;
+  /** The schema has not seen the input yet. {@link ingress} applies its own, and SDKs before 0.2 do not write it. */
+  readonly raw?: Raw | undefined;
+  /**
+   * The code gets the dates of results, carries and messages as dates. Workers up to 0.2 give it text, and drop this member.
+   * Then it gets text for the rest of the run, so that it never compares a date with a text.
+   */
+  readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
   /** How many times the process has been put back. */
@@ -192,6 +198,8 @@ export interface ProcessRef<Input, Output> {
   readonly wrap?: (input: Input) => Json;
   /** Checks inputs that come from outside. */
   readonly accepts?: StandardSchema;
+  /** Its callers give what the schema takes. Set by {@link external}. */
+  readonly isExternal?: true | undefined;
   /** The process is cancelled if its caller ends first. */
   readonly bound?: true;
   /** It is a task, and `name` that of its queue. A process of the same name is something else. */

@@ -248,7 +248,7 @@ async function ended(
 }
 
 /** @throws Failure */
-export function completionValue(completion: Completion): Json | undefined {
+export function completionValue(completion: Completion): unknown {
   if ("error" in completion) throw readError(completion.error);
   return restore(completion);
 }

@@ -46,12 +46,23 @@ export interface Recipient {
 /** A process that may be a message. `isChecked`: its input has been made by its schema. */
 export type MessageRef = ProcessRef<never, unknown> & { readonly to?: Recipient; readonly isChecked?: true };
 
+/**
+ * The same process, activity or handler, for an input in the form that its schema takes, such as the body of a request. The
+ * worker applies the schema, once.
+ * ```ts
+ * await client.start(external(greet), { first_name: "Ada" });
+ * ```
+ */
+export function external<Output>(process: ProcessRef<never, Output>): ProcessRef<unknown, Output> {
+  return { ...(process as ProcessRef<unknown, Output>), isExternal: true };
+}
+
 /** @param given made by `copyOfInput` */
 export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
-  const { name, version, wrap, task, isChecked } = ref;
+  const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
   const head = { slct: layouts.whole, process: name, version, seed, ...(task && { task }) };
-  return { ...head, ...stored, ...(!isChecked && { raw: true }), turn: 0, journal: [] };
+  return { ...head, ...stored, ...(!isChecked && { raw: isExternal ? "outside" : true }), turn: 0, journal: [] };
 }
 
 /** A new process with the options of its start. @throws RangeError for what is no time */

@@ -7,10 +7,11 @@
 import type { Json } from "../../api/answers.js";
 import type { Access } from "./access.js";
 import { recv } from "./cases.js";
-import { validate } from "./channel.js";
+import { validateStored } from "./channel.js";
 import { decode } from "./codec.js";
 import { unless } from "./errors.js";
 import { topicName, type Topic } from "./inboxes.js";
+import type { Path } from "./json.js";
 import { resultChannel, streamChannel } from "./names.js";
 import type { CallOptions } from "./request.js";
 
@@ -29,7 +30,7 @@ export interface SubscribeOptions extends CallOptions {
   readonly from?: number;
 }
 
-export type Batch = (readonly [value: Json, attempt: number])[];
+export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[]])[];
 
 /** A batch begins at each multiple of this, so a reader can begin there. */
 export const batchMax = 100;
@@ -58,8 +59,8 @@ export function streamCalls({ calls, codecs }: Access) {
         if (found?.tag === "ended") found = await next(0);
         if (found?.tag === "ended") return;
         if (found === undefined) await calls.getState(id, { ...options, journal: false });
-        for (const [value, attempt] of ((await decode(codecs, found?.value)) ?? []) as Batch) {
-          if (offset >= from) yield { offset, value: await validate(name, value), attempt };
+        for (const [value, attempt, dates] of ((await decode(codecs, found?.value)) ?? []) as Batch) {
+          if (offset >= from) yield { offset, value: await validateStored(name, { value, dates }), attempt };
           offset += 1;
         }
       }

@@ -1,10 +1,14 @@
 /**
- * Handlers with a schema for their input.
+ * Handlers with a schema for their input. A schema may transform, so it must be applied exactly once.
+ *
+ * A value from outside has the form that the schema takes, and is replaced with its output. A value from code has that output's
+ * form already, as the types say, and is only checked.
  */
 import type { Json } from "../../api/answers.js";
-import { checked, type StandardSchema } from "../client/channel.js";
-import { Failure, isSlctError } from "../client/errors.js";
-import { copyOfInput } from "../client/input.js";
+import { checked, type Checked, type StandardSchema } from "../client/channel.js";
+import { Failure, isSlctError, type SlctError } from "../client/errors.js";
+import { inputOf, type Raw, type StoredInput } from "../client/input.js";
+import { checkPlain, copyOf, isDate, store, type Path } from "../client/json.js";
 import { wrapping } from "./wrapping.js";
 
 /** What the caller of a handler gives. */
@@ -18,9 +22,9 @@ export interface Accepting {
 }
 
 /**
- * Adds a schema for the input to a process, or to a handler of a service or object. {@link ingress} gives the handler what
- * the schema makes of a request, which must be JSON or dates. Callers in code give what the handler gets: the worker checks it and
- * changes nothing. In an object, write down the type of the context: `accepts(count, (o: ObjectContext<number>, n) => …)`.
+ * Adds a schema for the input to a process, or to a handler of a service or object. The handler gets what the schema
+ * makes of an input from {@link ingress}, `slct start` or {@link external}; that must be JSON or dates. Other callers in code give
+ * what the handler gets, and the worker checks it. In an object, write down the type of the context: `accepts(count, (o: ObjectContext<number>, n) => …)`.
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
  * ```
@@ -33,27 +37,167 @@ export function accepts<Context, Input, Output>(
   return Object.assign(own, { accepts: schema });
 }
 
+/** The longest time that a worker waits for an asynchronous schema. */
+export const schemaMsMax = 20_000;
+/** Tests may replace the global ones later. */
+const [setTimer, clearTimer] = [setTimeout, clearTimeout];
+
+const theInput: Checked = { what: "the input" };
+
 /**
- * Checks what a caller in code gave. Such a caller gives a result of the schema, which may not take its own results: one
- * that makes numbers of text takes no numbers. So a value that the schema makes of text is right, too.
- * @throws Failure `invalid_value`
+ * Turns the data of a process, or a message, into one whose input is ready for the handler, and removes `raw`. It changes
+ * `stored` itself, so that whatever is stored or replayed from it has the new input.
+ * @returns whether the input has changed
+ * @throws Failure `invalid_value`; Error after {@link schemaMsMax}; what the schema throws
  */
-export async function checkInput(schema: StandardSchema, input: unknown): Promise<void> {
+export async function acceptInput(
+  schema: StandardSchema,
+  stored: Partial<StoredInput> & { readonly raw?: Raw | undefined },
+): Promise<boolean> {
+  const given = inputOf(stored);
+  const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given));
+  if (input !== given) Object.assign(stored, storedOutput(input));
+  Object.assign(stored, { raw: undefined });
+  return input !== given;
+}
+
+/** @throws Failure `invalid_value` */
+function storedOutput(output: unknown): StoredInput {
+  const what = "what the schema makes of the input";
   try {
-    await checked(schema, copyOfInput(input), { what: "the input" });
-  } catch (error) {
-    if (!isSlctError(error, "invalid_value")) throw error;
-    const issues = error.details["Issues"] as readonly { readonly Path: readonly string[] }[];
-    const text = issues.reduce((value, { Path }) => withText(value, Path), copyOfInput(input));
-    const made = await schema["~standard"].validate(text);
-    if (made.issues === undefined && JSON.stringify(made.value) === JSON.stringify(input)) return;
-    throw new Failure(error.message, { code: error.code, details: error.details as { readonly Issues: Json } });
+    const { value: input, none, dates } = store(output, what);
+    checkPlain(input, what);
+    return { input, none, dates };
+  } catch (cause) {
+    throw new Failure((cause as Error).message, { code: "invalid_value", cause });
   }
 }
 
-/** `value` with text in place of what is at the path. */
-function withText(value: unknown, [key, ...rest]: readonly string[]): unknown {
-  if (key === undefined) return value instanceof Date ? value.toJSON() : String(value);
+function inTime<T>(verdict: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const late = () => reject(new Error(`the schema of the input gave no answer within ${schemaMsMax} ms`));
+    const timer = setTimer(late, schemaMsMax);
+    void verdict.then(resolve, reject).finally(() => clearTimer(timer));
+  });
+}
+
+/** What the handler gets for an input from outside. @throws Failure `invalid_value` */
+export async function applyToInput(schema: StandardSchema, given: unknown): Promise<unknown> {
+  try {
+    return await checked(schema, given, theInput);
+  } catch (error) {
+    throw failureOf(error);
+  }
+}
+
+/** What the handler gets for an input from code. @throws Failure `invalid_value` */
+export async function checkInput(schema: StandardSchema, given: unknown): Promise<unknown> {
+  try {
+    const made = await madeOf(schema, given, theInput);
+    return hasOtherForm(made, given) && (await outputOf(schema, made)) === refused ? made : given;
+  } catch (error) {
+    throw failureOf(error);
+  }
+}
+
+/**
+ * What the caller of an activity gets for the result of its function. That is the output of the schema only if a second
+ * application would not change it, as with a schema that trims or drops unknown members.
+ * @throws SlctError `invalid_value`
+ */
+export async function checkResult(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
+  const made = await madeOf(schema, given, about);
+  if (isSame(made, given) && !hasOtherForm(made, given)) return made;
+  const twice = await outputOf(schema, made);
+  return (twice === refused ? hasOtherForm(made, given) : isSame(twice, made)) ? made : given;
+}
+
+function failureOf(error: unknown): unknown {
+  if (!isSlctError(error, "invalid_value")) return error;
+  return new Failure(error.message, { code: error.code, details: error.details as { readonly Issues: Json } });
+}
+
+/** What the schema makes of a value from code, or that value if it is an output. @throws SlctError `invalid_value` */
+async function madeOf(schema: StandardSchema, given: unknown, about: Checked): Promise<unknown> {
+  try {
+    return await checked(schema, given, about);
+  } catch (error) {
+    if (isSlctError(error, "invalid_value") && (await isOutput(schema, given, pathsOf(error)))) return given;
+    throw error;
+  }
+}
+
+/** How many members of an object are tried in place of one that the schema misses. */
+const guessesMax = 32;
+
+/**
+ * Whether the schema makes values like `given`, although it refuses that at `paths`. Standard Schema cannot check an output, so
+ * this looks for an input: with text for each refused member, and with a neighbour for each missing one, which may be renamed.
+ */
+async function isOutput(schema: StandardSchema, given: unknown, paths: readonly Path[]): Promise<boolean> {
+  const present = paths.filter((path) => memberAt(given, path) !== undefined);
+  let missing = paths.filter((path) => !present.includes(path));
+  let guess = present.reduce((value, path) => withMember(value, path, textOf(memberAt(given, path))), copyOf(given));
+  for (let round = 0; round < guessesMax; round++) {
+    for (const path of missing) {
+      const neighbours: unknown[] = Object.values(memberAt(given, path.slice(0, -1)) ?? {});
+      if (round >= neighbours.length) return false;
+      const one = neighbours[round];
+      guess = withMember(guess, path, isDate(one) ? one.toJSON() : one);
+    }
+    try {
+      const made = await checked(schema, guess, theInput);
+      const isKept = (path: Path) => isSame(memberAt(made, path), memberAt(given, path));
+      return isSame(made, given) || (!hasOtherForm(made, given) && present.every(isKept));
+    } catch (error) {
+      const wrong = isSlctError(error, "invalid_value") ? pathsOf(error) : [];
+      missing = missing.filter((path) => wrong.some((other) => isSame(other, path)));
+      if (missing.length === 0) return false;
+    }
+  }
+  return false;
+}
+
+function pathsOf({ details }: SlctError): readonly Path[] {
+  return (details["Issues"] as readonly { readonly Path: Path }[]).map(({ Path }) => Path);
+}
+
+const refused = Symbol("refused");
+
+/** Tries the schema on a value that it may not be written for, so it may also throw. */
+async function outputOf(schema: StandardSchema, value: unknown): Promise<unknown> {
+  try {
+    return await checked(schema, value, theInput);
+  } catch {
+    return refused;
+  }
+}
+
+function isSame(one: unknown, other: unknown): boolean {
+  return JSON.stringify(one) === JSON.stringify(other);
+}
+
+/**
+ * Whether `made` has a member that `given` lacks, or one of another type. If the schema also refuses `made`, then code has given
+ * the schema's input, which is of no use to the handler.
+ */
+function hasOtherForm(made: unknown, given: unknown): boolean {
+  if (made === undefined || made === null) return false;
+  if (Object.prototype.toString.call(made) !== Object.prototype.toString.call(given)) return true;
+  const members = given as Readonly<Record<string, unknown>>;
+  return typeof made === "object" && Object.entries(made).some(([key, one]) => hasOtherForm(one, members[key]));
+}
+
+function textOf(value: unknown): string {
+  return isDate(value) ? value.toJSON() : String(value);
+}
+
+function memberAt(value: unknown, path: Path): unknown {
+  return path.reduce((outer, key) => (outer as Readonly<Record<string, unknown>> | undefined)?.[key], value);
+}
+
+function withMember(value: unknown, [key, ...rest]: Path, member: unknown): unknown {
+  if (key === undefined) return member;
   if (typeof value !== "object" || value === null) return value;
-  return Object.assign(value, { [key]: withText((value as Readonly<Record<string, unknown>>)[key], rest) });
+  return Object.assign(value, { [key]: withMember(memberAt(value, [key]), rest, member) });
 }

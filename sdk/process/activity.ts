@@ -5,12 +5,13 @@
  * look at, a result, cancellation, retries and `startAt`.
  */
 import type { Json } from "../../api/answers.js";
-import { validate, type StandardSchema } from "../client/channel.js";
+import { validateStored, type Checked, type StandardSchema } from "../client/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../client/duration.js";
 import { Failure } from "../client/errors.js";
+import { store } from "../client/json.js";
 import { checkProcessName, heartbeatChannel } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
-import { checkInput } from "./accepts.js";
+import { applyToInput, checkInput, checkResult } from "./accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
@@ -30,11 +31,11 @@ export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
   readonly within?: Duration;
   /** The longest time without a heartbeat. After {@link ActivityContext.pending} use `client.heartbeat`. */
   readonly heartbeat?: Duration;
-  /** Checks the input. A task with a wrong one fails with `invalid_value`. */
+  /** The schema of the input, as for {@link accepts}. A task with a wrong one fails with `invalid_value`. */
   readonly accepts?: StandardSchema;
   /**
-   * Checks the result. If the function gives a wrong one, it is tried again. A wrong one from outside ends the activity
-   * with the Failure `invalid_value`.
+   * The schema of the result. The function returns its output; with a wrong one it is tried again. A completion from outside
+   * gives its input; a wrong one ends the activity with the Failure `invalid_value`.
    */
   readonly result?: StandardSchema<unknown, Output>;
 }
@@ -76,6 +77,8 @@ interface StoredLimits {
 interface Task extends StoredLimits {
   readonly activity: string;
   readonly input: Json;
+  /** `input` came from outside, and is now the output of its schema. */
+  readonly accepted?: true;
 }
 
 type End = { readonly value?: Json } | { readonly pending: true };
@@ -146,6 +149,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
     ...process<never, Json>(queue, { version }, (p, task) => perform(p, task, known)),
     task: true,
     mustEnd: true,
+    accepts: schemaOfTasks(known),
     ...([...known.values()].some((one) => one.activity.limits) && {
       limits: (task: Json) => {
         const { activity: name, input } = task as unknown as Task;
@@ -159,12 +163,22 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
   }));
 }
 
+/** For tasks from outside: applies the schema of the activity to the input in them. */
+function schemaOfTasks(known: ReadonlyMap<string, Implementation>): StandardSchema {
+  const validate = async (given: unknown) => {
+    const task = given as Task | undefined;
+    const schema = task && known.get(task.activity)?.activity.options.accepts;
+    return { value: schema ? { ...task, input: await applyToInput(schema, task.input), accepted: true } : task };
+  };
+  return { "~standard": { version: 1, vendor: "slct", validate } };
+}
+
 function unknownActivity(queue: string, name: string): string {
   return `queue ${queue} has no activity ${name}`;
 }
 
 async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
-  const { activity: name, input, retry: sent, ...limits } = task;
+  const { activity: name, input, accepted, retry: sent, ...limits } = task;
   const found = known.get(name);
   if (found === undefined) {
     throw new Failure(unknownActivity(p.info.name, name), { code: "unknown_activity" });
@@ -173,23 +187,26 @@ async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string,
   const { retry: own, result: schema, accepts } = found.activity.options;
   const never = own?.never ?? sent?.never;
   const step = async (context: StepContext): Promise<End> => {
-    if (accepts) await checkInput(accepts, input);
-    const value = await found.run(input as never, { ...context, token: promise.id, pending: () => pendingMark });
-    return value === pendingMark ? { pending: true } : { value: (await checked(value, schema)) as Json };
+    const given = accepts && !accepted ? await checkInput(accepts, input) : input;
+    const value = await found.run(given as never, { ...context, token: promise.id, pending: () => pendingMark });
+    if (value === pendingMark) return { pending: true };
+    return { value: (schema ? await checkResult(schema, value, theResult) : value) as Json };
   };
   const retry = { ...sent, ...(never !== undefined && { never }) };
   const end = await p.step(name, step, { ...limits, retry });
   if (!("pending" in end)) return end.value as Json;
   const value = await settled(p, promise, task);
   if (schema === undefined) return value;
-  return p.step("check", async () => (await checked(value, schema)) as Json, { retry: { never: () => true } });
+  return p.step(
+    "check",
+    async () => (await validateStored({ name: "result", schema }, store(value, "a result"))) as Json,
+    { retry: { never: () => true } },
+  );
 }
 
 const pendingMark: Pending = { "~pending": true };
 
-function checked(value: unknown, schema: StandardSchema | undefined): unknown {
-  return schema === undefined ? value : validate({ name: "result", schema }, value);
-}
+const theResult: Checked = { what: "a value of channel result", details: { Chan: "result" } };
 
 /** Waits until the activity is completed from outside, or exceeds one of its limits. */
 function settled(p: ProcessContext, promise: Awaiting<Json>, { activity, timeout, heartbeat }: Task): Promise<Json> {

@@ -9,7 +9,7 @@ import { Failure, SlctError, writeError, type WrittenError } from "../client/err
 import { inputOf } from "../client/input.js";
 import { intercept } from "../client/intercept.js";
 import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../client/process-data.js";
-import { checkInput } from "./accepts.js";
+import { acceptInput } from "./accepts.js";
 import { bugOf, isOutcome } from "./bug.js";
 import type { Thread } from "./cancellation.js";
 import { isPlumbing } from "./definition.js";
@@ -43,7 +43,11 @@ export class Code {
         this.#checkVars();
       },
       awaitsOther: () =>
-        program.isLaunched && !program.isOver && program.phase !== "stopping" && this.operations.open.size === 0,
+        program.isLaunched &&
+        !program.isOver &&
+        program.phase !== "stopping" &&
+        this.operations.open.size === 0 &&
+        program.values.checking === undefined,
     });
     this.operations = new Operations({
       records,
@@ -73,9 +77,10 @@ export class Code {
   /** Gives the code one entry of the journal, and runs the turns that follow from it. */
   async give(entry: JournalEntry): Promise<void> {
     if ("at" in entry) this.#nowMs = Math.max(this.#nowMs, entry.at);
+    const visible = "value" in entry ? this.program.values.visible(entry) : entry;
     if (entry.op === startSelect) await this.#driver.run(() => this.#launch());
     else if (entry.op === cancelSelect) await this.#driver.run(() => this.#cancel(entry));
-    else if (this.operations.has(entry.op)) await this.#driver.run(() => this.operations.resolve(entry));
+    else if (this.operations.has(entry.op)) await this.#driver.run(() => this.operations.resolve(visible));
     else if (this.#options.onUnasked) this.#options.onUnasked(entry.op);
     else this.missing(entry.op, entry.is);
     await this.#settle();
@@ -100,6 +105,13 @@ export class Code {
 
   async #settle(): Promise<void> {
     const { program } = this;
+    if (program.values.checking) {
+      const { isChanged, goOn } = await program.values.checking();
+      program.values.checking = undefined;
+      // No step may begin before the new input is stored: the schema could give another one after a crash.
+      if (isChanged) this.operations.records.markChanged();
+      await this.#driver.run(goOn);
+    }
     for (let thrown = program.takeError(); thrown && !program.isOver; thrown = program.takeError()) {
       const { error, handle } = thrown;
       await this.#driver.run(() => (handle ? handle(error) : void this.#fail(error)));
@@ -161,7 +173,6 @@ export class Code {
   #launch(): void {
     const { program, operations } = this;
     const main = newScope("", program.cancellation.newThread());
-    const { raw = false } = this.#options.data;
     const p = makeContext(main, {
       ...this.#options,
       startedAt: this.#nowMs,
@@ -170,15 +181,17 @@ export class Code {
       ask: (label) => this.#ask(label),
       now: () => this.#nowMs,
     });
-    const input = inputOf(this.#options.data) as never;
     program.isLaunched = true;
-    program.isRaw = raw;
-    const { id, process } = this.#options;
-    const { accepts: schema } = process;
-    // A replay shows that the input was right, also if the schema has changed.
-    const mustCheck = schema !== undefined && raw && !program.isReplay;
+    const { id, process, data } = this.#options;
+    // A message leaves its input to the object.
+    const isOwn = !isPlumbing(process) || process.task;
+    // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
+    const mustAccept = data.raw === "outside" || (data.raw && !program.isReplay && !process.task);
+    const schema = mustAccept ? process.accepts : undefined;
+    if (isOwn && schema === undefined) Object.assign(data, { raw: undefined });
     void this.#run(main.thread, async () => {
-      if (mustCheck) await checkInput(schema, input);
+      if (schema) await program.values.check(() => acceptInput(schema, data));
+      const input = inputOf(data) as never;
       const call = { id, name: process.name, input, p, headers: program.headers, isReplay: program.isReplay };
       return intercept(isPlumbing(process) ? [] : program.interceptors, "process", call, () => process.run(p, input));
     });

@@ -203,7 +203,7 @@ export interface ProcessContext {
   scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
 
   /**
-   * Runs a function that may do anything, and stores its result, which must be JSON. It runs at least once, and only
+   * Runs a function that may do anything, and stores its result, which must be JSON or dates. It runs at least once, and only
    * after everything before it is stored. If it throws, it is retried as `options.retry` says, except for a {@link
    * Failure}.
    */

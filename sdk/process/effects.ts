@@ -124,7 +124,7 @@ export function channels(scope: Scope, host: Host): Channels {
       return awaiting(scope, host, promise);
     },
     resolve: (promise, value) =>
-      close(scope, host, promise, { value: value ?? null, ...(value === undefined && { none: true }) }),
+      close(scope, host, promise, host.program.values.message(value, "the value of a promise")),
     reject: (promise, error) => close(scope, host, promise, { error: { ...writeError(error) } }),
   };
 }
@@ -158,7 +158,7 @@ function close(scope: Scope, { operations, program }: Host, chan: ChannelLike<ne
 function awaiting<T>(scope: Scope, host: Host, id: string, onSettled?: () => void, limit?: Case<Failed>): Awaiting<T> {
   const settled = (result: ResultOut): Settled<T> => {
     onSettled?.();
-    return settledOf(id, result);
+    return settledOf(id, result, host);
   };
   const one: Case<Settled<T>> = { ...cases.recv(id), read: settled, ...(limit && { limit }) };
   const read = (outcome: Settled<T>) => {
@@ -168,10 +168,12 @@ function awaiting<T>(scope: Scope, host: Host, id: string, onSettled?: () => voi
   return Object.assign(awaitable(scope, host, one, read), { id });
 }
 
-function settledOf<T>(id: string, { Ok, Data }: ResultOut): Settled<T> {
+function settledOf<T>(id: string, { Ok, Data }: ResultOut, { program }: Host): Settled<T> {
   if (Ok || typeof Data !== "object" || Data === null) return broken(id);
   if ("error" in Data) return { ok: false, error: readError(Data["error"]) };
-  return "value" in Data ? { ok: true, value: restore(Data as unknown as Stored) as T } : broken(id);
+  return "value" in Data
+    ? { ok: true, value: restore(program.values.visible(Data as unknown as Stored)) as T }
+    : broken(id);
 }
 
 /** Somebody has sent to the channel, or has closed it with another value. */

@@ -3,9 +3,10 @@
  */
 import type { ResultOut } from "../../api/answers.js";
 import { recv } from "../client/cases.js";
-import { validate } from "../client/channel.js";
+import { validateStored } from "../client/channel.js";
 import { SlctError } from "../client/errors.js";
 import { delivery, hasEnded, lettersMax, topicName, type Letter } from "../client/inboxes.js";
+import { restore } from "../client/json.js";
 import { inboxChannel } from "../client/names.js";
 import { storedHeaders } from "../client/start.js";
 import type { ProcessContext } from "./context.js";
@@ -21,20 +22,24 @@ export function inboxes(scope: Scope, host: Host): Pick<ProcessContext, "inbox" 
       const name = topicName(topic);
       const read = ({ Ok, Data }: ResultOut) => {
         if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
-        const { value: input, headers = {} } = (Data ?? {}) as Partial<Letter>;
+        const { headers = {}, ...letter } = (Data ?? {}) as unknown as Letter;
+        const stored = program.values.visible(letter);
+        const input = restore(stored);
         for (const one of program.isReplay ? [] : program.interceptors)
           unwatched(() => one.message?.({ id, name, input, headers }, program));
-        return { ok: true as const, value: synchronous(validate(topic, input), `inbox ${name}`), headers };
+        const value = validateStored(topic, stored);
+        if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
+        return { ok: true as const, value, headers };
       };
       return awaitable(scope, host, { ...recv(inboxChannel(id, name)), read }, ({ value }) => value);
     },
     tell: async (to, topic, given) => {
       const Chan = inboxChannel(to, topicName(topic));
-      const value = program.values.plain(given, "a message");
-      synchronous(validate(topic, value), `tell ${Chan}`);
+      const stored = program.values.message(given ?? null, "a message");
+      synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
       operations.effect(scope, `make ${Chan}`, () => ({ kind: "make", make }));
-      const cases = delivery(to, Chan, { value, ...storedHeaders(program.headers) });
+      const cases = delivery(to, Chan, { ...stored, ...storedHeaders(program.headers) });
       if ((await selectIn(scope, host, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
     },
   };

@@ -43,11 +43,14 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
     journal.push({ ...entry, ...(knowsOfEnd && cancellation.signal.aborted && { told: true }) });
   };
   for (;;) {
-    const { n, carry, none } = loops.get(op) as LoopFrame;
+    const { n, carry, none, dates } = loops.get(op) as LoopFrame;
     const iteration = newScope(`${op}@${n}`, scope.thread, scope);
     let next: C | LoopDone<R>;
     try {
-      next = await body(structuredClone(restore({ value: carry, none })) as C, iteration);
+      next = await body(
+        structuredClone(restore(program.values.visible({ value: carry, none, dates }))) as C,
+        iteration,
+      );
     } catch (thrown) {
       const error = writeLoopError(thrown);
       const last = !program.isCancelled && { last: failedIteration(op, iteration, host) };
@@ -57,7 +60,7 @@ export async function runLoop<C, R>(scope: Scope, host: Host, first: C, body: Bo
     if (isLoopDone<R>(next)) {
       const value = program.values.stored(next.value, "what a loop ends with");
       end(iteration, { op, is: label, ...value });
-      return restore(value) as R;
+      return restore(program.values.visible(value)) as R;
     }
     operations.drop(iteration, next);
     keep(n + 1, next);
@@ -76,9 +79,9 @@ function failedIteration(loop: string, { path }: Scope, { operations, program }:
 function frameOf(n: number, next: unknown, { thread }: Scope, { program }: Host): LoopFrame {
   const kept = { ...program.vars };
   const vars = Object.keys(kept).length > 0 && { vars: kept };
-  const { value: carry, ...none } = program.values.stored(next, "the carry of a loop");
+  const { value: carry, ...notes } = program.values.stored(next, "the carry of a loop");
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  return { n, carry, ...none, ...vars, ...(thread.cancellation.signal.aborted && { cancelled }) };
+  return { n, carry, ...notes, ...vars, ...(thread.cancellation.signal.aborted && { cancelled }) };
 }
 
 export function loopDone<R>(value: R): LoopDone<R> {

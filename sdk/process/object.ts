@@ -7,12 +7,13 @@
  */
 import type { Json } from "../../api/answers.js";
 import { Failure, isSlctError, readError, SlctError } from "../client/errors.js";
-import { inputOf, storedInput, type StoredInput } from "../client/input.js";
+import { inputOf, storedInput, type Raw, type StoredInput } from "../client/input.js";
 import { intercept } from "../client/intercept.js";
+import { restore } from "../client/json.js";
 import { checkProcessName, inboxChannel, processId } from "../client/names.js";
 import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/process-data.js";
 import { newData, storedHeaders, type Recipient } from "../client/start.js";
-import { checkInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
+import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
 import { isOutcome } from "./bug.js";
 import type { LoopContext, ProcessContext } from "./context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
@@ -23,7 +24,7 @@ import { wrapping } from "./wrapping.js";
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends ProcessContext {
   readonly key: string;
-  /** JSON. Change or replace it. If the handler throws, its changes are dropped. */
+  /** JSON and dates. Change or replace it. If the handler throws, its changes are dropped. */
   state: State;
 }
 
@@ -65,7 +66,7 @@ interface Delivered extends Partial<StoredInput> {
   /** IDs of the objects that wait for the answer. */
   readonly callers?: readonly string[];
   /** As in the data of a process. */
-  readonly raw?: boolean;
+  readonly raw?: Raw | undefined;
   readonly headers?: ProcessHeaders;
 }
 
@@ -101,7 +102,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const { id } = p.spawn(own, null, { id: key });
     const answer = p.promise();
     try {
-      const { isRaw: raw } = (p as OwnContext).program;
+      const { raw } = (p as OwnContext).program.values;
       const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
       await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: answer.id, version, ...more });
     } catch (error) {
@@ -122,7 +123,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const reply = promiseId(id, seed, "2");
     const Data: Delivered = { handler, ...sent(input), reply, version, callers, ...(raw && { raw }) };
     return {
-      data: { ...data, input: { key, handler }, dates: undefined, turn: 1, journal },
+      data: { ...data, input: { key, handler }, dates: undefined, keepsDates: true, turn: 1, journal },
       select: {
         ID: "3",
         Cases: [{ Op: 2, Chan: inboxChannel(object), Data: { ...Data, ...storedHeaders(data.headers) } }],
@@ -182,8 +183,7 @@ async function receive<State>(
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
-  const { handler: name, reply, version = p.info.version, callers = [], raw = false } = message;
-  const input = inputOf(message);
+  const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay has those that were stored, with the changes of interceptors.
   if (!program.isReplay) program.setHeaders(message.headers);
   program.callers = [...callers, p.info.id];
@@ -195,7 +195,10 @@ async function receive<State>(
   const o: ObjectContext<State> = extended(p, own);
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
-    if (raw && handler.accepts && !program.isReplay) await checkInput(handler.accepts, input);
+    const schema = raw && !program.isReplay && handler.accepts;
+    // The journal has this very message, so a replay gets the output of the schema.
+    if (schema) await program.values.check(() => acceptInput(schema, message));
+    const input = inputOf(message);
     // It may have failed already.
     await Promise.race([failure, Promise.resolve()]);
     const { headers, isReplay, interceptors } = program;
@@ -203,7 +206,7 @@ async function receive<State>(
     const handled = intercept(interceptors, "process", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
-    const next = program.values.stored(o.state, `the state of ${p.info.id}`).value as State;
+    const next = restore(program.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;
     program.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
     return next;

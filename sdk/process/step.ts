@@ -43,7 +43,7 @@ export type NextAttempt = { readonly After: number } | { readonly At: number };
 export function outcomeOf(entry: JournalEntry): Json | undefined {
   if ("error" in entry) throw readLoopError(entry.error);
   if ("lost" in entry && entry.lost !== undefined) return unusable(entry.lost);
-  return "value" in entry ? restore(entry) : null;
+  return "value" in entry ? (restore(entry) as Json | undefined) : null;
 }
 
 /** Stands for a value that was lost. To await it is fine, to use it is an error. */

@@ -2,12 +2,18 @@
  * Checks the values that the code of one process gives to be stored, at the line that gives them.
  */
 import type { Json } from "../../api/answers.js";
-import { copyOfInput } from "../client/input.js";
-import { checkPlain, eachConverted, store, toPlainJson, type Stored } from "../client/json.js";
+import { copyOfInput, type Raw } from "../client/input.js";
+import { checkPlain, eachConverted, isDate, store, toPlainJson, type Stored } from "../client/json.js";
 import { unwatched } from "./guard.js";
 import type { ExecutionOptions, Vars } from "./settings.js";
 
 export class Values {
+  /** See {@link RunningData.keepsDates}. The worker that begins a run decides it. */
+  readonly keepsDates: boolean;
+  /** See {@link RunningData.raw}. */
+  readonly raw: Raw | undefined;
+  /** A schema that the code waits for. It runs between two turns; `goOn` begins the next one. */
+  checking: (() => Promise<{ readonly isChanged: boolean; readonly goOn: () => void }>) | undefined;
   /** See {@link RunningData.refusedValue}. */
   hasRefused: boolean;
   readonly #options: Pick<ExecutionOptions, "process" | "isEncoded" | "warn">;
@@ -16,6 +22,8 @@ export class Values {
   #vars: ReadonlyMap<string, string | undefined>;
 
   constructor({ process, isEncoded, warn, vars, data }: ExecutionOptions, isReplay: () => boolean) {
+    this.keepsDates = data.keepsDates ?? data.journal.length === 0;
+    this.raw = data.raw;
     this.hasRefused = data.refusedValue ?? false;
     this.#options = { process, isEncoded, warn };
     this.#isReplay = isReplay;
@@ -24,20 +32,48 @@ export class Values {
 
   /** For `Data` and the journal. The service does not read what a codec has written. @throws SlctError `not_durable` */
   stored(given: unknown, what: string): Stored {
+    return this.#stored(given, what, !this.#options.isEncoded);
+  }
+
+  /** For an inbox or a promise. @throws SlctError `not_durable` */
+  message(given: unknown, what: string): Stored {
+    return this.#stored(given, what, true);
+  }
+
+  #stored(given: unknown, what: string, isPlain: boolean): Stored {
     const stored = this.#checked(given, (value) => {
       const made = store(value, what, "not_durable");
-      if (!this.#options.isEncoded) checkPlain(made.value, what);
+      if (isPlain) checkPlain(made.value, what);
       return made;
     });
-    this.#warnOfConversion(given, what);
+    this.#warnOfConversion(given, what, this.keepsDates);
     return stored;
   }
 
-  /** For a channel. @throws SlctError `not_durable` */
+  /** For a channel, whose values are bare JSON. @throws SlctError `not_durable` */
   plain(given: unknown, what: string): Json {
     const json = this.#checked(given, (value) => toPlainJson(value, what));
-    this.#warnOfConversion(given, what);
+    this.#warnOfConversion(given, what, false);
     return json;
+  }
+
+  /** A stored value as the code of this run may see it. */
+  visible<S extends Stored>(stored: S): S {
+    return this.keepsDates || stored.dates === undefined ? stored : { ...stored, dates: undefined };
+  }
+
+  /**
+   * Runs the schema of an input between two turns, where it may wait for anything. Nothing else reaches the code meanwhile.
+   * @param run gives whether it has changed the input
+   */
+  check(run: () => Promise<boolean>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.checking = () =>
+        run().then(
+          (isChanged) => ({ isChanged, goOn: resolve }),
+          (error: Error) => ({ isChanged: false, goOn: () => reject(error) }),
+        );
+    });
   }
 
   /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
@@ -79,13 +115,13 @@ export class Values {
   }
 
   /** To refuse it would break programs that work with the text of a `Date`. */
-  #warnOfConversion(value: unknown, what: string): void {
+  #warnOfConversion(value: unknown, what: string, keepsDates: boolean): void {
     if (this.#isReplay()) return;
     const { process, warn } = this.#options;
     const kinds = new Set<string>();
     eachConverted(value, (one, path) => {
       const kind = (one.constructor as { name: string } | undefined)?.name ?? "Object";
-      if (kind === "Object" || kinds.has(kind)) return;
+      if (kind === "Object" || kinds.has(kind) || (keepsDates && isDate(one))) return;
       kinds.add(kind);
       const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
       const text = `process ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;

@@ -5,13 +5,15 @@ import * as cases from "../client/cases.js";
 import type { Case, Cases, Selected } from "../client/cases.js";
 import { nameOf } from "../client/channel.js";
 import { durationMs } from "../client/duration.js";
-import { Failure, readError, SlctError, writeError } from "../client/errors.js";
+import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import { schemaMsMax } from "./accepts.js";
 import { isOutcome } from "./bug.js";
-import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
+import type { Awaitable, ProcessContext, Running, Sending, Settled, StepContext } from "./context.js";
 import type { Thread } from "./cancellation.js";
-import { callSite, placeOf, withOrigin } from "./guard.js";
+import { callSite, placeOf, unwatched, withOrigin } from "./guard.js";
 import type { Host } from "./host.js";
-import { resultOf, type Scope } from "./journal.js";
+import { newScope, resultOf, type Scope } from "./journal.js";
+import type { Operations } from "./operations.js";
 
 export type Waiting = Pick<
   ProcessContext,
@@ -119,7 +121,39 @@ export async function selectIn<C extends Cases>(
   if ("at" in entry) first = undefined;
   for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
   if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
-  return synchronous(cases.readSelected(others, resultOf(entry)), "select");
+  const read = () => cases.readSelected(others, resultOf(entry));
+  let selected!: ReturnType<typeof read>;
+  // An asynchronous schema may use the network and timers.
+  unwatched(() => void (selected = read()));
+  if (!(selected instanceof Promise)) return selected;
+  return recorded(newScope(entry.op, scope.thread, scope), operations, selected, read);
+}
+
+type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly details: SlctError["details"] };
+
+/**
+ * Waits for an asynchronous schema in a step, so that a replay gets the same verdict. A schema that throws is retried.
+ * @throws SlctError `invalid_value`
+ */
+async function recorded<T>(
+  scope: Scope,
+  operations: Operations,
+  first: Promise<T>,
+  again: () => T | Promise<T>,
+): Promise<T> {
+  // A replay does not wait for it.
+  first.catch(() => undefined);
+  const run = async ({ attempt }: StepContext): Promise<Verdict<T>> => {
+    try {
+      return { valid: await (attempt === 1 ? first : again()) };
+    } catch (error) {
+      if (!isSlctError(error, "invalid_value")) throw error;
+      return { message: error.message, details: error.details };
+    }
+  };
+  const verdict = (await operations.step(scope, "schema", run, { timeout: schemaMsMax })) as Verdict<T>;
+  if ("valid" in verdict) return verdict.valid;
+  throw new SlctError("invalid_value", verdict.message, { details: verdict.details });
 }
 
 /** What the service takes. Each process has one select for its cancellation. */
@@ -148,10 +182,15 @@ export function running<T, P extends PromiseLike<T>>(one: P, label: string, abor
   return Object.assign(one, { label, body: refuse, read: refuse, "~abort": abort });
 }
 
-/** Rejects an asynchronous schema: awaiting it would not be repeated by a replay. */
+/** Refuses to send with an asynchronous schema: awaiting it would not be repeated by a replay. */
 export function synchronous<T>(value: T | Promise<T>, label: string): T {
   if (value instanceof Promise) {
-    throw new SlctError("not_durable", `${label}: the schema is asynchronous; in a process it cannot be waited for`);
+    value.catch(() => undefined);
+    const advice = "Give only the name of the channel: the receiver applies the schema";
+    throw new SlctError(
+      "not_durable",
+      `${label}: the schema is asynchronous, and a process cannot wait for it before it sends. ${advice}`,
+    );
   }
   return value;
 }

@@ -6,7 +6,7 @@ import { durationMs, isLimit, type Duration } from "../client/duration.js";
 import { Failure, SlctError, writeError } from "../client/errors.js";
 import { topicName } from "../client/inboxes.js";
 import { intercept } from "../client/intercept.js";
-import { lostKind, toPlainJson } from "../client/json.js";
+import { checkPlain, lostKind, store, toPlainJson, type Stored } from "../client/json.js";
 import type { StepContext } from "../process/context.js";
 import type { Execution } from "../process/execution.js";
 import type { Log } from "../process/log.js";
@@ -32,7 +32,7 @@ export interface Attempt {
   /** Sends the details of a heartbeat. */
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
-  readonly publish: (stream: string, value: Json) => Promise<void>;
+  readonly publish: (stream: string, value: Stored) => Promise<void>;
 }
 
 /** Never rejects. */
@@ -89,8 +89,11 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       if (Number.isNaN(At)) throw new Failure(`no time: ${String(time)}`, { code: "bad_time" });
       next = { At };
     };
-    const publish: StepContext["publish"] = (stream, value) =>
-      given.publish(topicName(stream), toPlainJson(value, "what is published"));
+    const publish: StepContext["publish"] = (stream, value) => {
+      const stored = store(value, "what is published", "not_durable");
+      checkPlain(stored.value, "what is published");
+      return given.publish(topicName(stream), stored);
+    };
     const more = { retryAfter, retryAt, publish, headers: { ...execution.program.headers } };
     const context = { attempt, signal: controller.signal, idempotencyKey, heartbeat, lastDetails, ...more, log };
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);

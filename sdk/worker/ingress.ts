@@ -13,7 +13,7 @@ import { durationMs, type Duration } from "../client/duration.js";
 import { Failure, isSlctError, SlctError } from "../client/errors.js";
 import { processId } from "../client/names.js";
 import type { ProcessRef } from "../client/process-data.js";
-import type { MessageRef } from "../client/start.js";
+import { external, type MessageRef } from "../client/start.js";
 import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";
 
@@ -70,7 +70,8 @@ export function ingress(options: IngressOptions): Handler {
       const delay = url.searchParams.get("delay");
       const startAt = delay === null ? undefined : clock.now() + durationMs(delay);
       const body = await bodyOf(request);
-      const ref: MessageRef = { ...called.ref, isChecked: true };
+      // A worker may know a schema that this program does not have.
+      const ref: MessageRef = called.ref.accepts ? { ...called.ref, isChecked: true } : external(called.ref);
       await client.start(ref, (await inputOf(body, called.ref)) as never, {
         id: called.key,
         // Not the input: a schema may give another one for the same body, for example with the time.

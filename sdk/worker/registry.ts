@@ -2,10 +2,11 @@
  * The processes that a worker knows, by name and version.
  */
 import type { Json } from "../../api/answers.js";
-import { SlctError } from "../client/errors.js";
+import { Failure, SlctError } from "../client/errors.js";
 import { copyOfInput, inputOf, storedInput, type StoredInput } from "../client/input.js";
-import { toJson } from "../client/json.js";
-import type { RunningData } from "../client/process-data.js";
+import { restore, store, type Stored } from "../client/json.js";
+import type { RunningData, StoredData } from "../client/process-data.js";
+import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
 
@@ -61,6 +62,23 @@ export class Registry {
     throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`);
   }
 
+  /**
+   * Applies the schema to an input from outside if the process has limits, because their keys are made of its output.
+   * @returns false if the input is wrong: the code then fails the run
+   * @throws SlctError `bug` if the schema throws; `unknown_process`
+   */
+  async acceptForLimits(stored: StoredData): Promise<boolean> {
+    if (stored.raw !== "outside") return true;
+    const { process, data } = this.find({ journal: [], ...stored });
+    try {
+      if (process.limits && process.accepts && data.raw === "outside") await acceptInput(process.accepts, stored);
+      return true;
+    } catch (error) {
+      if (error instanceof Failure) return false;
+      throw bugOf(error);
+    }
+  }
+
   #isTask({ task, process, input }: RunningData): boolean {
     if (task) return true;
     // Released SDKs do not mark tasks, so it can be one or a process with such an input.
@@ -85,12 +103,12 @@ function hasBegun({ journal, loops = {}, retries = {}, ended = [] }: RunningData
 }
 
 /** @throws SlctError `bug` */
-function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { input?: StoredInput; carry?: Json } {
+function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { input?: StoredInput; carry?: Stored } {
   try {
     const { input, carry } = migrate?.(old) ?? {};
     return {
       ...(input !== undefined && { input: storedInput(copyOfInput(input, "the input from `migrate`")) }),
-      ...(carry !== undefined && { carry: toJson(carry, "the carry from `migrate`") }),
+      ...(carry !== undefined && { carry: store(carry, "the carry from `migrate`") }),
     };
   } catch (error) {
     throw bugOf(error);
@@ -100,12 +118,21 @@ function migratedValues({ migrate }: AnyProcess, old: MigrationValues<Json>): { 
 function migrated(process: AnyProcess, data: RunningData): RunningData {
   const [op, frame] = Object.entries(data.loops ?? {})[0] ?? [];
   const old = { version: data.version, input: (inputOf(data) ?? null) as Json };
-  const { input, carry } = migratedValues(process, { ...old, ...(frame && { carry: structuredClone(frame.carry) }) });
+  const keptDates = data.keepsDates && frame?.dates;
+  const oldCarry = frame && { carry: structuredClone(restore({ value: frame.carry, dates: keptDates })) as Json };
+  const { input, carry } = migratedValues(process, { ...old, ...oldCarry });
   const isMoved = op !== undefined && frame !== undefined && carry !== undefined;
+  // `migrate` gives what the handler gets, so the schema must not convert that again.
+  const isConverted = data.raw && input && JSON.stringify(input.input) !== JSON.stringify(data.input);
   return {
     ...data,
     version: process.version,
     ...(input && { none: undefined, dates: undefined, ...input }),
-    ...(isMoved && { loops: { ...data.loops, [op]: { ...frame, carry, none: undefined } } }),
+    ...(isConverted && { raw: true }),
+    // An object never ends, so it cannot wait for its next run to get dates.
+    ...(process.eager && !hasBegun(data) && { keepsDates: true }),
+    ...(isMoved && {
+      loops: { ...data.loops, [op]: { ...frame, carry: carry.value, none: undefined, dates: carry.dates } },
+    }),
   };
 }

@@ -1,13 +1,23 @@
 /**
- * A `Date` in an input stays one. Everywhere else it becomes text, and the worker says so.
+ * A `Date` stays one, but for the bare values of channels. There it becomes text, and the worker says so.
  */
 import { expect, test } from "vitest";
 import type * as sdk from "../../../sdk/sdk.js";
 import type { createClient } from "../../../sdk/client.js";
 import type { StandardSchema } from "../../../sdk/client/channel.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
-import { accepts, activity, encrypted, implement, object, process, type ProcessContext } from "../../../sdk/sdk.js";
-import { cluster, dataOf, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
+import {
+  accepts,
+  activity,
+  channel,
+  encrypted,
+  implement,
+  object,
+  process,
+  type ObjectContext,
+  type ProcessContext,
+} from "../../../sdk/sdk.js";
+import { cluster, dataOf, listOf, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
@@ -101,10 +111,7 @@ test.each<[string, (value: unknown) => boolean]>([
 });
 
 test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
-  ['the result of step read has a Date (at "at")', (p) => p.step("read", () => ({ at })).then(() => 1)],
   ["the result of step read has a URL", (p) => p.step("read", () => new URL("http://localhost")).then(() => 1)],
-  ['the result of the process has a Date (at "at")', () => Promise.resolve({ at })],
-  ["the carry of a loop has a Date", (p) => p.loop(at, (_, p) => Promise.resolve(p.done()))],
   ["what is sent has a Date", (p) => p.select({ sent: p.send("out", at), late: p.after(1) })],
 ])("W14 elsewhere it becomes text, which a worker says once: %s", async (warning, run) => {
   const warnings: string[] = [];
@@ -112,4 +119,73 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   const { result } = await start(twice, { warn: (message) => void warnings.push(message) });
   await cluster.complete(result());
   expect(warnings).toEqual([`process test: ${warning}, which comes back as its JSON, whatever its type says`]);
+});
+
+const values = (() => {
+  const echo = process("echo", { version: 1 }, (_, value: unknown) => Promise.resolve(value));
+  const task = activity<unknown, unknown>("tasks", "echo");
+  const swap = (o: ObjectContext<unknown>, value: unknown) => {
+    const before = o.state;
+    o.state = value;
+    return before;
+  };
+  const box = object("box", { version: 1 }, { initial: (): unknown => null, handlers: { swap } });
+  const ways: Record<string, (p: ProcessContext) => PromiseLike<unknown>> = {
+    step: (p) => p.step("read", () => input),
+    call: (p) => p.call(echo, input),
+    activity: (p) => p.call(task, input),
+    "the state of an object": async (p) => (await p.call(box.of("a").swap, input), p.call(box.of("a").swap, null)),
+    loop: (p) => p.loop<unknown, unknown>(input, async (carry, p) => (await p.sleep("1s"), p.done(carry))),
+    message: async (p) => (await p.tell(p.info.id, "in", input), p.inbox("in")),
+    promise: (p) => {
+      const promise = p.promise();
+      p.resolve(promise.id, input);
+      return promise;
+    },
+  };
+  return { ways, processes: [echo, ...box.processes], activities: [implement(task, (value) => value)] };
+})();
+
+test.each(Object.entries(values.ways))("a Date stays one, also in a replay and as the result: %s", async (_, way) => {
+  const one = process("one", { version: 1 }, async (p) => {
+    const value = await way(p);
+    await p.sleep("1s");
+    return value;
+  });
+  const warnings: string[] = [];
+  const { processes, activities } = values;
+  quietWorker({ processes: [one, ...processes], activities, warn: (message) => void warnings.push(message) });
+  expect(await cluster.complete(cluster.client.result(await cluster.client.start(one)))).toEqual(input);
+  expect(warnings).toEqual([]);
+});
+
+test("a Date stays one from a client and in a stream, and is text for a schema that wants text", async () => {
+  const validate = (value: unknown) => (value === text ? { value } : { issues: [{ message: "no text" }] });
+  const asText = channel<unknown>("text", { "~standard": { version: 1, vendor: "test", validate } });
+  const { id, result } = await start(async (p) => {
+    const promise = p.promise();
+    p.vars["promise"] = promise.id;
+    await p.step("publish", (step) => step.publish("out", input));
+    return [await promise, await p.inbox("in"), await p.inbox(asText)];
+  });
+  await cluster.untilQuiescent();
+  await cluster.client.resolve((await cluster.client.vars<{ promise: string }>(id)).promise, input);
+  await cluster.client.tell(id, "in", input);
+  await cluster.client.tell(id, asText, at);
+  expect(await cluster.complete(result())).toEqual([input, input, text]);
+  expect(await cluster.complete(listOf(cluster.client.subscribe(id, "out")))).toMatchObject([{ value: input }]);
+});
+
+test("a step that does not run again after a pause keeps its Date", async () => {
+  let isMended = false;
+  const run = async (p: ProcessContext) => {
+    const due = await p.step("read", () => at);
+    if (!isMended) throw new TypeError("a bug");
+    return due;
+  };
+  const { id, result } = await start(run, { warn: () => undefined });
+  await cluster.untilQuiescent();
+  isMended = true;
+  await cluster.client.resumeState(id);
+  expect(await cluster.complete(result())).toEqual(at);
 });

@@ -61,7 +61,7 @@ describe("refused", () => {
   });
 });
 
-test("kept: what is ordinary, dates as text, errors with their message", async () => {
+test("kept: what is ordinary, dates, errors with their message", async () => {
   const value = {
     gone: undefined,
     list: [undefined, null],
@@ -70,7 +70,7 @@ test("kept: what is ordinary, dates as text, errors with their message", async (
     error: new TypeError("no"),
   };
   const { result } = await start((p) => p.step("make", () => value), { warn: () => undefined });
-  const kept = { list: [null, null], at: "1970-01-01T00:00:00.000Z", deep: deep(55) };
+  const kept = { list: [null, null], at: new Date(0), deep: deep(55) };
   expect(await result()).toEqual({ ...kept, error: { name: "TypeError", message: "no" } });
 });
 
