@@ -244,11 +244,19 @@ export function schedules(client: Client): Schedules {
   return {
     async set(name, target, input, times) {
       if (timeAfter(times, Date.now()) === undefined) throw new TypeError(`${times.cron} is never due again.`);
-      const { wrap, task, within, version, timeout, priority } = target;
+      const { wrap, task, within, version, timeout, priority, isExternal } = target;
       checkRules(times);
       for (const one of [target, queued]) processId(one.name, runKey(name, 0, crypto.randomUUID()));
       if ((target as { readonly to?: unknown }).to) throw new TypeError("A schedule starts processes, not messages.");
-      const run = { name: target.name, version, task, within, priority, ...(isLimit(timeout) && { timeout }) };
+      const run = {
+        name: target.name,
+        version,
+        task,
+        within,
+        priority,
+        isExternal,
+        ...(isLimit(timeout) && { timeout }),
+      };
       const given = copyOfInput(wrap === undefined ? input : wrap(input), "the input of a schedule");
       await tell(schedule.of(name).set, { process: run, ...storedInput(given), times });
     },

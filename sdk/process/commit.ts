@@ -105,6 +105,7 @@ function runningData(parts: Parts): RunningData {
     input,
     ...(none && { none }),
     ...(dates && { dates }),
+    ...(program.values.keepsDates && { keepsDates: true }),
     ...(program.values.hasRefused && { refusedValue: true }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
@@ -120,7 +121,7 @@ function failedRun(parts: Parts): DoneData["run"] {
   const { process, program, records, data } = parts;
   if (!program.keepsRun || (isPlumbing(process) && !process.task)) return undefined;
   const isUndone = program.undos.length > 0 && records.journal.entries.at(-1)?.op !== marks.undo;
-  return { ...storedData(runningData(parts)), ...(data.raw && { raw: true }), ...(isUndone && { undone: true }) };
+  return { ...storedData(runningData(parts)), ...(data.raw && { raw: data.raw }), ...(isUndone && { undone: true }) };
 }
 
 /** @throws SlctError `not_durable` */

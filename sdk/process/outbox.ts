@@ -1,8 +1,8 @@
 /**
  * What steps have published and the service does not have yet. It is stored with the process, under its lock.
  */
-import type { Json } from "../../api/answers.js";
 import { SlctError } from "../client/errors.js";
+import type { Stored } from "../client/json.js";
 import { streamChannel } from "../client/names.js";
 import type { RunningData } from "../client/process-data.js";
 import { batchMax, type Batch } from "../client/streams.js";
@@ -44,7 +44,7 @@ export class Outbox {
   }
 
   /** @throws SlctError `too_large` */
-  add(stream: string, value: Json, stepAttempt: number): Promise<void> {
+  add(stream: string, { value, dates }: Stored, stepAttempt: number): Promise<void> {
     const { length } = JSON.stringify(value);
     if (!this.#names.has(stream) && this.#names.size >= streamsMax)
       throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
@@ -56,7 +56,8 @@ export class Outbox {
     this.#length += length;
     const attempt = this.#attemptsBefore + stepAttempt;
     this.#lastAttempt = Math.max(this.#lastAttempt, attempt);
-    return new Promise((resolve) => this.#unsent.push({ stream, item: [value, attempt], length, resolve }));
+    const item: Unsent["item"] = dates ? [value, attempt, dates] : [value, attempt];
+    return new Promise((resolve) => this.#unsent.push({ stream, item, length, resolve }));
   }
 
   outgoing(id: string): Outgoing {

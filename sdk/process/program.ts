@@ -56,8 +56,6 @@ export class Program {
   isLaunched = false;
   /** The code gets what its journal has. */
   isReplay = true;
-  /** See {@link RunningData.raw}. */
-  isRaw = false;
   /** How many workers have taken the process since it was last put back. */
   attempt = 1;
   /** An error that every further run of this code would meet. Nothing may be stored then. */

@@ -83,6 +83,11 @@ export class Records {
     this.#isChanged = true;
   }
 
+  /** The process must be stored before a step begins. */
+  markChanged(): void {
+    this.#isChanged = true;
+  }
+
   /** Whether a step waits for the time of its next attempt. */
   isSleeping(op: string): boolean {
     const retry = this.retries.get(op);

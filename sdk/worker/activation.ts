@@ -8,6 +8,7 @@ import type { Json, ResultOut, StateOut } from "../../api/answers.js";
 import { decode, encode } from "../client/codec.js";
 import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
 import { prefixOf } from "../client/names.js";
+import type { Stored } from "../client/json.js";
 import { isProcessData, type JournalEntry, type StoredData } from "../client/process-data.js";
 import { storedData } from "../client/stored.js";
 import { Execution } from "../process/execution.js";
@@ -177,7 +178,7 @@ class Activation {
       this.#holder.report?.({ ...this.#reports });
     };
     const controller = new AbortController();
-    const publish = (stream: string, value: Json) => {
+    const publish = (stream: string, value: Stored) => {
       const isOver = controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller;
       this.#inbox.wake();
       return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
@@ -273,8 +274,8 @@ function effectChan(effect: Effect): string | undefined {
 
 function endOf(entry: JournalEntry): StepEnd["result"] {
   if ("value" in entry) {
-    const { value, none, lost } = entry;
-    return { value, ...(none && { none }), ...(lost !== undefined && { lost }) };
+    const { value, none, dates, lost } = entry;
+    return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
   }
   return { thrown: readError("error" in entry ? entry.error : undefined) };
 }

@@ -23,6 +23,7 @@ export async function admission(state: StateOut, data: StoredData, runtime: Runt
   const [start, ...others] = Results.filter(({ Select }) => Select !== prioritySelect);
   if (start === undefined && Results.length > 0) return {};
   if (start?.Select !== startSelect || others.length > 0 || !runtime.hasLimits) return undefined;
+  if (!(await runtime.registry.acceptForLimits(data))) return undefined;
   const limits = limitsFor(data, runtime);
   const isRated = String(start.Chan).startsWith(`${gate.name}/rate/`);
   const next = start.Op === 2 ? limits.find(({ periodMs }) => periodMs !== undefined && !isRated) : limits[0];
