@@ -13,7 +13,7 @@ export default {
     "sdk/client/web.ts:Request",
     "sdk/client/web.ts:RequestInit",
     "sdk/client/web.ts:Response",
-    "sdk/schedules.ts:Handlers",
+    "sdk/schedules/scheduler.ts:Handlers",
     "src/select/inspect/answers.ts:Status",
   ],
   out: "dist/reference",

@@ -15,7 +15,7 @@ export const processes = [report, ...scheduler.processes];
 export async function* demo(client: Client): AsyncGenerator<string> {
   const plans = schedules(client);
   await plans.set("nightly", report, "the board", { cron: "0 2 * * *", timeZone: "Europe/Berlin" });
-  await plans.set("often", report, "the impatient", { every: "1s" });
+  await plans.set("often", report, "the impatient", { every: "1s", labels: { team: "sales" } });
   for (let n = 1; n <= 3; n++) yield `${n}: ${(await client.recv<string>("reports", { wait: "10s" })).value as string}`;
   await plans.pause("often");
   await plans.set("often", report, "the impatient", { every: "1h" });

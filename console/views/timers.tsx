@@ -34,18 +34,27 @@ export function useTimers(limit: number) {
   return { next: data?.items.toSorted((a, b) => a.At - b.At).slice(0, limit), hasMore: !!data?.rest.length };
 }
 
+function leftOut(count: unknown, last: unknown) {
+  const at = typeof last === "string" ? Date.parse(last) : NaN;
+  return typeof count === "number" && at ? [`${number(count)}, last `, moment(at)] : "0";
+}
+
 const scheduleColumns: Columns<StateOut> = {
   Schedule: ({ ID }) => <Process id={ID} />,
   Starts: ({ Vars: { process, times } = {} }) => {
+    if (times === undefined) return "nothing: it was removed";
     const { cron, every, timeZone = "UTC" } = (times ?? {}) as Timetable;
     return `${excerpt(process)} ${cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`}`.replaceAll(
       '"',
       "",
     );
   },
-  In: ({ Vars: { next } = {} }) =>
-    typeof next === "string" && Date.parse(next) ? <Countdown at={Date.parse(next)} /> : "paused",
-  Actions: ({ ID, Vars: { paused } = {} }) => {
+  In: ({ Vars: { next, paused } = {} }) =>
+    typeof next === "string" && Date.parse(next) ? <Countdown at={Date.parse(next)} /> : paused ? "paused" : "never",
+  Skipped: ({ Vars: { skippedRuns, lastSkipped } = {} }) => leftOut(skippedRuns, lastSkipped),
+  Missed: ({ Vars: { missedRuns, lastMissed } = {} }) => leftOut(missedRuns, lastMissed),
+  Actions: ({ ID, Vars: { paused, times } = {} }) => {
+    if (times === undefined) return null;
     const button = (text: string, verb: "trigger" | "pause" | "resume") => {
       const { client, id } = inNamespace(ID);
       const run = () => report(schedules(client)[verb](id.slice(schedulePrefix.length)), `${text}: done.`);

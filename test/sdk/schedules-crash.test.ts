@@ -17,3 +17,20 @@ test("a crash at any write starts each run once", { timeout: 120_000 }, async ()
     },
   });
 });
+
+test("a crash at any write keeps queued runs apart", { timeout: 120_000 }, async () => {
+  const slow = process("slow", { version: 1 }, async (p) => {
+    await p.send("runs", "begins");
+    await p.sleep("90m");
+    await p.send("runs", "ends");
+  });
+  await explore([slow, ...scheduler.processes], {
+    runs: 0,
+    scenario: async ({ client }) => {
+      await schedules(client).set("s", slow, null, { every: "1h", overlap: "queue" });
+      const events = [];
+      while (events.length < 3) events.push((await client.recv<string>("runs", { wait: "1 day" })).value);
+      expect(events).toEqual(["begins", "ends", "begins"]);
+    },
+  });
+});

@@ -94,7 +94,7 @@ export const matrix: readonly Row[] = [
   },
   { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
   { from: /^sdk\/otel\.ts$/, may: [/^sdk\/(?!testing)/, /^@opentelemetry\/api$/] },
-  { from: /^sdk\/schedules\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
+  { from: /^sdk\/schedules\/timetable\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
   { from: /^sdk\//, may: [/^sdk\/(?!testing)/, duration], mayTypes: [wire] },
   // As users of the package write them.
   // What users have at hand: the package, and the libraries that it can write to.

@@ -1,0 +1,183 @@
+/**
+ * Makes the plan of a schedule from the arguments of `set`, and checks them.
+ *
+ * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
+ */
+import { durationMs, isLimit } from "../client/duration.js";
+import { copyOfInput, storedInput } from "../client/input.js";
+import type { ProcessRef } from "../client/process-data.js";
+import type { MessageRef } from "../client/start.js";
+import type { Target } from "./runs.js";
+import type { Plan } from "./scheduler.js";
+import { timesOf, withRanges, type Timetable } from "./timetable.js";
+
+/** The times of a schedule, and what its runs carry. */
+export interface ScheduleOptions extends Timetable {
+  /** The labels of each run, to find it with `listStates`: at most 16. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The headers of each run. Those that interceptors add to `set` are kept too, except for those of a trace. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+type Warn = (message: string) => void;
+
+const optionNames = ["cron", "timeZone", "every", "overlap", "missed", "labels", "headers"];
+/** What other schedulers call them. */
+const otherNames = new Map([
+  ...["tz", "zone"].map((name) => [name, "timeZone"] as const),
+  ...["pattern", "expression", "schedule"].map((name) => [name, "cron"] as const),
+  ["interval", "every"],
+  ["catchup", "missed"],
+  ["buffer", "queue"],
+  ["forbid", "skip"],
+  ["replace", "cancel"],
+]);
+const everyMinMs = 1000;
+/** The service's limits. It would refuse each run, long after `set` has returned. */
+const labelLimits = { count: 16, nameBytes: 64, valueBytes: 256 };
+
+/** @throws TypeError, RangeError */
+export function planOf<Input>(
+  process: ProcessRef<Input, unknown>,
+  input: Input,
+  options: ScheduleOptions,
+  warn: Warn,
+): Plan {
+  if (!isRecord(options)) throw new TypeError("`set` takes a name, a process, its input, and `cron` or `every`.");
+  for (const name of Object.keys(options)) checkChoice("A schedule has no option", name, optionNames);
+  const { labels, headers, ...given } = options;
+  checkTimes(given, warn);
+  checkTexts("headers", headers);
+  checkLabels(labels);
+  const times = { ...given, ...(given.cron !== undefined && { cron: withRanges(given.cron) }) };
+  checkCron(times);
+  return {
+    process: targetOf(process, warn),
+    ...storedInput(copyOfInput(process.wrap ? process.wrap(input) : input, "the input of a schedule")),
+    times,
+    ...(given.cron !== undefined && times.cron !== given.cron && { cron: given.cron }),
+    ...(labels && { labels }),
+    ...(headers && { headers }),
+  };
+}
+
+function checkTimes({ cron, timeZone, every, overlap = "skip", missed = "one" }: Timetable, warn: Warn): void {
+  if ((cron === undefined) === (every === undefined)) throw new TypeError("A schedule needs either `cron` or `every`.");
+  if (cron !== undefined && typeof cron !== "string") throw new TypeError(`\`cron\` must be a string: ${shown(cron)}.`);
+  if (every !== undefined && named("every", () => durationMs(every)) < everyMinMs)
+    throw new TypeError("`every` must be a second or longer. A number is milliseconds.");
+  checkChoice("`overlap` cannot be", overlap, ["skip", "queue", "cancel", "allow"]);
+  checkChoice("`missed` cannot be", missed, ["one", "all", "none"]);
+  if (missed === "all" && overlap !== "allow")
+    warn(
+      `\`missed: "all"\` needs \`overlap: "allow"\`: missed runs come at once, and "${overlap}" drops most of them.`,
+    );
+  if (timeZone === undefined) return;
+  const advice = 'Write a name such as "Europe/Berlin".';
+  if (every !== undefined) warn("`timeZone` has no effect on `every`, which counts from 1970 in UTC. Use `cron`.");
+  else if (!timeZone) warn(`\`timeZone\` is ${shown(timeZone)}, so the schedule uses UTC. ${advice}`);
+  else if (typeof timeZone !== "string") warn(`\`timeZone\` is ${shown(timeZone)}, which is no name. ${advice}`);
+  else if (/^(?!UTC|GMT)[A-Z]{3}$/i.test(timeZone))
+    warn(`\`timeZone\` is the abbreviation ${shown(timeZone)}, which is read as ${zoneOf(timeZone)}. ${advice}`);
+  else zoneOf(timeZone);
+}
+
+/** @throws TypeError */
+function zoneOf(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat("en-US", { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    const zones = Intl.supportedValuesOf("timeZone");
+    const city = zones.find((zone) => zone.toLowerCase().endsWith(`/${timeZone.toLowerCase().replace(" ", "_")}`));
+    const advice = suggestion(city ?? timeZone, zones) ?? 'Write a name such as "Europe/Berlin".';
+    throw new TypeError(`\`timeZone\` cannot be ${shown(timeZone)}. ${advice}`);
+  }
+}
+
+function checkCron(times: Timetable): void {
+  if (named("cron", () => timesOf(times)(Date.now())) === undefined)
+    throw new TypeError(`\`cron\`: ${times.cron} is never due again.`);
+}
+
+function targetOf(process: MessageRef, warn: Warn): Target {
+  if (!process) throw new TypeError(`The process of a schedule is ${shown(process)}.`);
+  const { name, version, task, within, timeout, priority, to } = process;
+  if (to) throw new TypeError("A schedule starts processes, not messages.");
+  if (version === undefined) warn("No worker can run its process. Give `set` the definition that `process` returns.");
+  const hasPriority = Number.isSafeInteger(priority);
+  if (!hasPriority && priority) warn(`\`priority\` of ${name} is no whole number, and is ignored: ${priority}.`);
+  let hasTimeout = isLimit(timeout);
+  try {
+    if (isLimit(timeout)) durationMs(timeout);
+  } catch {
+    warn(`\`timeout\` of ${name} is no duration, and is ignored: ${shown(timeout)}.`);
+    hasTimeout = false;
+  }
+  return { name, version, task, within, ...(hasPriority && { priority }), ...(hasTimeout && { timeout }) } as Target;
+}
+
+/** The message leaves the value out, because a header can be a secret. */
+function checkTexts(option: string, texts: unknown): void {
+  if (texts === undefined) return;
+  if (!isRecord(texts)) throw new TypeError(`\`${option}\` must be an object such as { tenant: "acme" }.`);
+  for (const [name, value] of Object.entries(texts as object))
+    if (typeof value !== "string") throw new TypeError(`\`${option}\`: ${shown(name)} must be a string.`);
+}
+
+function checkLabels(labels: ScheduleOptions["labels"]): void {
+  checkTexts("labels", labels);
+  const { count, nameBytes, valueBytes } = labelLimits;
+  const fits = (text: string, max: number) =>
+    !/[\p{Cc}\p{Cs}]/u.test(text) && new TextEncoder().encode(text).length <= max;
+  const pairs = Object.entries(labels ?? {});
+  if (pairs.length > count) throw new TypeError(`\`labels\`: a run has at most ${count}.`);
+  for (const [name, value] of pairs) {
+    if (name !== "" && !name.includes("=") && fits(name, nameBytes) && fits(value, valueBytes)) continue;
+    const rule = `A name has 1 to ${nameBytes} bytes and no "=", a value at most ${valueBytes}, and neither a control character.`;
+    throw new TypeError(`\`labels\`: ${shown(name)} is not valid. ${rule}`);
+  }
+}
+
+function checkChoice(refusal: string, given: unknown, choices: readonly string[]): void {
+  if (choices.includes(given as string)) return;
+  const advice = suggestion(String(given), choices) ?? `Use one of ${choices.join(", ")}.`;
+  throw new TypeError(`${refusal} ${shown(given)}. ${advice}`);
+}
+
+function suggestion(given: string, choices: readonly string[]): string | undefined {
+  const meant = (otherNames.get(given.toLowerCase()) ?? given).toLowerCase();
+  const [best] = choices
+    .map((choice) => ({ choice, edits: editDistance(meant, choice.toLowerCase()) }))
+    .sort((a, b) => a.edits - b.edits);
+  return best && best.edits <= Math.min(2, meant.length / 2) ? `Did you mean ${shown(best.choice)}?` : undefined;
+}
+
+/** Levenshtein's distance. */
+function editDistance(from: string, to: string): number {
+  let row = Array.from({ length: to.length + 1 }, (_, n) => n);
+  for (const letter of from) {
+    const above = row;
+    row = [(above[0] ?? 0) + 1];
+    for (let n = 0; n < to.length; n++)
+      row.push(Math.min((row[n] ?? 0) + 1, (above[n + 1] ?? 0) + 1, (above[n] ?? 0) + (letter === to[n] ? 0 : 1)));
+  }
+  return row.at(-1) ?? 0;
+}
+
+/** Puts the name of an option in front of the error of a parser. */
+function named<T>(option: string, parse: () => T): T {
+  try {
+    return parse();
+  } catch (cause) {
+    const Kind = cause instanceof RangeError ? RangeError : TypeError;
+    throw new Kind(`\`${option}\`: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+function shown(value: unknown): string {
+  return typeof value === "string" ? JSON.stringify(value) : String(value);
+}

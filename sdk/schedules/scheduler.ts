@@ -1,0 +1,231 @@
+/**
+ * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
+ * due, and cannot start a run twice.
+ */
+import type { Json } from "../client.js";
+import { Failure } from "../client/errors.js";
+import { inputOf, type StoredInput } from "../client/input.js";
+import type { ProcessHeaders } from "../client/process-data.js";
+import type { RunOptions } from "../client/start.js";
+import { unlessClosed } from "../process/effects.js";
+import type { OwnContext } from "../process/host.js";
+import { object, type ObjectContext, type ObjectDefinition } from "../process/object.js";
+import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
+import { holder, holderName, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
+import { countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
+
+export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
+  readonly process: Target;
+  readonly times: Timetable;
+  /** The expression as it was given, if `times` has it in another form. */
+  readonly cron?: string;
+}
+
+interface State {
+  readonly plan?: Plan;
+  /** The message for the next time, and that time. */
+  readonly next?: { readonly message: string; readonly at: number } | undefined;
+  readonly replaced?: readonly Replaced[] | undefined;
+  /** The runs that can overlap with the next one, the oldest first. */
+  readonly runs?: readonly Run[];
+  /** Release 0.2.0 has these in place of `runs`: the last run or its holder, and the one before. */
+  readonly last?: string | undefined;
+  readonly before?: string | undefined;
+}
+
+type Schedule = ObjectContext<State>;
+
+export interface Handlers {
+  readonly [name: string]: (o: Schedule, input: never) => unknown;
+  readonly set: (o: Schedule, plan: Plan) => void;
+  readonly pause: (o: Schedule) => void;
+  readonly resume: (o: Schedule) => void;
+  readonly trigger: (o: Schedule) => Promise<string | null>;
+  readonly remove: (o: Schedule) => Promise<void>;
+  readonly due: (o: Schedule, at: number) => Promise<void>;
+}
+
+export const objectName = "slct.schedule";
+/** A run that begins later than this was missed. */
+const graceMs = 60_000;
+/** The headers of the common propagators of traces. With them, all runs would be one endless trace. */
+const traceHeader =
+  /^(traceparent|tracestate|b3|x-b3-.*|uber-trace-id|ot-tracer-.*|x-amzn-trace-id|x-cloud-trace-context|x-datadog-.*|sentry-trace)$/i;
+
+const handlers: Handlers = {
+  set: (o, given) => {
+    // The message has the headers of the option and those of interceptors.
+    const headers = Object.entries(o.headers).filter(([name]) => !traceHeader.test(name));
+    const plan = { ...given, ...(headers.length > 0 && { headers: Object.fromEntries(headers) }) };
+    const { plan: old, next, replaced = [] } = o.state;
+    const isOverdue = next !== undefined && next.at <= o.now();
+    if (!isOverdue && JSON.stringify(plan) === JSON.stringify(old)) return;
+    o.state = { ...o.state, plan, ...(old && { runs: runsOf(o) }) };
+    if (old && isOverdue) {
+      // The times up to now are those of the old timetable.
+      if (JSON.stringify(plan.times) !== JSON.stringify(old.times))
+        o.state = { ...o.state, replaced: [...replaced, { times: old.times, until: o.now() }] };
+      // The first message for this time may have been lost. Only one of them counts.
+      remind(o, next.at);
+    } else if (o.vars["paused"] !== true) aim(o, o.now());
+    const times = { ...plan.times, ...(plan.cron && { cron: plan.cron }) };
+    for (const name of ["labels", "removed"]) delete o.vars[name];
+    Object.assign(o.vars, { process: plan.process.name, times }, plan.labels && { labels: plan.labels });
+  },
+  pause: (o) => {
+    planOf(o);
+    miss(o, overdue(o), "it was paused before a worker could start them");
+    forget(o);
+    o.state = { ...o.state, replaced: undefined };
+    o.vars["paused"] = true;
+  },
+  resume: (o) => {
+    planOf(o);
+    delete o.vars["paused"];
+    if (o.state.next === undefined) aim(o, o.now());
+  },
+  trigger: (o) => {
+    setHeaders(o, { ...planOf(o).headers, ...o.headers });
+    return begin(o, runKey(o.key, o.now(), o.uuid()));
+  },
+  remove: async (o) => {
+    setHeaders(o, { ...o.state.plan?.headers, ...o.headers });
+    const alive = (await lookAtAll(o, runsOf(o))).filter(isAlive);
+    for (const run of alive) if (run.standing === "held") cancel(o, run, "its schedule was removed");
+    forget(o);
+    // A new schedule with this name must not overlap with the runs of this one.
+    o.state = { runs: watched(alive) };
+    for (const name of Object.keys(o.vars)) delete o.vars[name];
+    if (alive.length > 0) o.vars["removed"] = true;
+  },
+  due: async (o, at) => {
+    const { plan, next } = o.state;
+    // A time of an earlier plan may be on its way when that changes.
+    if (plan === undefined || next?.at !== at) return;
+    const { missed = "one" } = plan.times;
+    const isWanted = missed !== "none" || o.now() - at <= graceMs;
+    setHeaders(o, { ...o.headers, ...plan.headers });
+    if (isWanted) await begin(o, runKey(o.key, at));
+    if (missed !== "all") miss(o, overdue(o) - (isWanted ? 1 : 0), `no worker was there in time (missed: ${missed})`);
+    aim(o, missed === "all" ? at : Math.max(at, o.now()));
+  },
+};
+
+const define = (version: number) => object<State, Handlers>(objectName, { version }, { initial: () => ({}), handlers });
+const schedule: ObjectDefinition<Handlers> = define(2);
+
+/** For clients. Workers of release 0.2.0 can take these messages too, and today's move them to their version. */
+export const messages: ObjectDefinition<Handlers> = define(1);
+
+/** The schedules as keyed objects. Give `processes` to a worker, beside those that are to be started. */
+export const scheduler: ObjectDefinition<Handlers> = {
+  ...schedule,
+  processes: [...schedule.processes, releasedHolder, holder],
+};
+
+/** @param trigger tells a triggered run from others of the same moment */
+export function runKey(name: string, at: number, trigger?: string): string {
+  return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
+}
+
+function planOf(o: Schedule): Plan {
+  if (o.state.plan === undefined) throw new Failure(`there is no schedule ${o.key}`, { code: "not_found" });
+  return o.state.plan;
+}
+
+/** Plans the first time after `from`. */
+function aim(o: Schedule, from: number): void {
+  forget(o);
+  const replaced = o.state.replaced?.filter(({ until }) => until > from);
+  o.state = { ...o.state, replaced: replaced?.length ? replaced : undefined };
+  const at = timesOf(planOf(o).times, replaced)(from);
+  if (at !== undefined) remind(o, at);
+}
+
+/** Sends the object the message for a time. */
+function remind(o: Schedule, at: number): void {
+  // The next time begins a trace of its own, and this message ends in the trace in which it began.
+  const own = { ...o.headers };
+  setHeaders(o, planOf(o).headers);
+  const { id } = o.spawn(schedule.of(o.key).due, at, { startAt: at });
+  setHeaders(o, own);
+  o.state = { ...o.state, next: { message: id, at } };
+  o.vars["next"] = new Date(at).toISOString();
+}
+
+function forget(o: Schedule): void {
+  const { next, ...rest } = o.state;
+  if (next !== undefined && next.at > o.now()) unlessClosed(() => o.cancel(next.message));
+  o.state = rest;
+  delete o.vars["next"];
+}
+
+/** The number of times that have come and were not handled. */
+function overdue(o: Schedule): number {
+  const { next, replaced } = o.state;
+  return next ? countTimes(timesOf(planOf(o).times, replaced), { first: next.at, now: o.now() }) : 0;
+}
+
+/** Starts a run, unless the rule for overlaps forbids it. Returns the ID of the run, or of its holder. */
+async function begin(o: Schedule, key: string): Promise<string | null> {
+  const { process: run, times, labels } = planOf(o);
+  const { overlap = "skip" } = times;
+  const input = inputOf(planOf(o)) as Json;
+  // With `allow` it looks only to shorten the list, which a later rule needs.
+  const mustLook = overlap !== "allow" || runsOf(o).length >= listedMax;
+  const seen = mustLook ? await earlierRuns(o) : [];
+  const { next, alive, cancel: cancelled } = decide(overlap, seen);
+  const runs = mustLook ? watched(seen) : runsOf(o);
+  o.state = { ...o.state, runs, last: undefined, before: undefined };
+  const why = `${alive[0]?.id} has not ended (overlap: ${overlap})`;
+  for (const one of cancelled) {
+    cancel(o, one, "its next run begins");
+    if (one.standing === "held") skip(o, one.id, why);
+  }
+  const id = `${run.name}/${key}`;
+  if (next === "skip") return skip(o, id, why);
+  const child =
+    next === "start"
+      ? o.spawn(run, input, { id: key, labels })
+      : o.spawn(holder, { earlier: runs, run, input, id: key, ...(labels && { labels }) }, { id: key });
+  o.state = { ...o.state, runs: [...runs, next === "start" ? { id } : { id, holder: child.id }] };
+  o.vars["last"] = child.id;
+  return child.id;
+}
+
+async function earlierRuns(o: Schedule): Promise<readonly Seen[]> {
+  // A worker of release 0.2.0 may have begun this message. Its journal has the first of these operations.
+  for (const id of [o.state.last, o.state.before]) if (id !== undefined) await lookAt(o, id);
+  return lookAtAll(o, runsOf(o));
+}
+
+function runsOf({ state: { runs, before, last, plan } }: Schedule): readonly Run[] {
+  const runOf = (id: string): Run =>
+    id.startsWith(`${holderName}/`) ? { id: plan?.process.name + id.slice(holderName.length), holder: id } : { id };
+  return runs ?? [before, last].flatMap((id) => (id === undefined ? [] : runOf(id)));
+}
+
+function cancel(o: Schedule, { id, holder, standing }: Seen, reason: string): void {
+  // A holder passes its cancellation on to a run that it has just started.
+  if (holder !== undefined) unlessClosed(() => o.cancel(holder, reason));
+  if (standing === "open") unlessClosed(() => o.cancel(id, reason));
+}
+
+function skip(o: Schedule, id: string, why: string): null {
+  o.vars["skippedRuns"] = Number(o.vars["skippedRuns"] ?? 0) + 1;
+  o.vars["lastSkipped"] = new Date(o.now()).toISOString();
+  o.log.warn(`schedule ${o.key} skips the run ${id}: ${why}`, { schedule: o.key, skippedRuns: 1 });
+  return null;
+}
+
+function miss(o: Schedule, count: number, why: string): void {
+  if (count <= 0) return;
+  o.vars["missedRuns"] = Number(o.vars["missedRuns"] ?? 0) + count;
+  o.vars["lastMissed"] = new Date(o.now()).toISOString();
+  const runs = `${count >= countedMax - 1 ? "at least " : ""}${count} ${count === 1 ? "run" : "runs"}`;
+  o.log.warn(`schedule ${o.key} has missed ${runs}: ${why}`, { schedule: o.key, missedRuns: count });
+}
+
+function setHeaders(o: Schedule, headers: ProcessHeaders | undefined): void {
+  (o as Schedule & OwnContext).program.setHeaders(headers);
+}
