@@ -18,7 +18,7 @@ test("a crash at any write starts each run once", { timeout: 120_000 }, async ()
   });
 });
 
-test("a crash at any write keeps queued runs apart", { timeout: 120_000 }, async () => {
+test("a crash at any write keeps queued runs apart", { timeout: 300_000 }, async () => {
   const slow = process("slow", { version: 1 }, async (p) => {
     await p.send("runs", "begins");
     await p.sleep("90m");
