@@ -5,7 +5,7 @@ import { activity, Failure, implement, process, type ProcessContext, type StepCo
 import { chanceOf } from "../../../sdk/testing/plan.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster({ namespace: "app", attemptsMax: 0 });
+useTestCluster({ namespace: "app", attemptsMax: 100 });
 
 const once = { retry: { attempts: 1 } };
 const order = ["coupon", "reserve", "charge", "notify", "ship"];
