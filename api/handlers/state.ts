@@ -35,8 +35,10 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   await reachMinIndex(exchange);
   await giveWay(exchange);
   const worker = workerOf(exchange.req);
+  // A patch without a lock can only correct a callback, and the engine refuses a correction that names a worker.
+  const taker = command.kind === "patch" && command.lock === undefined ? {} : { worker };
   const committed = query.has("wait")
-    ? await api.node.submitAndWait((ref) => Object.assign({}, command, { worker, wait: { ref, leaseMs } }), {
+    ? await api.node.submitAndWait((ref) => Object.assign({}, command, taker, { wait: { ref, leaseMs } }), {
         waitMs,
         signal: signalOf(exchange),
       })

@@ -230,6 +230,7 @@ describe("§3 pause and resume", () => {
   test("the callback of a paused state can be corrected, without a lock or with resume", async () => {
     const id = unique("corrected");
     await pausedWith(id, "old");
+    expect((await http.call("PATCH", `${statePath(id)}?wait=1`, from("new"))).status).toBe(200);
     expect((await http.patch(id, from("newer"))).body).toMatchObject({ Status: "paused" });
     expect(await http.state(id)).toMatchObject({ Status: "paused", ...from("newer") });
     expect((await http.patch(id, { ...from("newer"), Data: 1 })).status).toBe(409);
