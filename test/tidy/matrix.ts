@@ -14,7 +14,8 @@ interface Row {
 const anything = /^/;
 const builtin = /^node:/;
 const errors = /^src\/(errors|invariant)\.ts$/;
-const duration = /^src\/duration\.ts$/;
+/** Reads what people write. The service and the SDK share it. */
+const spelling = /^src\/(duration|near)\.ts$/;
 const syntax = /^(estree|eslint-scope)$/;
 /** What travels over HTTP. */
 const wire = /^(api\/(answers|requests)|src\/select\/inspect\/answers)\.ts$/;
@@ -65,7 +66,7 @@ export const matrix: readonly Row[] = [
       /^api\/(?!workers\/)/,
       /^src\/select\/(types|command|outcome)\.ts$/,
       errors,
-      duration,
+      spelling,
       builtin,
       /^(express|ajv|prom-client)(\/|$)/,
     ],
@@ -76,7 +77,7 @@ export const matrix: readonly Row[] = [
     may: [anything],
   },
   { from: errors, may: [] },
-  { from: duration, may: [] },
+  { from: spelling, may: [] },
   { from: /^src\/codec\.ts$/, may: [errors, /^msgpackr$/], mayTypes: [/^src\/select\/(types|command|outcome)\.ts$/] },
   // The harness runs the engine and the API in the process of a test; everything else of the SDK knows the wire only.
   {
@@ -95,7 +96,7 @@ export const matrix: readonly Row[] = [
   { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
   { from: /^sdk\/otel\.ts$/, may: [/^sdk\/(?!testing)/, /^@opentelemetry\/api$/] },
   { from: /^sdk\/schedules\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
-  { from: /^sdk\//, may: [/^sdk\/(?!testing)/, duration], mayTypes: [wire] },
+  { from: /^sdk\//, may: [/^sdk\/(?!testing)/, spelling], mayTypes: [wire] },
   // As users of the package write them.
   // What users have at hand: the package, and the libraries that it can write to.
   {
@@ -110,7 +111,7 @@ export const matrix: readonly Row[] = [
   // It runs in a browser, and is bundled with its libraries.
   {
     from: /^console\//,
-    may: [/^console\//, /^sdk\/(?!testing)/, duration, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/],
+    may: [/^console\//, /^sdk\/(?!testing)/, spelling, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/],
     mayTypes: [wire],
   },
   // The command is a client. What it does to files and processes of this machine, it shares with the node.
