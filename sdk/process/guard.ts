@@ -3,8 +3,8 @@
  * step.
  *
  * During a turn, these global functions are replaced by ones that check which file calls them. Calls from libraries
- * (`node_modules`) are allowed, for example a logger that reads the clock. Only process code runs during a turn, see
- * turn.ts.
+ * (`node_modules`) are allowed, for example a logger that reads the clock, unless they make an ID for the process. Only
+ * process code runs during a turn, see turn.ts.
  */
 import { SlctError } from "../client/errors.js";
 
@@ -19,6 +19,8 @@ interface Watched {
   readonly name: string;
   readonly call: string;
   readonly instead: string;
+  /** IDs are made of it, so a call also counts if a library makes it. */
+  readonly makesIds?: true;
 }
 
 const watched: readonly Watched[] = [
@@ -27,8 +29,8 @@ const watched: readonly Watched[] = [
   { owner: globalThis, name: "setTimeout", call: "setTimeout()", instead: "p.sleep()" },
   { owner: globalThis, name: "setInterval", call: "setInterval()", instead: "p.loop() with p.sleep()" },
   { owner: globalThis, name: "fetch", call: "fetch()", instead: "p.step()" },
-  { owner: crypto, name: "randomUUID", call: "crypto.randomUUID()", instead: "p.uuid()" },
-  { owner: crypto, name: "getRandomValues", call: "crypto.getRandomValues()", instead: "p.random()" },
+  { owner: crypto, name: "randomUUID", call: "crypto.randomUUID()", instead: "p.uuid()", makesIds: true },
+  { owner: crypto, name: "getRandomValues", call: "crypto.getRandomValues()", instead: "p.random()", makesIds: true },
   { owner: performance, name: "now", call: "performance.now()", instead: "p.now()" },
 ];
 
@@ -37,6 +39,34 @@ const placesMax = 1000;
 const places = new Set<string>();
 let active: Guard | undefined;
 let undo: (() => void)[] = [];
+/** What a library has done in this turn, in the mode `throw`. */
+let refusal: SlctError | undefined;
+
+watchNode();
+
+/**
+ * Replaces the functions of Node's modules for good; outside of a turn they only pass the call on. Named imports follow a
+ * replacement only after `syncBuiltinESMExports`, which is too slow for each turn, and libraries copy them when they load.
+ */
+function watchNode(): void {
+  const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
+  try {
+    const owner = process?.getBuiltinModule?.("crypto");
+    if (owner === undefined || process?.hrtime === undefined) return;
+    for (const name of ["randomUUID", "randomBytes", "randomInt", "randomFill", "randomFillSync"]) {
+      const instead = name === "randomUUID" ? "p.uuid()" : "p.random()";
+      replaceFunction({ owner, name, call: `crypto.${name}()`, instead, makesIds: true });
+    }
+    replaceFunction({ owner: process.hrtime, name: "bigint", call: "process.hrtime.bigint()", instead: "p.now()" });
+    const { hrtime } = process;
+    for (const name of ["hrtime", "uptime"])
+      replaceFunction({ owner: process, name, call: `process.${name}()`, instead: "p.now()" });
+    Object.assign(process.hrtime, hrtime);
+    process.getBuiltinModule?.("module").syncBuiltinESMExports();
+  } catch {
+    // Another runtime may have only a part of these modules, or may have frozen them.
+  }
+}
 
 export function startWatching(guard: Guard): void {
   active = guard;
@@ -44,20 +74,24 @@ export function startWatching(guard: Guard): void {
   undo.push(replaceDate());
 }
 
-export function stopWatching(): void {
+/** Returns the error that must stop the process, if a library has made an ID for it. */
+export function stopWatching(): SlctError | undefined {
   for (const one of undo.reverse()) one();
   undo = [];
   active = undefined;
+  const error = refusal;
+  refusal = undefined;
+  return error;
 }
 
 /** Replaces a function with one that reports the call first. The result undoes it. */
-function replaceFunction({ owner, name, call, instead }: Watched): () => void {
+function replaceFunction({ owner, name, call, instead, makesIds }: Watched): () => void {
   const object = owner as Record<string, (...args: unknown[]) => unknown>;
   const own = Object.getOwnPropertyDescriptor(object, name);
   const real = object[name];
   if (real === undefined) return () => undefined;
   const value = function (this: unknown, ...args: unknown[]): unknown {
-    reportCall(call, instead);
+    if (active) reportCall(call, instead, makesIds);
     return real.apply(this, args);
   };
   Object.defineProperty(object, name, { value, configurable: true, writable: true });
@@ -67,13 +101,17 @@ function replaceFunction({ owner, name, call, instead }: Watched): () => void {
   };
 }
 
-/** Only `new Date()` reads the clock, `new Date(ms)` does not. */
+/** `new Date()` and `Date()` read the clock, `new Date(ms)` does not. */
 function replaceDate(): () => void {
   const real = globalThis.Date;
   globalThis.Date = new Proxy(real, {
     construct(target, args: [], newTarget) {
       if (args.length === 0) reportCall("new Date()", "new Date(p.now())");
       return Reflect.construct(target, args, newTarget) as object;
+    },
+    apply(target) {
+      reportCall("Date()", "new Date(p.now())");
+      return target();
     },
   });
   return () => {
@@ -92,23 +130,40 @@ export function unwatched(run: () => void): void {
   }
 }
 
-function reportCall(call: string, instead: string): void {
+function reportCall(call: string, instead: string, makesIds = false): void {
   const guard = active;
   if (guard === undefined) return;
-  const place = callerOf(new Error().stack ?? "");
-  if (place === undefined) return;
-  const message = `${call} in the code of a process gives another value at every replay: use ${instead} (${place})`;
-  if (guard.mode === "throw") throw new SlctError("not_durable", message);
+  // With both copies of the SDK in a program, one replacement calls the other.
+  const frames = framesOf(new Error().stack ?? "")
+    .slice(2)
+    .filter((frame) => !guardFrame.test(frame));
+  const [caller = "<anonymous>"] = frames;
+  const isDirect = !/node_modules|node:|\(native|<anonymous>/.test(caller);
+  const frame = isDirect ? caller : makesIds || idLibrary.test(caller) ? userOfLibrary(frames) : undefined;
+  if (frame === undefined) return;
+  const what = isDirect ? `${call} in the code of a process` : `${call} in a library that the code of a process calls`;
+  const message = `${what} gives another value at every replay: use ${isDirect ? instead : "p.uuid() or p.step()"} (${shorten(frame)})`;
+  if (guard.mode === "throw") {
+    const error = new SlctError("not_durable", message);
+    if (isDirect) throw error;
+    // An error inside of a library could leave its pool of random bytes empty, also for the rest of the program.
+    refusal ??= error;
+    return;
+  }
   if (places.has(message) || places.size >= placesMax) return;
   places.add(message);
   guard.report(message);
 }
 
-/** The line that called the replaced function, unless it is in a library. */
-function callerOf(stack: string): string | undefined {
-  const frame = framesOf(stack)[2];
-  if (frame === undefined || /node_modules|node:|\(native|<anonymous>/.test(frame)) return undefined;
-  return shorten(frame);
+const guardFrame = /sdk[\\/]process[\\/]guard\.\w+:/;
+/** Some of these use only `Math.random` or the clock. */
+const idLibrary = /node_modules[\\/](@[^\\/]+[\\/])?[^\\/]*(uuid|ulid|cuid|ksuid|nanoid|shortid|uniqid)/;
+
+/** The frame of the user's code that called a library. Undefined if the SDK called it. */
+function userOfLibrary(frames: readonly string[]): string | undefined {
+  const isOwn = (frame: string) => ownPaths.some((path) => frame.includes(path));
+  const frame = frames.find((one) => isOwn(one) || (/:\d+:\d+/.test(one) && !/node_modules|node:/.test(one)));
+  return frame === undefined || isOwn(frame) ? undefined : frame;
 }
 
 /** Where the current operation was made. An `await` starts it later, from a stack without the user's code. */
