@@ -4,13 +4,29 @@
  * A process outlives its workers, and an open span does not. So the span of a process marks its start, and is the parent of all
  * that follows. Another one marks its end.
  */
-import { context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
+import {
+  context,
+  createContextKey,
+  propagation,
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+} from "@opentelemetry/api";
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./client/errors.js";
 import type { Hook } from "./client/intercept.js";
 import type { ProcessHeaders } from "./client/process-data.js";
+import { isOutcome } from "./process/bug.js";
 import { unwatched } from "./process/guard.js";
+import type { OwnContext } from "./process/host.js";
 import type { Interceptor, StepCall } from "./process/interceptor.js";
+
+/** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
+const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);
+
+/** The processes that run schedules get no spans, so the trace of a scheduled run begins with that run. */
+const isInternal = (id: string) => /^slct\.schedule[./]/.test(id);
 
 /**
  * An interceptor for clients and workers. It uses the registered propagator, and by default the registered tracer provider.
@@ -25,17 +41,24 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
   const attempts =
     (kind: string): Hook<StepCall> =>
     ({ id, name, attempt, headers }, next) => {
+      if (isInternal(id)) return next();
       const parent = parentOf(headers);
       return within(begin(`${kind} ${name}`, id, parent).setAttribute("slct.attempt", attempt), parent, next);
     };
   return {
+    request: (next) => context.with(untraced, next),
     client({ kind, id, headers }, next) {
       const parent = propagation.extract(context.active(), headers);
+      if (isInternal(id)) {
+        propagation.inject(parent, headers);
+        return next();
+      }
       const span = begin(`${kind} ${id.split("/")[0]}`, id, parent, { kind: SpanKind.PRODUCER });
       propagation.inject(trace.setSpan(parent, span), headers);
       return within(span, parent, next);
     },
-    process({ id, name, headers, isReplay }, next) {
+    process({ id, name, headers, isReplay, p }, next) {
+      if (isInternal(id)) return next();
       const start = () => {
         const span = begin(`process ${name}`, id, parentOf(headers), { kind: SpanKind.CONSUMER });
         propagation.inject(trace.setSpan(parentOf(headers), span), headers);
@@ -43,10 +66,16 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
       };
       if (!isReplay) unwatched(start);
       const result = next();
-      const end = () => begin(`end ${name}`, id, parentOf(headers));
+      const mark = (thrown?: { readonly error: unknown }) => {
+        const { broken } = (p as OwnContext).program;
+        // A bug pauses a run. In the handler of an object, it ends the message.
+        const isPaused = broken !== undefined || (thrown && name === p.info.name && !isOutcome(thrown.error));
+        const span = begin(`${isPaused ? "pause" : "end"} ${name}`, id, parentOf(headers));
+        (broken || thrown ? failed(span, broken ?? thrown?.error) : span).end();
+      };
       result.then(
-        () => unwatched(() => end().end()),
-        (error: unknown) => unwatched(() => failed(end(), error).end()),
+        () => unwatched(mark),
+        (error: unknown) => unwatched(() => mark({ error })),
       );
       return result;
     },

@@ -19,6 +19,14 @@ export interface ClientCall {
 /** For `createClient({ interceptors })`. The first one of the list is the outermost. */
 export interface ClientInterceptor {
   readonly client?: Hook<ClientCall>;
+  /** Runs around each call that the SDK makes for itself, such as a poll. It must return what `next` returns, at once. */
+  readonly request?: <T>(next: () => T) => T;
+}
+
+export function ownRequest<T>([first, ...rest]: readonly ClientInterceptor[], send: () => T): T {
+  if (first === undefined) return send();
+  const next = () => ownRequest(rest, send);
+  return first.request ? first.request(next) : next();
 }
 
 export function intercept<Kind extends string, const Call, T>(

@@ -1,7 +1,8 @@
 /**
  * The client through which a worker or a handler reaches the service.
  */
-import { createClient, type Client, type ClientOptions } from "../client.js";
+import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.js";
+import { ownRequest } from "../client/intercept.js";
 import { randomHex, workerHeader } from "../client/request.js";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
@@ -12,7 +13,23 @@ export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "t
 }
 
 /** @throws TypeError if the client is of another namespace */
-export function clientOf(connection: Connection): Client | undefined {
+export function clientOf(connection: Connection & Pick<ClientOptions, "interceptors">): Client | undefined {
+  const client = plainClientOf(connection);
+  const interceptors = (connection.interceptors ?? []).filter((one) => one.request);
+  return client && interceptors.length > 0 ? hooked(client, interceptors) : client;
+}
+
+/** The program may use the same client for its own calls, so that stays as it is. */
+function hooked(client: Client, interceptors: readonly ClientInterceptor[]): Client {
+  const calls = Object.entries(client).flatMap(([name, call]: [string, unknown]) => {
+    if (typeof call !== "function") return [];
+    const value = (...args: unknown[]) => ownRequest(interceptors, (): unknown => Reflect.apply(call, client, args));
+    return [[name, { value, enumerable: true }] as const];
+  });
+  return Object.create(client, Object.fromEntries(calls)) as Client;
+}
+
+function plainClientOf(connection: Connection): Client | undefined {
   const { client, endpoints, token, namespace, clock, name = ownName() } = connection;
   if (client && namespace !== undefined && namespace !== client.namespace)
     throw new TypeError(`the client is not of the namespace ${namespace}`);

@@ -3,6 +3,7 @@ import { SpanStatusCode, trace } from "@opentelemetry/api";
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
 import { expect, test } from "vitest";
 import { tracing } from "../../../sdk/otel.js";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, implement, object, process, type Interceptor } from "../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../sdk/testing.js";
 import { cluster, quietWorker, start, useTestCluster } from "../cluster-fixture.js";
@@ -94,4 +95,43 @@ test("a failure marks its spans", async () => {
   await expect(result()).rejects.toThrow("no");
   const failed = exporter.getFinishedSpans().filter(({ status }) => status.code === SpanStatusCode.ERROR);
   expect(failed.map(({ name }) => name)).toEqual(["step s", "end test"]);
+});
+
+const spanNames = () => exporter.getFinishedSpans().map(({ name }) => name);
+
+test("the requests of a worker have no spans, and those of its steps have", async () => {
+  exporter.reset();
+  cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
+  const { result } = await start((p) => p.step("s", () => tracer.startSpan("request").end()), { interceptors });
+  await result();
+  expect(spanNames()).toEqual(["process test", "request", "step s", "end test"]);
+});
+
+test("each time of a schedule leaves one trace, that of its run", async () => {
+  exporter.reset();
+  const report = process("report", { version: 1 }, () => Promise.resolve());
+  quietWorker({ processes: [report, ...scheduler.processes], interceptors });
+  await schedules(cluster.newClient({ interceptors })).set("hourly", report, null, { every: "1h" });
+  await cluster.advance("2h");
+  expect(spanNames()).toEqual(["process report", "end report", "process report", "end report"]);
+  expect(new Set(exporter.getFinishedSpans().map((span) => span.spanContext().traceId)).size).toBe(2);
+});
+
+test("a run ends once, however often a bug has paused it", async () => {
+  exporter.reset();
+  let isMended = false;
+  const { id, result } = await start(
+    async (p) => {
+      await p.sleep("1s");
+      if (!isMended) throw new TypeError("a bug");
+    },
+    { interceptors, warn: () => undefined },
+  );
+  await cluster.advance("2s");
+  await cluster.client.resumeState(id);
+  await cluster.untilQuiescent();
+  isMended = true;
+  await cluster.client.resumeState(id);
+  await result();
+  expect(spanNames()).toEqual(["process test", "pause test", "pause test", "end test"]);
 });
