@@ -2,11 +2,14 @@
  * `slct/client`: a typed client of the service. It needs nothing but `fetch`.
  */
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
+import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./client/codec.js";
 import { collectCalls, type CollectCalls } from "./client/collect.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
 import type { ClientInterceptor } from "./client/intercept.js";
+import { Namespace } from "./client/namespace.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
+import { callable, listOf, record, type KindsOf } from "./client/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
@@ -56,7 +59,7 @@ export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions }
 export type { TellOptions, Topic } from "./client/inboxes.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
-export type { RetryRunOptions } from "./client/retries.js";
+export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
 export type { RunOptions } from "./client/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
@@ -137,6 +140,13 @@ export interface ClientOptions extends TransportOptions {
   readonly interceptors?: readonly ClientInterceptor[];
 }
 
+const clientKinds: KindsOf<ClientOptions> = {
+  ...transportKinds,
+  codec: codecKind,
+  newSeed: callable,
+  interceptors: listOf("interceptors", record),
+};
+
 /**
  * Every call of the service. A call that changes something carries a `Request-Id`, so a retry does not do it twice.
  * @throws SlctError from every call: the code of the service's answer, or `unreachable` or `bad_answer`
@@ -156,19 +166,27 @@ export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationC
  */
 export function createClient(options: ClientOptions | string): Client {
   const given = typeof options === "string" ? { endpoints: options } : options;
-  const transport = new Transport(given);
+  const warn = warnerOf(given, clientKinds);
+  const transport = new Transport(given, given.interceptors);
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
-  const calls = { ...stateCalls(requester), ...channelCalls(requester) };
+  const callsBy = (one: Requester) => ({ ...stateCalls(one), ...channelCalls(one) });
+  const calls = callsBy(requester);
+  const callsIn = given.namespace
+    ? undefined
+    : (name: string) => callsBy(new Requester(transport, new Namespace(name)));
+  const all = {
+    ...calls,
+    ...collectCalls(calls),
+    ...eventCalls(requester),
+    ...operationCalls(requester),
+    ...processCalls({ calls, callsIn, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),
+  };
   return withTarget<Client>(transport.target, {
     get index() {
       return transport.index;
     },
     namespace: given.namespace,
-    ...calls,
-    ...collectCalls(calls),
-    ...eventCalls(requester),
-    ...operationCalls(requester),
-    ...processCalls({ calls, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),
+    ...checked(all, warn),
   });
 }

@@ -1,5 +1,6 @@
 /** The connection to the node that served the page: the token, its rights, and requests. */
 import { createClient } from "../../sdk/client.js";
+import { splitId } from "../../sdk/client/namespace.js";
 import { Requester } from "../../sdk/client/request.js";
 import { Transport } from "../../sdk/client/transport.js";
 import type { TokenOut } from "../../src/select/inspect/answers.js";
@@ -27,7 +28,7 @@ export const channelPath = (chan: string) => `/channel/${encodeURIComponent(chan
 
 /** A process knows its children by their names within its namespace, so the client must use the same. */
 export function inNamespace(globalId: string) {
-  const [, namespace, id = globalId] = /^([\w.-]{1,40}):(.*)/s.exec(globalId) ?? [];
+  const { namespace, id } = splitId(globalId);
   return { client: createClient({ ...options, namespace }), id };
 }
 

@@ -3,7 +3,7 @@ import type { ResultOut, StateOut } from "../../api/answers.js";
 import { cancelChannel, isPromiseOf, ownerOf } from "../../sdk/client/names.js";
 import { bugReason, isProcessData } from "../../sdk/client/process-data.js";
 import { readJson } from "../data/json.js";
-import { channelPath, client, inNamespace, mayWrite, post } from "../data/session.js";
+import { channelPath, client, mayWrite, post } from "../data/session.js";
 import { question, report, toast } from "./dialog.js";
 import { Button } from "./page.js";
 import { count } from "./time.js";
@@ -22,10 +22,7 @@ const actions: Record<string, Action> = {
   Retry: {
     effect: "Work goes on where it failed.",
     fits: (state) => gaveUp(state) || (state.Status === "failed" && mayBeProcess(state)),
-    run({ ID, Status }) {
-      const local = inNamespace(ID);
-      return Status === "paused" ? client.resumeState(ID) : local.client.retry(local.id);
-    },
+    run: ({ ID, Status }) => (Status === "paused" ? client.resumeState(ID) : client.retry(ID)),
   },
   Resume: {
     effect: "Work goes on.",

@@ -9,6 +9,8 @@ import type { StateCalls } from "./states.js";
 
 export interface Access {
   readonly calls: StateCalls & ChannelCalls;
+  /** The calls of a client in this namespace. Undefined if this client has a namespace itself. */
+  readonly callsIn: ((namespace: string) => Access["calls"]) | undefined;
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly newSeed: () => string;

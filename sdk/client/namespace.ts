@@ -14,6 +14,12 @@ const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */
 const lists = /^\/(state|channel|events|findings|waits|timers|leases)$/;
 
+/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
+export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
+  const [, namespace, id = wholeId] = /^([\w.-]{1,40}):(.+)/s.exec(wholeId) ?? [];
+  return { namespace, id };
+}
+
 interface Request {
   readonly method: string;
   readonly path: string;

@@ -5,6 +5,7 @@ import { parseDuration } from "../../src/duration.js";
 import { durationMs, limitMs, type Duration } from "./duration.js";
 import type { SlctError } from "./errors.js";
 import type { Answer } from "./exchange.js";
+import type { Namespace } from "./namespace.js";
 import type { Call, Transport } from "./transport.js";
 import type * as web from "./web.js";
 
@@ -58,12 +59,14 @@ type Options = MutationOptions & ReadOptions & { readonly ifVersion?: number; re
 /** Sends the requests of a client. */
 export class Requester {
   readonly transport: Transport;
+  readonly #namespace: Namespace;
   /** Request IDs are this random name and a number. */
   readonly #name = randomHex(12);
   #count = 0;
 
-  constructor(transport: Transport) {
+  constructor(transport: Transport, namespace = transport.namespace) {
     this.transport = transport;
+    this.#namespace = namespace;
   }
 
   /** Each change has a `Request-Id`. */
@@ -73,6 +76,7 @@ export class Requester {
     const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
     return this.transport.send({
       method,
+      namespace: this.#namespace,
       ...{ path, body, waitMs, needsReady, signal, timeoutMs, retry, onRetry, onUnknown },
       query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
@@ -94,7 +98,7 @@ export class Requester {
 
   /** As {@link send}, and reads the answer. */
   async call<T>(...request: Parameters<Requester["send"]>): Promise<T> {
-    return this.transport.namespace.local(JSON.parse((await this.send(...request)).text) as T);
+    return this.#namespace.local(JSON.parse((await this.send(...request)).text) as T);
   }
 }
 

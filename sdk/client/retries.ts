@@ -7,6 +7,7 @@ import { decode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
 import { intercept } from "./intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "./names.js";
+import { splitId } from "./namespace.js";
 import { isProcessData, layouts, repairSelect, type DoneData, type RunningData } from "./process-data.js";
 import type { CallOptions } from "./request.js";
 import { rollBack } from "./rollback.js";
@@ -20,28 +21,38 @@ export interface RetryRunOptions extends CallOptions {
   readonly from?: string;
 }
 
+/** Which failed runs to retry. At least one member must be there, and none may be undefined or empty. */
+export interface RetryFilter extends StateFilter {
+  /** True: the other members may be missing. Without them, all failed runs are retried. */
+  readonly all?: boolean;
+}
+
 /** How often a call looks again at a process that another client changes, and how long each may hold it. */
 const looksMax = 10;
 const holdMs = 10_000;
 
 export function retryCalls(access: Access) {
   const one = (id: string, options: RetryRunOptions) =>
-    intercept(access.interceptors, "client", { kind: "retry", id, input: options.from, headers: {} }, () =>
-      whenEnded(access, id, options, (state, data) => revive(access, state, data, options)),
-    );
+    intercept(access.interceptors, "client", { kind: "retry", id, input: options.from, headers: {} }, () => {
+      const [own, ownId] = inItsNamespace(access, id);
+      return whenEnded(own, ownId, options, (state, data) => revive(own, state, data, options));
+    });
 
   /**
    * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
    * @returns false if the process has not failed
    * @throws SlctError `not_found`; `bad_request` if it has kept no journal, or that does not have `from`
    */
-  function retry(id: string, options?: RetryRunOptions): Promise<boolean>;
+  function retry(run: string | { readonly id: string }, options?: RetryRunOptions): Promise<boolean>;
   /**
    * Retries all failed processes that match and can be retried, and returns how many. Tasks of activities count only with a
    * `prefix` or a `type`: their callers retry them.
+   * @throws SlctError `bad_request` for an empty filter, and for a member that is unknown, undefined or empty
    */
-  function retry(filter: StateFilter, options?: RetryRunOptions): Promise<number>;
-  async function retry(which: string | StateFilter, options: RetryRunOptions = {}): Promise<boolean | number> {
+  function retry(filter: RetryFilter, options?: RetryRunOptions): Promise<number>;
+  async function retry(given: string | object, options: RetryRunOptions = {}): Promise<boolean | number> {
+    // checks.ts has replaced a handle by its ID, and has refused all that is no filter.
+    const which = given as string | RetryFilter;
     if (typeof which === "string") return one(which, options);
     // A process that fails again can come again in the list.
     const retried = new Set<string>();
@@ -54,6 +65,13 @@ export function retryCalls(access: Access) {
   }
 
   return { retry };
+}
+
+/** The names in the data of a process are those of its namespace, so only calls in that namespace may follow them. */
+function inItsNamespace(access: Access, wholeId: string): readonly [Access, id: string] {
+  const { namespace, id } = splitId(wholeId);
+  if (namespace === undefined || access.callsIn === undefined) return [access, wholeId];
+  return [{ ...access, calls: access.callsIn(namespace), callsIn: undefined }, id];
 }
 
 /** Deletes a process if it has ended. Returns whether its ID is free. */

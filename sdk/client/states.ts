@@ -159,6 +159,7 @@ function pauses(requester: Requester) {
     /**
      * Resumes all paused states that match, page by page. By default those that ran out of attempts, or whose callback failed for too long.
      * Returns how many.
+     * @throws SlctError `bad_request` if a member of the filter is unknown, undefined or empty
      */
     async resumeStates(filter: ResumeFilter = {}, options: CallOptions = {}): Promise<number> {
       const { prefix: Prefix, uri: URI, error: Error, reason: Reason, callback: Callback } = filter;

@@ -20,6 +20,7 @@ import {
   type Sent,
 } from "./exchange.js";
 import { checkedHeaders, tokenHeader, warningsOf } from "./headers.js";
+import { ownRequest, type ClientInterceptor } from "./intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
@@ -53,7 +54,10 @@ export interface TransportOptions {
   /** Headers of every request. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly retry?: RetryOptions;
-  /** Gets each `Slct-Warning` of an answer, such as `ignored Customer` for a field that the service has dropped. */
+  /**
+   * Gets each `Slct-Warning` of an answer, such as `ignored Customer` for a field that the service has dropped. It also
+   * gets the warnings about options, each once. Without it, the console gets these.
+   */
   readonly onWarning?: (warning: string) => void;
   /** Reads are as new as everything that anyone has seen (`linearizable`, default) or this client (`session`). */
   readonly freshness?: "linearizable" | "session";
@@ -73,6 +77,8 @@ export interface Call {
   /** How long the service may hold the request, ms. It is added to the timeouts. */
   readonly waitMs?: number | undefined;
   readonly signal?: web.AbortSignal | undefined;
+  /** Default: that of the transport. */
+  readonly namespace?: Namespace;
   /** The answer is a stream without an end: it is watched until `signal` aborts. */
   readonly endless?: boolean;
   readonly timeoutMs?: number | undefined;
@@ -120,7 +126,8 @@ export class Transport {
   readonly #liveness: Liveness | undefined;
   #index = 0;
 
-  constructor(options: TransportOptions) {
+  /** @param interceptors their hook `request` runs around the checks of nodes, which outlast the call that began them */
+  constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
     const { endpoints, clock = systemClock, random = Math.random } = options;
     this.#endpoints = new Endpoints(endpoints, random);
     this.clock = clock;
@@ -133,10 +140,11 @@ export class Transport {
     this.#headers = { ...tokenHeader(options.token), ...options.headers };
     this.#onWarning = options.onWarning;
     this.#isDirect = own === undefined;
-    this.#retry = { ...defaults, ...options.retry };
+    const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
+    this.#retry = { ...defaults, ...Object.fromEntries(given) };
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
-      single(`${endpoint}/healthz`, { method: "GET", headers: {}, signal });
+      ownRequest(interceptors, () => single(`${endpoint}/healthz`, { method: "GET", headers: {}, signal }));
     const { inOrder } = this.#endpoints;
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
   }
@@ -165,7 +173,7 @@ export class Transport {
   }
 
   async #persist<T extends Head>(local: Call, ask: Ask<T>): Promise<T> {
-    const call = this.namespace.request(local);
+    const call = (local.namespace ?? this.namespace).request(local);
     const { clock } = this;
     const init = this.#init(call);
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
@@ -217,7 +225,7 @@ export class Transport {
       const isServed = !retried.has(answer.status);
       if (isServed) this.#liveness?.served(endpoint);
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
-      if (!isOk(answer)) throw refusal(endpoint, answer as Answer, this.namespace);
+      if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
       // Only a `Response` has a body that is still to be read.
       kept = "body" in answer;
       return answer as T;

@@ -3,10 +3,12 @@
  */
 import type { Json } from "../../api/answers.js";
 import { checkProcessName } from "../client/names.js";
+import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
 import type { ProcessRef } from "../client/process-data.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
+import { processKinds } from "./options.js";
 
 /** The version of a process, how to take over earlier ones, and its limits. */
 export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
@@ -71,5 +73,7 @@ export function process<Input = null, Output = void>(
   const { migrate, timeout, priority } = options;
   const start = { ...(timeout !== undefined && { timeout }), ...(priority !== undefined && { priority }) };
   const limits = limitsOf(name, options);
-  return { name, version, run, limits, ...start, ...(migrate && { migrate }), ...(accepts && { accepts }) };
+  const definition = { name, version, run, limits, ...start, ...(migrate && { migrate }), ...(accepts && { accepts }) };
+  const kinds: KindsOf<ProcessOptions<Input>> = processKinds;
+  return carrying(warningsAbout(`process ${name}`, options, kinds), definition);
 }

@@ -4,6 +4,8 @@
 import type { Json } from "../../api/answers.js";
 import { parseDuration } from "../../src/duration.js";
 import { partOf } from "../client/names.js";
+import { carrying, problemsOf } from "../client/options.js";
+import { limitKinds } from "./options.js";
 
 /** A limit that counts for each key. */
 export interface Keyed<Input, Limit> {
@@ -34,20 +36,44 @@ const concurrencyMax = 500;
 /** A gate remembers so many starts. A higher rate is spread over parts of its period. */
 const burstMax = 100;
 
-/** Undefined without limits. @throws RangeError for what is no limit */
+/** Undefined without limits. A rule carries a warning if its key is senseless. @throws RangeError for what is no limit */
 export function limitsOf(name: string, { concurrency, rate }: Limits<never>): LimitsOf | undefined {
   // The rate comes last, so that runs begin when it lets them pass.
   const limits = Object.entries({ concurrency, rate }).flatMap(([kind, given]) => {
-    const { key, limit } = typeof given === "object" ? given : { key: undefined, limit: given };
+    const { key, limit } = typeof given === "object" && given !== null ? given : { key: undefined, limit: given };
     if (given === undefined || limit === Infinity) return [];
-    const rule = kind === "rate" ? rateOf(String(limit)) : concurrencyOf(Number(limit));
+    const rule = named(name, { [kind]: given }, () =>
+      kind === "rate" ? rateOf(String(limit)) : concurrencyOf(Number(limit)),
+    );
+    const isKeyLost = typeof given === "object" && "key" in given && key === undefined;
     return (input: Json) => {
-      const parts = typeof key === "string" ? [key] : [name, key ? String(key(input as never)) : "all"];
-      return { ...rule, key: [kind, ...parts].map(partOf).join("/") };
+      const own = typeof key === "string" ? undefined : key ? String(key(input as never)) : "all";
+      const parts = own === undefined ? [String(key)] : [name, own];
+      const what = isKeyLost ? "undefined" : senseless(own);
+      const warnings =
+        what === undefined ? [] : [`${name}: \`${kind}.key\` gives ${what}: all such runs share one limit`];
+      return carrying(warnings, { ...rule, key: [kind, ...parts].map(partOf).join("/") });
     };
   });
   // With Infinity the worker still runs the gates, at which runs may wait from the time of a lower limit.
   return (concurrency ?? rate) === undefined ? undefined : (input) => limits.map((of) => of(input));
+}
+
+/** What a key is, if it does not tell inputs apart. It is still used, because workers of earlier releases use it. */
+function senseless(key: string | undefined): string | undefined {
+  if (key === "") return "an empty text";
+  if (key?.includes("[object ")) return key.includes("[object Promise]") ? "a promise" : "an object";
+  return key === "undefined" || key === "null" || key === "NaN" ? key : undefined;
+}
+
+/** Adds the definition to the error, and a misspelt member that may be its cause. */
+function named(name: string, options: object, read: () => Rule): Rule {
+  try {
+    return read();
+  } catch (cause) {
+    const texts = [(cause as Error).message, ...problemsOf(options, limitKinds).map(({ text }) => text)];
+    throw new RangeError(`${name}: ${texts.join("; ")}`, { cause });
+  }
 }
 
 function concurrencyOf(count: number): Rule {

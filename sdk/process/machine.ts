@@ -7,8 +7,10 @@
 import type { Json } from "../../api/answers.js";
 import type { Case, Cases } from "../client/cases.js";
 import { Failure } from "../client/errors.js";
+import { carrying, warningsAbout } from "../client/options.js";
 import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "./context.js";
 import { process, type ProcessDefinition, type ProcessOptions } from "./definition.js";
+import { machineKinds } from "./options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<
@@ -108,9 +110,9 @@ export function act<Data, Output, T, Name extends string = string, C extends Cas
   state: Acting<Data, Output, T, Next<Data, Output, Name>, C> & { readonly on?: Leading<Data, Output, Name, On> },
 ): MachineState<Data, Output, Next<Data, Output, Name>>;
 export function act<Data, Output, T>(state: Acting<Data, Output, T>): MachineState<Data, Output> {
-  const { select, on, done, failed } = state;
+  const { select, on, done, failed, step: run, ...options } = state;
   return async (name, data, p) => {
-    const step = p.step(name, (one) => state.step(data, one), state);
+    const step = p.step(name, (one) => run.call(state, data, one), options);
     const { aborted } = p.signal;
     const succeed = (value: T) => done(data, value, p);
     const fail = (error: unknown) => {
@@ -160,8 +162,10 @@ export function machine<Input, Data, Output, Name extends string = string>(
 export function machine<Input, Data, Output>(
   name: string,
   options: ProcessOptions<Input>,
-  { start, states, cancelled }: MachineDefinition<Input, Data, Output>,
+  definition: MachineDefinition<Input, Data, Output>,
 ): ProcessDefinition<Input, Output> {
+  const { start, states, cancelled } = definition;
+
   async function enter(state: string, data: Data, p: LoopContext): Promise<Next<Data, Output>> {
     const run = states[state];
     if (run === undefined) throw new Failure(`machine ${name} has no state ${state}`, { code: "no_state" });
@@ -175,7 +179,7 @@ export function machine<Input, Data, Output>(
     }
   }
 
-  return process<Input, Output>(name, options, async (p, input) => {
+  const made = process<Input, Output>(name, options, async (p, input) => {
     const first = start(input, p);
     if ("end" in first) return first.end;
     return p.loop({ state: first.goto, data: first.data }, async ({ state, data }, inner) => {
@@ -183,4 +187,5 @@ export function machine<Input, Data, Output>(
       return "end" in next ? inner.done(next.end) : { state: next.goto, data: next.data };
     });
   });
+  return carrying(warningsAbout(`machine ${name}`, definition, machineKinds), made);
 }

@@ -3,6 +3,7 @@
  */
 import { isLimit } from "../client/duration.js";
 import { Failure, SlctError } from "../client/errors.js";
+import { problemsOf, type Kinds } from "../client/options.js";
 import type { Cancellation } from "./cancellation.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, processes } from "./effects.js";
@@ -10,7 +11,9 @@ import type { Host, OwnContext } from "./host.js";
 import { inboxes } from "./inboxes.js";
 import { lastOp, newScope, spawnsOf, type Scope } from "./journal.js";
 import { loopDone, runLoop } from "./loop.js";
+import { scopeKinds, stepKinds } from "./options.js";
 import { Random } from "./random.js";
+import type { ExecutionOptions } from "./settings.js";
 import { running, waiting } from "./waiting.js";
 
 export function makeContext(scope: Scope, host: Host): OwnContext {
@@ -64,7 +67,9 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
 
   return {
     go: (run) => begin("go", outer.cancellation, run),
-    scope: (body, { timeout, cancel } = {}) => {
+    scope: (body, options = {}) => {
+      const { timeout, cancel } = options;
+      check(host, "p.scope", options, scopeKinds);
       const part = outer.cancellation.part(cancel === "ignore");
       return begin("scope", part, async (p, own) => {
         const details = { Kind: "scope", Details: null };
@@ -88,6 +93,7 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
       });
     },
     step: (name, run, options = {}) => {
+      check(host, `step ${name}`, options, stepKinds);
       const step = operations.step(scope, name, run, options) as Promise<never>;
       const op = lastOp(scope);
       if (operations.has(op)) program.newSteps.push(`step ${name}`);
@@ -95,6 +101,13 @@ function work(scope: Scope, host: Host): Pick<ProcessContext, "go" | "scope" | "
     },
     loop: (carry, body) => runLoop(scope, host, carry, (next, iteration) => body(next, makeContext(iteration, host))),
   };
+}
+
+/** The name of a step may have a number or an ID, so `what` does not count for whether a warning is new. */
+function check(host: Host, what: string, options: unknown, kinds: Kinds): void {
+  const warn: ExecutionOptions["warn"] = host.warn;
+  const { name } = host.process;
+  for (const { text } of problemsOf(options, kinds)) warn(`${what} of ${name}: ${text}`, `${name} ${text}`);
 }
 
 function chance(scope: Scope, host: Host): Pick<ProcessContext, "random" | "uuid"> {

@@ -1,8 +1,13 @@
 /**
- * The options of a worker that polls, and their defaults.
+ * The options of a worker that polls: their defaults, and their check.
  */
+import { codecKind, transportKinds } from "../client/checks.js";
+import { systemClock } from "../client/clock.js";
 import { durationMs, limitMs, type Duration } from "../client/duration.js";
+import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../client/options.js";
+import { oneOf, record, text, timeLimit, warningsAbout, type Kinds, type KindsOf } from "../client/options.js";
 import type { Connection } from "./connection.js";
+import { Reports } from "./reports.js";
 import type { RuntimeOptions } from "./runtime.js";
 
 /** Options of a worker. */
@@ -35,9 +40,36 @@ const firstLeaseMs = 4000;
 
 export type Limits = ReturnType<typeof limitsOf>;
 
-/** @throws RangeError for what is no duration */
+const { endpoints, token, namespace, clock } = transportKinds;
+const definition = kind("a definition", (value) => isRecord(value) && "run" in value);
+
+/** What workers and handlers share. */
+export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
+  processes: listOf("processes, such as `[order, ...mail.processes]`", definition),
+  activities: listOf("results of `implement`", definition),
+  ...{ endpoints, token, namespace, client: record, name: anyText, clock },
+  ...{ interceptors: listOf("interceptors", record), codec: codecKind, guard: oneOf("warn", "throw", "off") },
+  ...{ cached: atLeast(0), foreignMs: atLeast(0), logger: anything, warn: callable, metrics: record, onLate: callable },
+};
+
+const workerKinds: KindsOf<WorkerOptions> = {
+  ...runtimeKinds,
+  ...{ concurrency: count, lease: timeLimit, linger: duration, newsAfter: duration, grace: duration },
+  stopOn: listOf("names of signals", text),
+};
+
+/** Logs the problems of `options`. Call it before they are used: a problem may be the cause of an error. */
+export function warnOfOptions(where: string, options: RuntimeOptions, kinds: Kinds): void {
+  const { logger, warn, clock = systemClock } = options;
+  for (const warning of warningsAbout(where, options, kinds))
+    new Reports({ logger, warn, metrics: undefined, clock }).advise(warning);
+}
+
+/** Also logs the problems of all options. @throws RangeError for what is no duration */
 export function limitsOf(options: WorkerOptions) {
-  const { lease, linger, newsAfter, grace } = { ...defaults, ...options };
+  warnOfOptions("worker", options, workerKinds);
+  const { lease = defaults.lease, linger = defaults.linger } = options;
+  const { newsAfter = defaults.newsAfter, grace = defaults.grace } = options;
   return {
     concurrency: options.concurrency ?? defaults.concurrency,
     leaseMs: durationMs(lease),

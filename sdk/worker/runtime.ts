@@ -4,6 +4,7 @@
 import { systemClock, type Clock } from "../client/clock.js";
 import { codecList, type Codec, type Codecs } from "../client/codec.js";
 import type { SlctError } from "../client/errors.js";
+import { carriedBy } from "../client/options.js";
 import { queuesOf, type Implementation } from "../process/activity.js";
 import type { Execution } from "../process/execution.js";
 import { gate } from "../process/gate.js";
@@ -49,6 +50,19 @@ interface Kept {
   readonly life: string;
 }
 
+function withKeyWarnings(process: Runnable, warn: (warning: string) => void): Runnable {
+  const { limits } = process;
+  if (limits === undefined) return process;
+  return {
+    ...process,
+    limits(input) {
+      const rules = limits(input);
+      for (const warning of rules.flatMap(carriedBy)) warn(warning);
+      return rules;
+    },
+  };
+}
+
 export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
@@ -77,7 +91,8 @@ export class Runtime {
     } = options;
     const all = [...processes, ...queuesOf(activities)];
     this.hasLimits = all.some(({ limits }) => limits !== undefined);
-    this.registry = new Registry(this.hasLimits ? [...all, gate] : all);
+    const heard = all.map((one) => withKeyWarnings(one, (warning) => this.warn(warning)));
+    this.registry = new Registry(this.hasLimits ? [...heard, gate] : all);
     this.interceptors = options.interceptors ?? [];
     this.codecs = codecList(codec);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
@@ -87,6 +102,8 @@ export class Runtime {
     this.clock = clock;
     this.onLate = options.onLate ?? ((_, error) => this.warn(error.message));
     this.#keptMax = cached;
+    for (const one of [...processes, ...activities.map(({ activity }) => activity)])
+      for (const warning of carriedBy(one)) this.warn(warning);
   }
 
   keep(id: string, execution: Execution, life: string): void {

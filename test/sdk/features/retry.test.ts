@@ -169,7 +169,7 @@ test("many, with a codec, by two clients at once", async () => {
   const ids = ["甲", "a b", "c"];
   for (const id of ids) await failureOf(client.result(await client.start(child, null, { id })));
   [isDown, ran] = [false, []];
-  const [one, other] = await Promise.all([client.retry({ prefix: "child/" }), client.retry({})]);
+  const [one, other] = await Promise.all([client.retry({ prefix: "child/" }), client.retry({ all: true })]);
   for (const id of ids) await client.result(`child/${id}`);
   expect([one + other, ran]).toEqual([3, ["bank", "bank", "bank"]]);
 });

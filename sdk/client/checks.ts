@@ -1,0 +1,211 @@
+/**
+ * Checks the arguments that a program gives to a client. Calls inside of the client pass wider objects, and are not checked.
+ */
+import type { ListChannelsOptions } from "./channels.js";
+import type { EventsOptions, ListEventsOptions } from "./events.js";
+import type { TellOptions } from "./inboxes.js";
+import { anyText, anything, atLeast, callable, carriedBy, count, duration, either, flag, group } from "./options.js";
+import { filterProblems, isRecord, kind, listOf, oneOf, problemsOf, record, refuse, shown } from "./options.js";
+import { text, texts, time, timeLimit, warningsAbout, whole, wrong } from "./options.js";
+import type { Kinds, KindsOf } from "./options.js";
+import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
+import type { CallOptions, ReadOptions } from "./request.js";
+import type { RunOptions } from "./start.js";
+import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
+import type { SubscribeOptions } from "./streams.js";
+import type { RetryOptions, TransportOptions } from "./transport.js";
+
+const patience: KindsOf<RetryOptions> = {
+  timeoutMs: atLeast(1),
+  attemptTimeoutMs: atLeast(1),
+  pauseMs: atLeast(0),
+  pauseMaxMs: atLeast(0),
+};
+
+export const transportKinds: KindsOf<TransportOptions> = {
+  endpoints: either(text, listOf("such texts", text)),
+  fetch: callable,
+  batch: flag,
+  token: anyText,
+  namespace: text,
+  headers: texts,
+  retry: group(patience),
+  onWarning: callable,
+  freshness: oneOf("linearizable", "session"),
+  clock: record,
+  random: callable,
+};
+
+export const codecKind = either(record, listOf("codecs", record));
+
+export const runKinds: KindsOf<RunOptions> = {
+  startAt: time,
+  timeout: timeLimit,
+  labels: texts,
+  priority: whole,
+  headers: texts,
+};
+
+const call: KindsOf<CallOptions> = {
+  signal: record,
+  timeoutMs: atLeast(0),
+  retry: flag,
+  minIndex: atLeast(0),
+  worker: anyText,
+  onRetry: callable,
+  onUnknown: callable,
+};
+const read: KindsOf<ReadOptions> = { ...call, stale: flag };
+const page: KindsOf<ListChannelsOptions> = { prefix: anyText, cursor: anyText, limit: count, ...read };
+const filter: KindsOf<StateFilter> = { prefix: anyText, type: text, labels: texts, since: time, before: time };
+const statuses = ["waiting", "pending", "running", "done", "failed", "paused"];
+const order = oneOf("id", "oldest", "newest");
+const states: KindsOf<ListStatesOptions> = {
+  ...filter,
+  ...{ status: oneOf(...statuses), chan: text, order, counts: flag, data: flag },
+  ...page,
+};
+const result: KindsOf<ResultOptions> = { wait: duration, ...read };
+const start: KindsOf<StartOptions> = {
+  ...{ id: text, ifEnded: oneOf("restart"), callback: text, request: anything, signal: record },
+  ...runKinds,
+};
+const get: KindsOf<GetOptions> = { until: oneOf(...statuses, "ended"), after: whole, journal: flag, ...result };
+const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count, lease: timeLimit, ...call };
+const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
+const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
+const inspection = { ...page, older: duration };
+const retry = { from: text, ...call };
+
+interface Check {
+  /** The position of the options among the arguments. */
+  readonly at: number;
+  readonly kinds: Kinds;
+  /** Options without which the call would change more. A problem with one of them is refused. */
+  readonly narrowing?: readonly string[];
+  /** Checks the first argument, and gives what the call gets for it. @throws SlctError `bad_request` */
+  readonly first?: (where: string, given: unknown, options: unknown) => unknown;
+  readonly isGenerator?: true;
+}
+
+const checks: Readonly<Record<string, Check>> = {
+  start: { at: 2, kinds: start },
+  result: { at: 1, kinds: result, first: idOf },
+  vars: { at: 1, kinds: { until: callable, ...result }, first: idOf },
+  cancel: { at: 2, kinds: { ahead: flag, ...call } satisfies KindsOf<CancelOptions & CallOptions>, first: idOf },
+  tell: { at: 3, kinds: { headers: texts, requestId: text, ...call } satisfies KindsOf<TellOptions>, first: idOf },
+  subscribe: {
+    ...{ at: 2, first: idOf, isGenerator: true },
+    kinds: { from: atLeast(0), ...call } satisfies KindsOf<SubscribeOptions>,
+  },
+  retry: { at: 1, kinds: retry, first: runsOf },
+  resumeStates: { at: 1, kinds: call, first: pausedOf },
+  deleteChannels: { at: 1, kinds: call, first: prefixOf },
+  deleteState: {
+    at: 1,
+    kinds: { lock: anyText, force: flag, ifVersion: whole, requestId: text, ...call },
+    narrowing: ["ifVersion"],
+  },
+  poll: { at: 0, kinds: poll, narrowing: ["prefix"] },
+  getState: { at: 1, kinds: get },
+  listStates: { at: 0, kinds: states },
+  states: { at: 0, kinds: states, isGenerator: true },
+  countStates: { at: 0, kinds: states },
+  listChannels: { at: 0, kinds: page },
+  channels: { at: 0, kinds: page, isGenerator: true },
+  listEvents: { at: 0, kinds: eventPage },
+  events: { at: 0, kinds: { ...events, ...read }, isGenerator: true },
+  listFindings: { at: 0, kinds: inspection },
+  listWaits: { at: 0, kinds: inspection },
+  listTimers: { at: 0, kinds: inspection },
+};
+
+/** The same calls. They report problems to `warn`, or reject with the SlctError `bad_request`. */
+export function checked<Calls extends object>(calls: Calls, warn: (warning: string) => void): Calls {
+  const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first, isGenerator }]) => {
+    const run = (calls as Record<string, (...args: unknown[]) => unknown>)[name];
+    const where = `client.${name}`;
+    const one = (...args: unknown[]) => {
+      try {
+        if (first) args[0] = first(where, args[0], args[at]);
+        for (const problem of problemsOf(args[at], kinds)) {
+          if (narrowing && ["", ...narrowing].includes(problem.name)) refuse(where, [problem]);
+          warn(`${where}: ${problem.text}`);
+        }
+        if (name === "start") for (const warning of carriedBy(args[0])) warn(warning);
+      } catch (error) {
+        if (isGenerator) throw error;
+        return Promise.reject(error as Error);
+      }
+      return run?.(...args);
+    };
+    return [name, one] as const;
+  });
+  return { ...calls, ...Object.fromEntries(wrapped) };
+}
+
+/** The most warnings that are remembered, so that they are not repeated. */
+const warnedMax = 1000;
+/** Shared, because some programs make a client for each request. */
+const printed = new Set<string>();
+
+/** Reports the problems in the options of a client. The result reports later ones. Each is reported once. */
+export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: string) => void {
+  const { onWarning } = options;
+  const isHeard = typeof onWarning === "function";
+  const warned = isHeard ? new Set<string>() : printed;
+  const warn = (warning: string) => {
+    if (warned.has(warning) || warned.size >= warnedMax) return;
+    warned.add(warning);
+    if (isHeard) onWarning(warning);
+    else console.warn(`slct: ${warning}`);
+  };
+  for (const warning of warningsAbout("createClient", options, kinds)) warn(warning);
+  return warn;
+}
+
+function idOf(where: string, given: unknown): unknown {
+  const id = isRecord(given) && "id" in given ? given["id"] : given;
+  if (typeof id !== "string")
+    refuse(where, [{ text: `needs the ID of a run, or what \`start\` has returned, not ${shown(id)}` }]);
+  return id;
+}
+
+const someLabels = kind(
+  "an object with at least one label, whose values are texts",
+  (value) => texts.fits(value) && Object.keys(value as object).length > 0,
+);
+const narrowRuns = { ...filter, prefix: text, labels: someLabels, chan: text };
+
+function runsOf(where: string, given: unknown, options: unknown): unknown {
+  if (isRecord(given) && typeof given["id"] === "string") return runsOf(where, given["id"], options);
+  if (text.fits(given)) return given;
+  const advice = "needs the ID of a run, what `start` has returned, a filter, or `{ all: true }`";
+  if (!isRecord(given) || given instanceof Promise) refuse(where, [{ text: `${advice}, not ${shown(given)}` }]);
+  const own: Record<string, unknown> = { ...(given as object) };
+  const isAll = own["all"] === true;
+  // A program may use one filter to list the failed runs and to retry them.
+  const others = { all: flag, status: oneOf("failed"), order, signal: record };
+  const problems = isAll
+    ? problemsOf(own, { ...filter, chan: text, ...others })
+    : filterProblems(own, narrowRuns, others);
+  const isEmpty = !isAll && !Object.keys(narrowRuns).some((name) => name in own);
+  refuse(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
+  return own;
+}
+
+const narrowPaused: KindsOf<Omit<ResumeFilter, "callback">> = { prefix: text, uri: text, error: text, reason: text };
+
+function pausedOf(where: string, given: unknown = {}, options: unknown): unknown {
+  if (!isRecord(given) || given instanceof Promise)
+    refuse(where, [{ text: `needs a filter, not ${shown(given)}; \`resumeState\` takes an ID` }]);
+  const problems = filterProblems(given as object, narrowPaused, { callback: either(record, oneOf(null)) });
+  refuse(where, [...problems, ...problemsOf(options, call)]);
+  return given;
+}
+
+/** In a namespace, the service would get the prefix of the namespace in place of an empty one. */
+function prefixOf(where: string, given: unknown): unknown {
+  if (!text.fits(given)) refuse(where, [wrong("prefix", given, text)]);
+  return given;
+}

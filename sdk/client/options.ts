@@ -1,0 +1,176 @@
+/**
+ * Finds options that are unknown, empty or senseless. The caller decides whether a problem is refused or only reported.
+ *
+ * Messages repeat a text only if it should be a duration or one of some words, so they never have a secret.
+ */
+import { parseDuration } from "../../src/duration.js";
+import { nearest } from "../../src/near.js";
+import { SlctError } from "./errors.js";
+
+/** What the value of an option must be. */
+export interface Kind {
+  /** Ends the sentence "It must be …". */
+  readonly is: string;
+  readonly fits: (value: unknown) => boolean;
+  readonly showsText?: true;
+  /** Other options count as absent if they are undefined. */
+  readonly isRequired?: true;
+  /** For a value that is an object of options itself. */
+  readonly members?: Kinds;
+}
+
+export type Kinds = Readonly<Record<string, Kind>>;
+
+/** With this type, a new option does not compile until it has a kind. */
+export type KindsOf<Options> = { readonly [Name in keyof Required<Options>]: Kind };
+
+export interface Problem {
+  /** The option that is wrong, or that was probably meant. */
+  readonly name: string;
+  readonly text: string;
+}
+
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export const kind = (is: string, fits: Kind["fits"]): Kind => ({ is, fits });
+export const required = (one: Kind): Kind => ({ ...one, isRequired: true });
+export const group = (members: Kinds): Kind => ({ is: "an object", fits: isRecord, members });
+
+export function either(one: Kind, other: Kind): Kind {
+  return { ...one, ...other, is: `${one.is}, or ${other.is}`, fits: (value) => one.fits(value) || other.fits(value) };
+}
+
+export function oneOf(...words: readonly unknown[]): Kind {
+  const is = words.map((word) => JSON.stringify(word)).join(" or ");
+  return { is, fits: (value) => words.includes(value), showsText: true };
+}
+
+export function listOf(is: string, item: Kind): Kind {
+  return kind(`a list of ${is}`, (value) => Array.isArray(value) && value.every(item.fits));
+}
+
+export const atLeast = (min: number) =>
+  kind(`a number from ${min} on`, (value) => typeof value === "number" && value >= min);
+
+const msOf = (value: unknown) =>
+  typeof value === "number" ? value : typeof value === "string" ? (parseDuration(value) ?? NaN) : NaN;
+
+export const anything = kind("anything", () => true);
+export const flag = kind("true or false", (value) => typeof value === "boolean");
+export const callable = kind("a function", (value) => typeof value === "function");
+export const record = kind("an object", isRecord);
+export const anyText = kind("a text", (value) => typeof value === "string");
+export const text = kind("a text that is not empty", (value) => typeof value === "string" && value !== "");
+export const whole = kind("a whole number", Number.isInteger);
+export const count = kind(
+  "a whole number from 1 on",
+  (value) => value === Infinity || (Number.isInteger(value) && Number(value) >= 1),
+);
+export const texts = kind(
+  "an object whose values are texts",
+  (value) => isRecord(value) && !(value instanceof Map) && Object.values(value).every(anyText.fits),
+);
+export const duration: Kind = { is: `a duration such as "30s"`, fits: (value) => msOf(value) >= 0, showsText: true };
+export const timeLimit: Kind = { ...duration, is: `a duration above 0, such as "30s"`, fits: (one) => msOf(one) > 0 };
+export const time = kind(
+  "a date, unix ms, or a text with a time",
+  (value) => text.fits(value) || Number.isFinite(value instanceof Date ? value.getTime() : value),
+);
+
+/** Our word for options that other systems and people call otherwise. */
+const synonyms: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    attempts: ["maxAttempts", "maximumAttempts", "retries", "maxRetries"],
+    first: ["initialInterval", "delay"],
+    max: ["maximumInterval", "maxDelay"],
+    factor: ["backoffCoefficient"],
+    never: ["nonRetryableErrorTypes"],
+    timeout: ["timeoutMs", "startToCloseTimeout"],
+    rate: ["rateLimit", "throttle"],
+    id: ["key", "workflowId", "idempotencyKey"],
+    type: ["name", "process", "workflow"],
+    processes: ["workflows"],
+    endpoints: ["url", "address"],
+  }).flatMap(([ours, others]) => others.map((other) => [other, ours] as const)),
+);
+
+const none: readonly Problem[] = [];
+
+/** @param path the option whose members these are, with a dot */
+export function problemsOf(options: unknown, kinds: Kinds, path = ""): readonly Problem[] {
+  if (!isRecord(options))
+    return options === undefined ? none : [{ name: "", text: `the options must be an object, not ${shown(options)}` }];
+  let problems = none;
+  for (const name of Object.keys(options))
+    if (!Object.hasOwn(kinds, name)) problems = [...problems, unknown(name, kinds, path)];
+  for (const name in kinds) {
+    const [value, one] = [options[name], kinds[name] as Kind];
+    if (value === undefined && !one.isRequired) continue;
+    if (!one.fits(value)) problems = [...problems, wrong(path + name, value, one)];
+    else if (one.members && isRecord(value))
+      problems = problems.concat(problemsOf(value, one.members, `${path}${name}.`));
+  }
+  return problems;
+}
+
+export function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
+  const given = showsText && typeof value === "string" ? JSON.stringify(value.slice(0, shownMax)) : shown(value);
+  return { name, text: `\`${name}\` must be ${is}, not ${given}` };
+}
+
+const shownMax = 40;
+
+export function shown(value: unknown): string {
+  if (typeof value === "string") return value === "" ? "an empty text" : "a text";
+  if (typeof value === "function") return "a function";
+  if (typeof value !== "object" || value === null) return String(value);
+  return Array.isArray(value) ? "this list" : value instanceof Promise ? "a promise" : "this object";
+}
+
+function unknown(name: string, kinds: Kinds, path: string): Problem {
+  const among = (some: Kinds) => {
+    const synonym = synonyms.get(name) ?? "";
+    return nearest(name, Object.keys(some)) ?? (Object.hasOwn(some, synonym) ? synonym : undefined);
+  };
+  const inner = Object.entries(kinds).flatMap(([outer, { members = {} }]) => {
+    const found = among(members);
+    return found === undefined ? [] : `${outer}.${found}`;
+  });
+  const meant = among(kinds) ?? inner[0];
+  const help = meant === undefined ? `known: ${Object.keys(kinds).join(", ")}` : `did you mean \`${path}${meant}\`?`;
+  return { name: path + (meant ?? name), text: `unknown option \`${path}${name.slice(0, shownMax)}\` (${help})` };
+}
+
+/** A warning for each problem. @param where the call or definition, such as `client.start` */
+export function warningsAbout(where: string, options: unknown, kinds: Kinds): string[] {
+  return problemsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
+}
+
+/** @throws SlctError `bad_request` if there is a problem */
+export function refuse(where: string, problems: readonly Pick<Problem, "text">[]): void {
+  if (problems.length > 0)
+    throw new SlctError("bad_request", `${where}: ${problems.map(({ text }) => text).join("; ")}`);
+}
+
+/**
+ * The problems of a filter that selects what is changed. Each of `narrowing` that is there must have a value, because a
+ * variable that is not set would select more.
+ */
+export function filterProblems(filter: object, narrowing: Kinds, others: Kinds): readonly Problem[] {
+  const given = Object.entries(narrowing).map(([name, one]) => [name, name in filter ? required(one) : one] as const);
+  return problemsOf(filter, { ...Object.fromEntries(given), ...others });
+}
+
+/** Copies of an object keep a symbol, and JSON leaves it out. It is the same in both copies of the SDK (copies.ts). */
+const carried = Symbol.for("slct.warnings");
+
+/** A definition is made before there is a logger. So it carries its warnings to the worker or client that uses it. */
+export function carrying<T extends object>(warnings: readonly string[], carrier: T): T {
+  return warnings.length === 0 ? carrier : { ...carrier, [carried]: [...carriedBy(carrier), ...warnings] };
+}
+
+export function carriedBy(carrier: unknown): readonly string[] {
+  return (carrier as { readonly [carried]?: readonly string[] } | undefined)?.[carried] ?? [];
+}

@@ -1,0 +1,45 @@
+/**
+ * The kinds of the options that definitions and the code of a process give. client/options.ts checks them.
+ */
+import { runKinds } from "../client/checks.js";
+import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../client/options.js";
+import { isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../client/options.js";
+import type { Kind, KindsOf } from "../client/options.js";
+import type { RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
+
+const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
+const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
+
+/** limits.ts throws for a number or a rate that is out of range. */
+function limitOf(limit: Kind): Kind {
+  const members = { key: either(callable, text), limit: required(limit) };
+  return { ...either(limit, kind("`{ key, limit }`", isRecord)), members };
+}
+
+export const limitKinds = {
+  concurrency: limitOf(kind("a number", (value) => typeof value === "number" || text.fits(value))),
+  rate: limitOf(kind(`a text such as "2/s"`, (value) => value === Infinity || text.fits(value))),
+};
+
+export const objectKinds = { version, migrate: callable };
+export const processKinds = { ...objectKinds, ...limitKinds, timeout: timeLimit, priority: whole };
+
+const policyKinds: KindsOf<RetryPolicy> = {
+  attempts: count,
+  first: duration,
+  max: duration,
+  factor: atLeast(1),
+  never: either(listOf("error codes", anyText), callable),
+};
+
+export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), timeout: timeLimit, heartbeat: timeLimit };
+
+export const activityKinds = {
+  ...stepKinds,
+  ...limitKinds,
+  ...{ priority: whole, within: timeLimit, accepts: schema, result: schema },
+};
+
+export const spawnKinds: KindsOf<SpawnOptions> = { id: text, keys: text, ...runKinds };
+export const scopeKinds: KindsOf<ScopeOptions> = { timeout: duration, cancel: oneOf("ignore") };
+export const machineKinds = { start: anything, states: anything, cancelled: callable };
