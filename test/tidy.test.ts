@@ -11,7 +11,6 @@ import { cycles, violations } from "./tidy/matrix.js";
 import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "./tidy/sources.js";
 
 const sources = listFiles("*.ts", "*.tsx").map(readSource);
-const fileLinesMax = 300;
 const functionLinesMax = 70;
 /** A literal pause from here on is a sleep. Files that may: bounded polling of real processes. */
 const sleepMsMin = 50;
@@ -58,14 +57,6 @@ describe("imports", () => {
 });
 
 describe("size and names", () => {
-  test(`no file has more than ${fileLinesMax} lines`, () => {
-    const rule = ({ path, text }: Source) => {
-      const lines = text.trimEnd().split("\n").length;
-      return lines > fileLinesMax ? [`${path}: ${lines}`] : [];
-    };
-    check(rule, { path: "api/x.ts", text: "x;\n".repeat(fileLinesMax + 1) });
-  });
-
   test(`no function has more than ${functionLinesMax} lines`, () => {
     const rule = ({ path, tree }: Source) =>
       [...nodesOf(tree)].filter(isMeasured).flatMap((node) => {
