@@ -14,7 +14,7 @@ interface Manifest extends Readonly<Record<string, unknown>> {
 
 /** Of each build, `dist` and `commonjs`. The files `answers` and `requests` have the types of what travels over HTTP. */
 const parts =
-  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel|eslint)\..*)?|src(\/(duration|errors)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
+  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel|eslint)\..*)?|src(\/(duration|errors|near)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
 
 const readme = `# slct-sdk
 

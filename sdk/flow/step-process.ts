@@ -82,8 +82,9 @@ async function answerOf(
   input: StepInput,
 ): Promise<Json> {
   const isActivity = target.kind === "activity";
+  const { retry = {}, timeout = Infinity, heartbeat = Infinity } = endpoint;
   const ref: ProcessRef<StepInput, Json> = isActivity
-    ? activity<StepInput, Json>(target.queue, target.name, { retry: {}, ...endpoint })
+    ? activity<StepInput, Json>(target.queue, target.name, { retry, timeout, heartbeat })
     : { name: target.name, version: target.version };
   toPlainJson(input, `the input of step ${input.step}`);
   const { id, result } = p.spawn(ref, input);

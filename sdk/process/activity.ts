@@ -10,11 +10,13 @@ import { durationMs, isLimit, limitMs, type Duration } from "../client/duration.
 import { Failure } from "../client/errors.js";
 import { store } from "../client/json.js";
 import { checkProcessName, heartbeatChannel } from "../client/names.js";
+import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
 import type { ProcessRef } from "../client/process-data.js";
 import { applyToInput, checkInput, checkResult } from "./accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
+import { activityKinds } from "./options.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
@@ -109,7 +111,9 @@ export function activity<Input = null, Output = void>(
   const limit = limitMs(within) < Infinity && { within };
   const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits });
   const order = { limits: limitsOf(`${queue}:${name}`, options), ...(priority !== undefined && { priority }) };
-  return { name: queue, version, queue, activity: name, options, wrap, bound: true, task: true, ...limit, ...order };
+  const warnings = warningsAbout(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
+  const task = { name: queue, version, queue, activity: name, options, wrap, bound: true, task: true } as const;
+  return carrying(warnings, { ...task, ...limit, ...order });
 }
 
 /**

@@ -11,11 +11,13 @@ import { Failure, isSlctError, readError, SlctError, writeError } from "../clien
 import { fingerprint } from "../client/fingerprint.js";
 import { restore, type Stored } from "../client/json.js";
 import { cancelChannel, ownChannels, processId, resultChannel } from "../client/names.js";
+import { carriedBy, warningsAbout } from "../client/options.js";
 import type { ProcessRef } from "../client/process-data.js";
 import { newData, newSpawn, type MessageRef } from "../client/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Host } from "./host.js";
 import { isInPart, newScope, spawnsOf, type Scope } from "./journal.js";
+import { spawnKinds } from "./options.js";
 import { inRound, keySeed, Random } from "./random.js";
 import type { Effect } from "./records.js";
 import { awaitable } from "./waiting.js";
@@ -29,11 +31,14 @@ function begin<Input, Output>(
   host: Host,
   process: ProcessRef<Input, Output> & MessageRef,
   input: Input | undefined,
-  { id: key, keys, ...options }: SpawnOptions = {},
+  options: SpawnOptions = {},
   callers: readonly string[] = [],
 ): Child<Output> & { readonly op: string } {
   const { operations, program } = host;
+  const { id: key, keys } = options;
   const { seed, retried } = host.data;
+  for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) host.warn(warning);
+  for (const warning of carriedBy(process)) host.warn(warning);
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? secret(seed, "child", inRound(op, round)), before);

@@ -11,6 +11,7 @@ import { inputOf, storedInput, type Raw, type StoredInput } from "../client/inpu
 import { intercept } from "../client/intercept.js";
 import { restore } from "../client/json.js";
 import { checkProcessName, inboxChannel, processId } from "../client/names.js";
+import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
 import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/process-data.js";
 import { newData, storedHeaders, type Recipient } from "../client/start.js";
 import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
@@ -19,6 +20,7 @@ import type { LoopContext, ProcessContext } from "./context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
 import { promiseId, secret, unlessClosed } from "./effects.js";
 import { extended, type OwnContext } from "./host.js";
+import { objectKinds } from "./options.js";
 import { wrapping } from "./wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
@@ -84,10 +86,12 @@ interface Delivered extends Partial<StoredInput> {
  */
 export function object<State, H extends { readonly [name: string]: ObjectHandler<State> }>(
   name: string,
-  { version: given, migrate }: ObjectOptions<State>,
+  settings: ObjectOptions<State>,
   { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
 ): ObjectDefinition<H> {
   checkProcessName(name);
+  const { version: given, migrate } = settings;
+  const warnings = warningsAbout(`object ${name}`, settings, objectKinds satisfies KindsOf<typeof settings>);
   const move = ({ version, carry: state }: MigrationValues<Json>) =>
     state === undefined || migrate === undefined ? {} : { carry: migrate({ version, state }) as Json };
   const live = wrapping(Object.values(handlers), (p: ProcessContext): Promise<never> =>
@@ -133,7 +137,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
   };
   return {
     name,
-    processes: [own, messages] as readonly ProcessDefinition<never, unknown>[],
+    processes: [carrying(warnings, own), messages] as readonly ProcessDefinition<never, unknown>[],
     of: (key) => {
       const id = processId(name, key);
       const refs = Object.entries(handlers).map(([handler, { accepts }]) => {

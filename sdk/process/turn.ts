@@ -25,7 +25,8 @@ export async function turn(begin: () => void, guard?: Guard): Promise<void> {
       }
     });
     queueTask(() => {
-      if (watched) stopWatching();
+      const error = watched ? stopWatching() : undefined;
+      if (error) failure ??= { error };
       resolve();
     });
   });

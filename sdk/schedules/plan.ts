@@ -3,6 +3,7 @@
  *
  * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
  */
+import { nearest } from "../../src/near.js";
 import { durationMs, isLimit } from "../client/duration.js";
 import { copyOfInput, storedInput } from "../client/input.js";
 import type { ProcessRef } from "../client/process-data.js";
@@ -113,7 +114,15 @@ function targetOf(process: MessageRef, warn: Warn): Target {
     warn(`\`timeout\` of ${name} is no duration, and is ignored: ${shown(timeout)}.`);
     hasTimeout = false;
   }
-  return { name, version, task, within, isExternal, ...(hasPriority && { priority }), ...(hasTimeout && { timeout }) } as Target;
+  return {
+    name,
+    version,
+    task,
+    within,
+    isExternal,
+    ...(hasPriority && { priority }),
+    ...(hasTimeout && { timeout }),
+  } as Target;
 }
 
 /** The message leaves the value out, because a header can be a secret. */
@@ -145,23 +154,8 @@ function checkChoice(refusal: string, given: unknown, choices: readonly string[]
 }
 
 function suggestion(given: string, choices: readonly string[]): string | undefined {
-  const meant = (otherNames.get(given.toLowerCase()) ?? given).toLowerCase();
-  const [best] = choices
-    .map((choice) => ({ choice, edits: editDistance(meant, choice.toLowerCase()) }))
-    .sort((a, b) => a.edits - b.edits);
-  return best && best.edits <= Math.min(2, meant.length / 2) ? `Did you mean ${shown(best.choice)}?` : undefined;
-}
-
-/** Levenshtein's distance. */
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, n) => n);
-  for (const letter of from) {
-    const above = row;
-    row = [(above[0] ?? 0) + 1];
-    for (let n = 0; n < to.length; n++)
-      row.push(Math.min((row[n] ?? 0) + 1, (above[n + 1] ?? 0) + 1, (above[n] ?? 0) + (letter === to[n] ? 0 : 1)));
-  }
-  return row.at(-1) ?? 0;
+  const meant = nearest(otherNames.get(given.toLowerCase()) ?? given, choices);
+  return meant && `Did you mean ${shown(meant)}?`;
 }
 
 /** Puts the name of an option in front of the error of a parser. */

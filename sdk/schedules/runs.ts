@@ -10,7 +10,10 @@ import type { OwnContext } from "../process/host.js";
 import { isAlive, type Run, type Seen } from "./overlap.js";
 
 /** The process to start, as JSON. */
-export type Target = Pick<ProcessRef<Json, unknown>, "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal">;
+export type Target = Pick<
+  ProcessRef<Json, unknown>,
+  "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal"
+>;
 
 interface Start extends Pick<RunOptions, "labels"> {
   readonly run: Target;

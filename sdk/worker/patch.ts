@@ -29,7 +29,8 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const sent = spawns.length > sentMax ? { to: undefined } : {};
   const spawn = (await Promise.all(spawns.map((one) => newStates({ ...one, ...sent }, codecs, Callback)))).flat();
   const entries = await Promise.all(journal?.add.map((entry) => encode(codecs, entry)) ?? []);
-  const ended = "result" in data || commit.begun.length === 0 ? {} : { ended: [...(data.ended ?? []), ...commit.begun] };
+  const ended =
+    "result" in data || commit.begun.length === 0 ? {} : { ended: [...(data.ended ?? []), ...commit.begun] };
   return {
     Data: await encode(codecs, "result" in data ? data : storedData({ ...data, ...ended })),
     ...("failed" in data && { Failed: true }),

@@ -10,11 +10,13 @@ import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { isLasting, isSlctError, SlctError } from "../client/errors.js";
 import { Namespace } from "../client/namespace.js";
+import { callable, duration, flag, listOf, text, type KindsOf } from "../client/options.js";
 import { activate } from "./activation.js";
 import { Callback } from "./callback.js";
 import { clientOf, type Connection } from "./connection.js";
 import { Returns } from "./give-back.js";
 import { Lease, type PutBack } from "./lease.js";
+import { runtimeKinds, warnOfOptions } from "./options.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 import { verifier } from "./webhook.js";
 import type * as web from "../client/web.js";
@@ -37,6 +39,11 @@ export interface ServeOptions extends RuntimeOptions, Connection {
 /** Answers a web `Request`; never rejects. For `node:http` and express use {@link nodeHandler}. */
 export type Handler = (request: web.Request) => Promise<web.Response>;
 
+const serveKinds: KindsOf<ServeOptions> = {
+  ...runtimeKinds,
+  ...{ secrets: listOf("secrets", text), unsigned: flag, respondWithin: duration, waitUntil: callable },
+};
+
 const defaultWithin = "8s";
 /** The service's default lease of a call. It is extended while the work continues. */
 const leaseMs = 30_000;
@@ -50,6 +57,7 @@ const bodyLengthMax = 8 * 1024 * 1024;
  * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
  */
 export function serve(options: ServeOptions): Handler {
+  warnOfOptions("serve", options, serveKinds);
   const { secrets = [], unsigned = false, respondWithin = defaultWithin } = options;
   if (secrets.length === 0 && !unsigned) {
     throw new SlctError("bad_request", "serve needs the secrets of the service, or `unsigned: true`");

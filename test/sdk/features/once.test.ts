@@ -97,10 +97,18 @@ describe("a retry", () => {
     Promise.all([p.call(child, "1s", { id: "a" }), p.call(child, "2s", { id })]);
 
   test.for<[string, Code, string]>([
-    ["a text that contains another", (p) => pay(p).then(() => step(p, "ship", "x").catch(wrap("not found", false))), "ship"],
+    [
+      "a text that contains another",
+      (p) => pay(p).then(() => step(p, "ship", "x").catch(wrap("not found", false))),
+      "ship",
+    ],
     ["an empty text", (p) => step(p, "a", "").catch(() => step(p, "b").then(() => step(p, "ship", "x"))), "ship"],
     ["a cause behind other steps", (p) => pay(p).then(() => step(p, "ship", "x").catch(mail(p))), "ship"],
-    ["a cause in a loop", (p) => p.loop(0, (_, p) => pay(p).then(() => step(p, "ship", "x").then(p.done, mail(p)))), "ship"],
+    [
+      "a cause in a loop",
+      (p) => p.loop(0, (_, p) => pay(p).then(() => step(p, "ship", "x").then(p.done, mail(p)))),
+      "ship",
+    ],
     [
       "several causes",
       (p) => Promise.any([step(p, "a", "x"), step(p, "b", "x")]).catch(wrap("all failed", true)),
@@ -119,7 +127,8 @@ describe("a retry", () => {
     ],
     [
       "a failure that is handled in a scope that goes on",
-      (p) => Promise.all([step(p, "ship", "x"), p.scope((p) => p.sleep("1s").then(() => pay(p)), { cancel: "ignore" })]),
+      (p) =>
+        Promise.all([step(p, "ship", "x"), p.scope((p) => p.sleep("1s").then(() => pay(p)), { cancel: "ignore" })]),
       "ship",
     ],
     ["a child named x | y", children("x | y"), "ship ship"],
