@@ -8,7 +8,7 @@ import { SlctError, unless } from "./errors.js";
 import { intercept } from "./intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "./names.js";
 import { splitId } from "./namespace.js";
-import { isProcessData, layouts, repairSelect, type DoneData, type RunningData } from "./process-data.js";
+import { isProcessData, layouts, repairSelect, startSelect, type DoneData, type RunningData } from "./process-data.js";
 import type { CallOptions } from "./request.js";
 import { rollBack } from "./rollback.js";
 import { interruption, startNow } from "./start.js";
@@ -138,8 +138,8 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     ...(old.slct === layouts.whole && { slct: layouts.extended }),
     ...(undone && from === undefined && { seed: access.newSeed() }),
     ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
-    // A replay would not check the input again.
-    journal: old.raw && result.error.code === "invalid_value" ? [] : journal,
+    // The schema has refused the input, and a replay would not check it again.
+    journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
     loops,
     retried: {
       round: round + 1,

@@ -197,7 +197,7 @@ test("every call ends that comes during a remove", async () => {
   const remove = (name: string) => plans().remove(name);
   for (const [n, other] of calls.entries()) {
     // The other call begins just before each request of `remove`.
-    for (const before of [/^POST .*remove/, /^GET .*remove/, /^GET \/state\/slct.schedule%2F/, /^DELETE/]) {
+    for (const before of [/^POST .*remove/, /^GET .*remove/, /^GET .*:slct.schedule%2F/, /^DELETE/]) {
       const name = `${n}${before.source.length}`;
       await plans().set(name, job, "ends", { every: "1h" });
       let second: Promise<unknown> | undefined;

@@ -8,7 +8,7 @@ import { cluster, listOf, quietWorker, useTestCluster } from "./cluster-fixture.
 type Released = Pick<typeof sdk, "process" | "worker"> & typeof today & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../released/0.2.0/build/schedules.js", import.meta.url).href)) as Released;
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const jobOf = ({ process }: Pick<Released, "process">) =>
   process("job", { version: 1 }, (p, takes: string) => p.sleep(takes));

@@ -49,7 +49,7 @@ test("a process that no worker takes", async () => {
 test("without a wait, or if the other state cannot be read, the error is plain", async () => {
   const asked: string[] = [];
   cluster.onRequest = ({ method, path }) =>
-    method === "GET" && path.startsWith("/state/office") ? (asked.push(path), "drop") : undefined;
+    method === "GET" && path.startsWith("/state/app:office") ? (asked.push(path), "drop") : undefined;
   const plain = { code: "not_ready", message: "process caller/1 is waiting" };
   expect(await errorAfter(0, (p) => p.call(stamp))).toMatchObject(plain);
   expect(asked).toEqual([]);

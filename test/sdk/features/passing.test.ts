@@ -5,7 +5,7 @@ import { activity, Failure, implement, process, serve, worker } from "../../../s
 import { explore } from "../../../sdk/testing.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 const namespace = "shop";
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Failure, process } from "../../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 /** An order whose payment has failed after its charge. */
 async function failedOrder(namespace?: string) {

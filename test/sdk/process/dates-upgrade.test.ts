@@ -9,7 +9,7 @@ import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 type Released = typeof sdk & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href)) as Released;
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 function oldWorker(processes: readonly sdk.Runnable[]) {
   const client = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });

@@ -115,7 +115,7 @@ test("a machine that saves can be told to stop, and the name is as before", asyn
       await client.send(edit, null, hour);
       await client.send(setName, "Anna", hour);
       await client.send(save, null, hour);
-      for (let late = runs++ % 5; late > 0; late--) await client.getState(started.id);
+      for (let late = (runs++ % 5) * 3; late > 0; late--) await client.getState(started.id);
       await client.send(cancel, null, hour);
       await client.send(close, null, hour);
       results.add(await client.result(started));

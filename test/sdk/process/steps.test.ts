@@ -132,14 +132,14 @@ describe("steps", () => {
     expect(reasons).toEqual(["timeout"]);
   });
 
-  test("give what JSON keeps, the first time too", async () => {
+  test("give what is stored, the first time too", async () => {
     const { result } = await start(async (p) => {
       const value = await p.step("date", () => ({ at: new Date(0), nothing: undefined }));
       const none = await p.step("none", () => undefined);
       const big = await p.step("big", () => 1n).then(null, (error: Failure) => error.code);
       return [typeof value.at, "nothing" in value, none, big];
     });
-    expect(await result()).toEqual(["string", false, null, "not_durable"]);
+    expect(await result()).toEqual(["object", false, null, "not_durable"]);
   });
 
   test("do not hold up the timers of other threads", async () => {

@@ -10,7 +10,7 @@ import { callAll, callOnce, otherSecret, secret, signedCall } from "./calls.js";
 
 const callback = "http://app/slct";
 
-useTestCluster();
+useTestCluster({ namespace: undefined });
 
 /** A handler with one process, which is started: under the key 1. */
 async function served<T>(run: (p: ProcessContext) => Promise<T>, options: Partial<ServeOptions> = {}) {
