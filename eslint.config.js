@@ -18,7 +18,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ["raft/**/*.ts", "src/select/**/*.ts"],
+    files: ["raft/**/*.ts", "select/**/*.ts"],
     rules: {
       "no-restricted-globals": [
         "error",

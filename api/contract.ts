@@ -3,7 +3,7 @@
  * Request bodies: bodies.ts.
  */
 import { errorCodes } from "../src/errors.js";
-import { eventTypes } from "../src/select/outcome.js";
+import { eventTypes } from "../select/outcome.js";
 import type {
   AlarmOut,
   CaseOut as CaseAnswer,

@@ -3,8 +3,8 @@
  */
 import { SlctError } from "../src/errors.js";
 import type { ErrorCode } from "../src/errors.js";
-import type { Refusal } from "../src/select/outcome.js";
-import type { Result } from "../src/select/types.js";
+import type { Refusal } from "../select/outcome.js";
+import type { Result } from "../select/types.js";
 import type { ProblemOut } from "./answers.js";
 import { joinChunks } from "./wire/json-writer.js";
 import { resultChunks } from "./wire/answers.js";

@@ -4,12 +4,12 @@
  */
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
-import type { Command } from "../src/select/command.js";
-import type { Machine } from "../src/select/machine.js";
-import { keys } from "../src/select/keys.js";
-import { versionOf } from "../src/select/version.js";
-import type { HandOut } from "../src/select/outcome.js";
-import type { Meta, State } from "../src/select/types.js";
+import type { Command } from "../select/command.js";
+import type { Machine } from "../select/machine.js";
+import { keys } from "../select/keys.js";
+import { versionOf } from "../select/version.js";
+import type { HandOut } from "../select/outcome.js";
+import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
 import { Callbacks } from "./callbacks/callbacks.js";

@@ -2,7 +2,7 @@
  * The configuration of a node. src/config.ts parses and checks it.
  */
 import type { NodeId, Address, RaftOptions } from "../raft/types.js";
-import type { Settings } from "../src/select/types.js";
+import type { Settings } from "../select/types.js";
 
 export interface NodeConfig {
   readonly id: NodeId;
@@ -33,7 +33,7 @@ export interface NodeConfig {
   /** Requests of this node that wait: polls, plain requests, watches. Beyond them 503 `overloaded`. */
   readonly waitsMax: number;
   readonly settings: Settings;
-  /** The newest cluster version that this node agrees to (src/select/version.ts). */
+  /** The newest cluster version that this node agrees to (select/version.ts). */
   readonly clusterVersionMax: number;
   readonly callback: CallbackConfig;
   readonly logSegmentBytes: number;

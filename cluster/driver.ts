@@ -4,11 +4,11 @@
  * Everything that arrives during a write goes into the next one, so one sync serves many requests (group commit). The leader sends entries
  * to its followers while it writes them itself; answers leave only after the write (Raft dissertation 10.2.1).
  */
-import { decodeEntry, type Origin } from "../src/codec.js";
+import { decodeEntry, type Origin } from "./codec.js";
 import { invariant } from "../src/invariant.js";
-import type { Machine } from "../src/select/machine.js";
-import { countOf, type Command } from "../src/select/command.js";
-import type { Applied } from "../src/select/outcome.js";
+import type { Machine } from "../select/machine.js";
+import { countOf, type Command } from "../select/command.js";
+import type { Applied } from "../select/outcome.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Entry, Index, Message, NodeId, ReadState, Ready } from "../raft/types.js";
 import { applyConfiguration, forgetting, readConfiguration } from "./members/configuration.js";

@@ -1,8 +1,8 @@
 /**
  * What the rooms of a node ask of the replica that holds them.
  */
-import type { Command } from "../src/select/command.js";
-import type { AnswerOf } from "../src/select/outcome.js";
+import type { Command } from "../select/command.js";
+import type { AnswerOf } from "../select/outcome.js";
 import type { Environment } from "./environment.js";
 import type { Peers } from "./links.js";
 import type { Committed } from "./node.js";

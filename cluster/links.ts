@@ -76,7 +76,7 @@ export type Frame =
   | { readonly kind: "ask"; readonly number: number; readonly request: MembershipRequest }
   | { readonly kind: "told"; readonly number: number; readonly answer: MembershipAnswer };
 
-/** A command on its way to the leader. `data` is the encoded entry, without its time stamp (src/codec.ts). */
+/** A command on its way to the leader. `data` is the encoded entry, without its time stamp (cluster/codec.ts). */
 export interface Forward {
   /** Number of the command at its origin; each is higher than the one before. */
   readonly seq: number;
@@ -115,7 +115,7 @@ export interface ClusterMark {
   readonly seed: string;
 }
 
-/** Cluster versions (src/select/version.ts). */
+/** Cluster versions (select/version.ts). */
 export interface Versions {
   /** As far as this node has applied the log. */
   readonly inForce: number;

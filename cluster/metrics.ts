@@ -2,9 +2,9 @@
  * All metrics of the node, with name and help text. They use base units, and labels from closed sets.
  */
 import { Counter, Gauge, Histogram, Registry, type Metric } from "prom-client";
-import { keys } from "../src/select/keys.js";
-import type { Machine } from "../src/select/machine.js";
-import type { Meta, StatusCounts, ValueCounts } from "../src/select/types.js";
+import { keys } from "../select/keys.js";
+import type { Machine } from "../select/machine.js";
+import type { Meta, StatusCounts, ValueCounts } from "../select/types.js";
 import type { Raft } from "../raft/raft.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { DriverMetrics } from "./driver.js";

@@ -3,10 +3,10 @@
  * (api/workers/).
  */
 import type { Index, NodeId } from "../raft/types.js";
-import type { Command } from "../src/select/command.js";
-import type * as out from "../src/select/inspect/answers.js";
-import type { Answer, AnswerOf, EventType, Outcome, Until } from "../src/select/outcome.js";
-import type { Raw, Chan, Ref, Result, State, Status } from "../src/select/types.js";
+import type { Command } from "../select/command.js";
+import type * as out from "../select/inspect/answers.js";
+import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
+import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
 
 export interface Node {
@@ -84,7 +84,7 @@ export interface Node {
 
 export interface ClusterStatus {
   readonly id: string;
-  /** The cluster version (src/select/version.ts). */
+  /** The cluster version (select/version.ts). */
   readonly version: number;
   readonly nodes: readonly MemberStatus[];
   /** Ids that may not be used again. */
@@ -177,7 +177,7 @@ export interface Tally {
   readonly counts: Readonly<Record<Status, number>>;
   /** False: a limit ended the count. */
   readonly isComplete: boolean;
-  /** The last hour, if the filter is one scope (src/select/scope.ts). */
+  /** The last hour, if the filter is one scope (select/scope.ts). */
   readonly minutes?: readonly { readonly atMs: number; readonly started: number; readonly ended: number }[];
 }
 

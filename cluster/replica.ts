@@ -2,9 +2,9 @@
  * One member of the cluster. It holds the rooms of the node, and is what they and the loop call back: what the API asks for, what
  * other members send, and what follows from each applied entry.
  */
-import type { Command } from "../src/select/command.js";
-import type { Machine } from "../src/select/machine.js";
-import type { AnswerOf } from "../src/select/outcome.js";
+import type { Command } from "../select/command.js";
+import type { Machine } from "../select/machine.js";
+import type { AnswerOf } from "../select/outcome.js";
 import { votersOf } from "../raft/configuration.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Message, NodeId, ReadState, Ready, Term } from "../raft/types.js";

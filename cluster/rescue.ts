@@ -11,7 +11,7 @@ import { basename, join, resolve } from "node:path";
 import { Raft } from "../raft/raft.js";
 import type { Configuration, Index, NodeId, Term } from "../raft/types.js";
 import { invariant } from "../src/invariant.js";
-import { Machine } from "../src/select/machine.js";
+import { Machine } from "../select/machine.js";
 import { logTimeOf } from "./assemble.js";
 import { raftLimits } from "./config.js";
 import { readIdentity, type Identity } from "./disk/identity.js";

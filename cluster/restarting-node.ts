@@ -5,11 +5,11 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../src/errors.js";
-import type { Command } from "../src/select/command.js";
-import { keys } from "../src/select/keys.js";
-import type { AnswerOf } from "../src/select/outcome.js";
-import type { Meta, Ref } from "../src/select/types.js";
-import { versionOf } from "../src/select/version.js";
+import type { Command } from "../select/command.js";
+import { keys } from "../select/keys.js";
+import type { AnswerOf } from "../select/outcome.js";
+import type { Meta, Ref } from "../select/types.js";
+import { versionOf } from "../select/version.js";
 import type { MembershipRequest } from "./links.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";

@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import { invariant } from "../src/invariant.js";
-import { Machine } from "../src/select/machine.js";
+import { Machine } from "../select/machine.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
 import type { NodeConfig } from "./config.js";
 import { EventsFile } from "./disk/events-file.js";

@@ -3,8 +3,8 @@
  * log/ and store/ implement it on disk, the simulator in memory.
  */
 import type { LogReader, HardState, Entry, Index, Term } from "../raft/types.js";
-import type { RowReader } from "../src/select/rows.js";
-import type { View } from "../src/select/view.js";
+import type { RowReader } from "../select/rows.js";
+import type { View } from "../select/view.js";
 
 /**
  * The durable Raft log. After a failed write, every later call fails with the same error, and the node stops.

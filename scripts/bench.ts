@@ -31,7 +31,7 @@ import { suite } from "../test/bench/runs/suite.js";
 import { ingress } from "../test/bench/runs/ingress.js";
 import { SlctCluster, type SlctOptions } from "../test/bench/slct.js";
 import { targetRows, updateRows } from "../test/bench/targets.js";
-import { projectDir } from "../cli/local/project.js";
+import { projectDir } from "../src/cli/local/project.js";
 
 const hottestCount = 12;
 

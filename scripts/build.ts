@@ -1,8 +1,8 @@
 /**
  * Builds the product into dist/, and the SDK also into commonjs/. It checks no types: `npm run check` does.
  *
- * `--declarations` adds the type declarations of the SDK, which take most of the time. `--tools` adds the programs of
- * test/: the simulator, the chaos tool, the benchmark, and the programs that tests start.
+ * `--declarations` adds the type declarations of the SDK, which take most of the time. `--tools` adds tools/ (the
+ * simulator, the chaos tool, the benchmark), and the programs that tests start.
  */
 import { execFile } from "node:child_process";
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,13 +11,13 @@ import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
-const product = ["api", "cli", "cluster", "raft", "sdk", "src", "examples", "scripts"];
+const product = ["api", "cluster", "protocol", "raft", "sdk", "select", "src", "testkit", "examples", "scripts"];
 const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
 
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
 const footer = { js: `module.exports = Object.defineProperty({ ...module.exports }, "__esModule", { value: true });` };
 
-const folders = flags.tools ? [...product, "test"] : product;
+const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
 await Promise.all([
   flags.declarations && declare(),
@@ -41,7 +41,7 @@ function sourcesIn(folder: string): string[] {
 
 /** The SDK and all that it imports, which includes the engine for `slct/testing`. */
 async function sdkSources(): Promise<string[]> {
-  const entryPoints = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
+  const entryPoints = [...sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk"), "testkit/testing.ts"];
   const { metafile } = await build({
     ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
     ...{ bundle: true, splitting: true, metafile: true, write: false },

@@ -4,9 +4,9 @@
  * When all nodes serve requests, it prints one line on stdout: READY and a JSON object. SIGTERM, SIGINT or the end of the
  * parent process stops the nodes. The script does not restart a node that dies.
  */
-import { openCluster, type Wanted } from "../cli/local/cluster-file.js";
-import { apiOf } from "../cli/local/node-process.js";
-import { runNodes, untilStopped } from "../cli/local/run-nodes.js";
+import { openCluster, type Wanted } from "../src/cli/local/cluster-file.js";
+import { apiOf } from "../src/cli/local/node-process.js";
+import { runNodes, untilStopped } from "../src/cli/local/run-nodes.js";
 import { addToCluster, prepareMember, removeFromCluster } from "./cluster-members.js";
 import { greeting } from "./greeting.js";
 

@@ -1,6 +1,6 @@
 /**
  * `npm run dev` is `slct dev`.
  */
-import { runCommand } from "../cli/program.js";
+import { runCommand } from "../src/cli/program.js";
 
 await runCommand(["dev", ...process.argv.slice(2)]);

@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { projectDir } from "../cli/local/project.js";
+import { projectDir } from "../src/cli/local/project.js";
 
 interface Manifest extends Readonly<Record<string, unknown>> {
   readonly exports: Readonly<Record<string, unknown>>;

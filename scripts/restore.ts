@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { checkUnused, inspectArchive, restoreNode } from "../cluster/snapshots/restore.js";
 import { options } from "../src/options.js";
-import { described } from "../cli/backups.js";
-import { createCluster, type ClusterFile, type Wanted } from "../cli/local/cluster-file.js";
-import { membersOf } from "../cli/local/node-process.js";
+import { described } from "../src/cli/backups.js";
+import { createCluster, type ClusterFile, type Wanted } from "../src/cli/local/cluster-file.js";
+import { membersOf } from "../src/cli/local/node-process.js";
 
 const usage = `usage: npm run restore -- --from FILE --data DIR [--nodes N] [--port P]
 

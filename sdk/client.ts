@@ -125,7 +125,7 @@ export type {
   WaitOut,
   WaitersOut,
   WhyOut,
-} from "../src/select/inspect/answers.js";
+} from "../select/inspect/answers.js";
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {

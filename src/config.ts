@@ -8,7 +8,7 @@ import type { ApiLimits } from "../api/rules.js";
 import type { NodeConfig } from "../cluster/config.js";
 import { parseAllow } from "../cluster/callbacks/guard.js";
 import { urlHost } from "../api/addresses.js";
-import { entryBytesMax } from "./codec.js";
+import { entryBytesMax } from "../cluster/codec.js";
 import { readFlags, readOption, readVariables } from "./command-line.js";
 import type { Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";

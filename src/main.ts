@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The command `slct`. With flags it runs a node, otherwise a command of `cli/`.
+ * The command `slct`. With flags it runs a node, otherwise a command of `src/cli/`.
  *
  * In a container it is process 1, and the system ignores signals to process 1 that have no handler. So the signal handlers
  * are installed before the rest of the program is loaded.
@@ -19,5 +19,5 @@ if (ofNode || first === "serve") {
 } else {
   // A script would take exit code 0 for the first case of its select.
   onSignal(() => process.exit(130));
-  await (await import("../cli/program.js")).runCommand(process.argv.slice(2));
+  await (await import("./src/cli/program.js")).runCommand(process.argv.slice(2));
 }

@@ -6,7 +6,7 @@
  */
 import { defaultLimits } from "../api/rules.js";
 import { httpOptions } from "./http-options.js";
-import { newestVersion } from "./select/version.js";
+import { newestVersion } from "../select/version.js";
 import {
   address,
   bytes,

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { entryBytesMax } from "../src/codec.js";
+import { entryBytesMax } from "../cluster/codec.js";
 import { ConfigError, parseConfig } from "../src/config.js";
 import { configurationFile, configurationPage, helpText } from "../src/help.js";
 import { flagOf, options, variableOf, type OptionName } from "../src/options.js";

@@ -25,7 +25,7 @@ function check(rule: (source: Source) => string[], offender: { path: string; tex
 describe("imports", () => {
   test("follow the matrix", () => {
     check(violations, { path: "raft/x.ts", text: `import { a } from "../src/errors.js";` });
-    check(violations, { path: "src/select/x.ts", text: `import type { a } from "../../raft/types.js";` });
+    check(violations, { path: "select/x.ts", text: `import type { a } from "../../raft/types.js";` });
     check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.js";` });
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
   });
@@ -105,7 +105,7 @@ describe("purity", () => {
     };
     check(rule, { path: "raft/x.ts", text: `const t = Date.now();` });
     check(rule, { path: "raft/x.ts", text: `const r = Math.random();` });
-    check(rule, { path: "src/select/x.ts", text: `async function f() {}` });
+    check(rule, { path: "select/x.ts", text: `async function f() {}` });
   });
 
   test("tests do not sleep", () => {

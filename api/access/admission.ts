@@ -2,8 +2,8 @@
  * The checks of a command that have to ask the node, and what they change in it: the scope of its Request-Id, and its limit of states.
  */
 import type { Committed, Node } from "../../cluster/node.js";
-import type { Command } from "../../src/select/command.js";
-import { refuse, type Answer } from "../../src/select/outcome.js";
+import type { Command } from "../../select/command.js";
+import { refuse, type Answer } from "../../select/outcome.js";
 import { checkUpgraded } from "../upgraded.js";
 import { beyond, type Budget } from "./budget.js";
 import { createdBy, hasCallback } from "./rights.js";

@@ -4,9 +4,9 @@
  * Each check takes the token as it is in the list then. A read is checked before and after it runs, and a wait whenever the list changes.
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
-import type { Command } from "../../src/select/command.js";
-import type { Answer, AnswerOf } from "../../src/select/outcome.js";
-import type { Ref } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { Answer, AnswerOf } from "../../select/outcome.js";
+import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
 import { beyond } from "./budget.js";
 import { checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";

@@ -3,8 +3,8 @@
  * `order` uses begins with `order/`.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Command, SpawnSpec } from "../../src/select/command.js";
-import type { Callback, SelectSpec } from "../../src/select/types.js";
+import type { Command, SpawnSpec } from "../../select/command.js";
+import type { Callback, SelectSpec } from "../../select/types.js";
 import type { Token } from "./tokens.js";
 
 /**

@@ -3,8 +3,8 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../src/errors.js";
-import type { Command } from "../../src/select/command.js";
-import type { State } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { State } from "../../select/types.js";
 import { HttpRefusal } from "../problem.js";
 import { Budget, beyond } from "./budget.js";
 import { checkCommand, checkRead, createdBy, signCallbacks } from "./rights.js";

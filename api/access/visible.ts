@@ -4,8 +4,8 @@
  */
 import type { Committed } from "../../cluster/node.js";
 import { SlctError } from "../../src/errors.js";
-import type { Answer } from "../../src/select/outcome.js";
-import type { Chan, PutAnswer } from "../../src/select/types.js";
+import type { Answer } from "../../select/outcome.js";
+import type { Chan, PutAnswer } from "../../select/types.js";
 import { visibleTo } from "./rights.js";
 import type { Token } from "./tokens.js";
 

@@ -3,8 +3,8 @@
  */
 import { SlctError } from "../../src/errors.js";
 import type { Node } from "../../cluster/node.js";
-import type { Command } from "../../src/select/command.js";
-import type { Chan } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { Chan } from "../../select/types.js";
 import { accepted, bodyOf, chanOf, freshen, freshnessOf, json, reachMinIndex, submit } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";

@@ -2,7 +2,7 @@
  * Requests of workers: poll for states, take and extend a lease, give it back, list leases, send a pulse, pause a state.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 import type { LeasesOut } from "../answers.js";
 import {
   accepted,

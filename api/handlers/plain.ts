@@ -5,7 +5,7 @@
  * answer or still in its channel, never lost.
  */
 import { SlctError } from "../../src/errors.js";
-import type { CaseSpec, Choice } from "../../src/select/types.js";
+import type { CaseSpec, Choice } from "../../select/types.js";
 import {
   accepted,
   bodyOf,

@@ -1,7 +1,7 @@
 /**
  * Resume paused states, one or many. A callback that is wrong can be corrected with it.
  */
-import type { Callback, State } from "../../src/select/types.js";
+import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../requests.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";

@@ -2,7 +2,7 @@
  * `GET /state`: lists and counts states.
  */
 import type { StateQuery, Tally } from "../../cluster/node.js";
-import { statuses } from "../../src/select/types.js";
+import { statuses } from "../../select/types.js";
 import type { CountsOut } from "../answers.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { stateChunks } from "../wire/answers.js";

@@ -1,9 +1,9 @@
 /**
  * `/state/{id}`: create, put back, patch, read and delete states.
  */
-import type { PatchCommand, PutCommand } from "../../src/select/command.js";
-import { isReached, type Acceptance, type AnswerOf, type Until } from "../../src/select/outcome.js";
-import { statuses, type State } from "../../src/select/types.js";
+import type { PatchCommand, PutCommand } from "../../select/command.js";
+import { isReached, type Acceptance, type AnswerOf, type Until } from "../../select/outcome.js";
+import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../src/errors.js";
 import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
 import { reachMinIndex, signalOf, submit, waitMsOf, targetOf } from "../exchange.js";

@@ -4,8 +4,8 @@
  * Only {@link handOutChunks} shows the lock of a state: it is for the holder.
  */
 import type { Event, JournalRecord, Node } from "../../cluster/node.js";
-import type { HandOut } from "../../src/select/outcome.js";
-import type { Case, Chan, PutAnswer, Raw, Result, Select, State } from "../../src/select/types.js";
+import type { HandOut } from "../../select/outcome.js";
+import type { Case, Chan, PutAnswer, Raw, Result, Select, State } from "../../select/types.js";
 import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../answers.js";
 import type { Chunk } from "./json-writer.js";
 import { splitLabel } from "./traits.js";

@@ -2,9 +2,9 @@
  * JSON of callbacks: the state that is sent, and the state in the answer. The answer means the same as a PUT with
  * the lock that was sent, except that it keeps the `Callback` if it does not name one.
  */
-import type { Command } from "../../src/select/command.js";
-import type { HandOut } from "../../src/select/outcome.js";
-import type { State } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { HandOut } from "../../select/outcome.js";
+import type { State } from "../../select/types.js";
 import { joinChunks } from "./json-writer.js";
 import { defaultLimits } from "../rules.js";
 import type { Rules } from "../rules.js";

@@ -5,8 +5,8 @@
  * and the order of members do not matter.
  */
 import { createHash } from "node:crypto";
-import type { Command, PatchCommand, PutCommand } from "../../src/select/command.js";
-import type { Raw } from "../../src/select/types.js";
+import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
+import type { Raw } from "../../select/types.js";
 import type { PatchBody, PutBody } from "../requests.js";
 import type { BodyOf } from "../bodies.js";
 import { isNull, parseCallback, parseContent, parseExtras, parseSelects, parseVars, rawOf } from "./parts.js";

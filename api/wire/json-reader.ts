@@ -7,7 +7,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { SlctError } from "../../src/errors.js";
-import type { Raw } from "../../src/select/types.js";
+import type { Raw } from "../../select/types.js";
 import {
   byteAt,
   checkDepth,

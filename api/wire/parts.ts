@@ -5,8 +5,8 @@
  * gets no malformed command.
  */
 import { SlctError } from "../../src/errors.js";
-import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../src/select/command.js";
-import type { Callback, Case, CaseSpec, Raw, SelectSpec } from "../../src/select/types.js";
+import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
+import type { Callback, Case, CaseSpec, Raw, SelectSpec } from "../../select/types.js";
 import { bufferMax } from "../bodies.js";
 import type {
   CallbackBody,

@@ -3,8 +3,8 @@
  * `name=value`.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Traits } from "../../src/select/command.js";
-import type { Raw } from "../../src/select/types.js";
+import type { Traits } from "../../select/command.js";
+import type { Raw } from "../../select/types.js";
 import type { ContentBody } from "../requests.js";
 import { namePrefix, refuse } from "./values.js";
 

@@ -2,7 +2,7 @@
  * Remote calls between the node and its workers, the processes that serve HTTP for it.
  */
 import type { Committed, Node, Waitable } from "../../cluster/node.js";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 
 /** An answer with the log index that the node had applied by then. */
 export interface WithIndex<T> {

@@ -5,8 +5,8 @@
  * read its write through another.
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
-import type { Command } from "../../src/select/command.js";
-import type { AnswerOf, HandOut } from "../../src/select/outcome.js";
+import type { Command } from "../../select/command.js";
+import type { AnswerOf, HandOut } from "../../select/outcome.js";
 import type { NodeCalls, WithIndex, WorkerCalls } from "./calls.js";
 import type { RpcConnection } from "./rpc.js";
 

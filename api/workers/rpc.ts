@@ -5,7 +5,7 @@
  * leave in one write, which saves system calls under load.
  */
 import type { Duplex } from "node:stream";
-import { decode, encode } from "../../src/codec.js";
+import { decode, encode } from "../../cluster/codec.js";
 import { SlctError } from "../../src/errors.js";
 import { InvariantError } from "../../src/invariant.js";
 import { sentErrorOf, toError, type SentError } from "./sent-error.js";

@@ -4,7 +4,7 @@
  */
 import type { Node, Waitable } from "../../cluster/node.js";
 import { SlctError } from "../../src/errors.js";
-import type { Ref } from "../../src/select/types.js";
+import type { Ref } from "../../select/types.js";
 import type { NodeCalls, OpenBackup, WithIndex } from "./calls.js";
 import type { CallHandlers } from "./rpc.js";
 

@@ -4,8 +4,8 @@
  * The nodes share them by the hash of their IDs, so two nodes seldom want the same state. If they do, the log decides.
  * Receivers take turns: first the hosts, then the URLs of each host. For one URL the order is that of polls.
  */
-import { Treap } from "../../src/select/pending.js";
-import type { State, StateId } from "../../src/select/types.js";
+import { Treap } from "../../select/pending.js";
+import type { State, StateId } from "../../select/types.js";
 import { receiverOf, type Place, type Receiver, type Receivers } from "./receivers.js";
 
 interface Waiting extends Receiver {

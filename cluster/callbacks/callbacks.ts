@@ -6,12 +6,12 @@
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
-import { keys } from "../../src/select/keys.js";
-import type { Machine } from "../../src/select/machine.js";
-import type { Applied, Effect, HandOut } from "../../src/select/outcome.js";
-import type { Command } from "../../src/select/command.js";
-import type { Meta, Ref, State } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import { keys } from "../../select/keys.js";
+import type { Machine } from "../../select/machine.js";
+import type { Applied, Effect, HandOut } from "../../select/outcome.js";
+import type { Command } from "../../select/command.js";
+import type { Meta, Ref, State } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { Host } from "../host.js";

@@ -4,9 +4,9 @@
  * It claims only what it can call at once. What waits for a slow or dead receiver stays as it is in the log, and costs
  * nothing there.
  */
-import type { Command } from "../../src/select/command.js";
-import type { HandOut } from "../../src/select/outcome.js";
-import type { State, StateId } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { HandOut } from "../../select/outcome.js";
+import type { State, StateId } from "../../select/types.js";
 import { pause, type Cancel, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 import { Backlog } from "./backlog.js";

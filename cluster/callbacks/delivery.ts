@@ -7,9 +7,9 @@
 import { setMaxListeners } from "node:events";
 import { SlctError } from "../../src/errors.js";
 import { InvariantError } from "../../src/invariant.js";
-import type { Command } from "../../src/select/command.js";
-import type { HandOut, Outcome } from "../../src/select/outcome.js";
-import type { State } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { HandOut, Outcome } from "../../select/outcome.js";
+import type { State } from "../../select/types.js";
 import type { CallbackConfig } from "../config.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed } from "../node.js";

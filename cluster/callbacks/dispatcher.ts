@@ -4,7 +4,7 @@
  * In cluster version 1 the log hands out any state. Those whose receiver has no room wait in a queue here, or are given
  * back. From version 2 on, claims.ts takes only states that can be called at once.
  */
-import type { HandOut } from "../../src/select/outcome.js";
+import type { HandOut } from "../../select/outcome.js";
 import { Delivery, pause, type DeliveryOptions, type Job } from "./delivery.js";
 import { receiverOf, Receivers, type Place, type Receiver } from "./receivers.js";
 

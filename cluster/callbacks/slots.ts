@@ -3,9 +3,9 @@
  *
  * It proposes one poll at a time. Slots that become free in the meantime go into the next one.
  */
-import type { Command } from "../../src/select/command.js";
-import type { HandOut } from "../../src/select/outcome.js";
-import type { Demand, Ref } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { HandOut } from "../../select/outcome.js";
+import type { Demand, Ref } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 

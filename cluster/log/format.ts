@@ -13,7 +13,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { decode, encode } from "../../src/codec.js";
+import { decode, encode } from "../codec.js";
 import { NewerFormatError } from "../disk/storage-error.js";
 import type { Entry, HardState, Index, Term } from "../../raft/types.js";
 

@@ -3,8 +3,8 @@
  * records of a node. In a restored cluster both depend on the backup, so nodes of different backups refuse each other.
  */
 import { createHash } from "node:crypto";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
 import type { Identity } from "../disk/identity.js";
 import type { ClusterMark } from "../links.js";
 import type { Store } from "../storage.js";

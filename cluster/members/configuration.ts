@@ -5,12 +5,12 @@
  * but in the identity file of each node that began the cluster (disk/identity.ts).
  */
 import { invariant } from "../../src/invariant.js";
-import type { Command } from "../../src/select/command.js";
-import type { View } from "../../src/select/view.js";
+import type { Command } from "../../select/command.js";
+import type { View } from "../../select/view.js";
 import { decodeConfiguration } from "../../raft/configuration.js";
 import type { Configuration, NodeId, Address } from "../../raft/types.js";
 
-/** Not a key of the engine (src/select/keys.ts). */
+/** Not a key of the engine (select/keys.ts). */
 export const configurationKey = "n";
 
 /** Undefined: no change has been applied yet. */

@@ -3,10 +3,10 @@
  * learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
-import { keys } from "../../src/select/keys.js";
-import type { Command } from "../../src/select/command.js";
-import type { Meta, Settings } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import { keys } from "../../select/keys.js";
+import type { Command } from "../../select/command.js";
+import type { Meta, Settings } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import { promoteLagMax } from "../../raft/membership.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";

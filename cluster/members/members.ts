@@ -7,9 +7,9 @@
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
 import { invariant } from "../../src/invariant.js";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Address, Configuration, Index, Member, NodeId, Term } from "../../raft/types.js";
 import type { NodeConfig } from "../config.js";

@@ -7,7 +7,7 @@
  * frame-decoder.ts.
  */
 import { crc32 } from "node:zlib";
-import { encode, entryBytesMax } from "../../src/codec.js";
+import { encode, entryBytesMax } from "../codec.js";
 import { invariant, unreachable } from "../../src/invariant.js";
 import type { Message, Role } from "../../raft/types.js";
 import type { Frame, NodeStatus, Refused } from "../links.js";

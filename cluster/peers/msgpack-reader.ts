@@ -2,7 +2,7 @@
  * Reads the msgpack of frames, one expected type at a time.
  *
  * A general decoder builds whatever the bytes describe. This one accepts only what a frame can hold: unsigned integers,
- * strings, booleans, nil and arrays. The encoder is that of src/codec.ts.
+ * strings, booleans, nil and arrays. The encoder is that of cluster/codec.ts.
  */
 import { isUtf8 } from "node:buffer";
 

@@ -5,7 +5,7 @@
  * nodes themselves are always accepted: they are small and end things.
  */
 import { unreachable } from "../../src/invariant.js";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 import { restrictions, type Restriction } from "../links.js";
 
 /** Commands that nodes propose by themselves. */

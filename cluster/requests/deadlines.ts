@@ -5,8 +5,8 @@
  * near. Keys of all kinds are in one range of the store, so a scan passes over many records to find a few.
  */
 import TinyQueue from "tinyqueue";
-import { dueOf, keys } from "../../src/select/keys.js";
-import type { Deadline } from "../../src/select/timer.js";
+import { dueOf, keys } from "../../select/keys.js";
+import type { Deadline } from "../../select/timer.js";
 import type { Store } from "../storage.js";
 
 export interface DeadlinesOptions {

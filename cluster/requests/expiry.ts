@@ -2,8 +2,8 @@
  * Proposes the deadlines of one kind when they are due, in the order of time. With nothing due, nothing is proposed: an idle cluster writes
  * nothing.
  */
-import { dueOf } from "../../src/select/keys.js";
-import type { Command } from "../../src/select/command.js";
+import { dueOf } from "../../select/keys.js";
+import type { Command } from "../../select/command.js";
 import type { Cancel, Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed } from "../node.js";

@@ -5,8 +5,8 @@
  * memory, and a part of them over an orderly stop; older ones are `compacted`.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Effect } from "../../src/select/outcome.js";
-import type { State } from "../../src/select/types.js";
+import type { Effect } from "../../select/outcome.js";
+import type { State } from "../../select/types.js";
 import { systemTime, type Time } from "../environment.js";
 import type { Event } from "../node.js";
 

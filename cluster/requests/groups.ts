@@ -2,8 +2,8 @@
  * Puts small commands that arrive in one turn into one log entry, if they allow it (docs/decisions/035-shared-entries.md).
  * Each keeps its own answer, and all keep their order.
  */
-import type { Command } from "../../src/select/command.js";
-import type { AnswerOf, Outcome } from "../../src/select/outcome.js";
+import type { Command } from "../../select/command.js";
+import type { AnswerOf, Outcome } from "../../select/outcome.js";
 import type { Committed } from "../node.js";
 import { areAdmittedAlike } from "./admission.js";
 

@@ -1,9 +1,9 @@
 /**
- * Answers the questions of docs/api/inspection.md from this node's records. src/select/inspect/ decides what to say; this
+ * Answers the questions of docs/api/inspection.md from this node's records. select/inspect/ decides what to say; this
  * file reads the pages for it, and lets other requests run between its steps.
  */
 import { SlctError } from "../../src/errors.js";
-import { nameOf, plainRequest } from "../../src/select/history.js";
+import { nameOf, plainRequest } from "../../select/history.js";
 import type {
   FindingOut,
   FindingsOut,
@@ -11,16 +11,16 @@ import type {
   GroupsOut,
   TimerOut,
   TimersOut,
-} from "../../src/select/inspect/answers.js";
-import { trafficOf, valuesOf, waitersOf } from "../../src/select/inspect/channel.js";
-import { addToGroups, findInChan, findInState } from "../../src/select/inspect/findings.js";
-import { Reader } from "../../src/select/inspect/reader.js";
-import { historyOf, whyOf } from "../../src/select/inspect/state.js";
-import { Traffic } from "../../src/select/inspect/traffic.js";
-import { dueOf, keys } from "../../src/select/keys.js";
-import type { Deadline } from "../../src/select/timer.js";
-import type { Steps } from "../../src/select/txn.js";
-import type { Chan, Meta, State } from "../../src/select/types.js";
+} from "../../select/inspect/answers.js";
+import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
+import { addToGroups, findInChan, findInState } from "../../select/inspect/findings.js";
+import { Reader } from "../../select/inspect/reader.js";
+import { historyOf, whyOf } from "../../select/inspect/state.js";
+import { Traffic } from "../../select/inspect/traffic.js";
+import { dueOf, keys } from "../../select/keys.js";
+import type { Deadline } from "../../select/timer.js";
+import type { Steps } from "../../select/txn.js";
+import type { Chan, Meta, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
 import { unpacked } from "./journal-packing.js";

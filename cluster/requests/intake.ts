@@ -5,7 +5,7 @@
  * be applied, whatever copies are under way. Two things are held instead of refused: commands that arrive while leadership is handed
  * over (their origin sends them again to the next leader), and for a second those that arrive faster than the store can write.
  */
-import { decodeEntry, stampEntry } from "../../src/codec.js";
+import { decodeEntry, stampEntry } from "../codec.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, NodeId, Term } from "../../raft/types.js";
 import { admits } from "./admission.js";

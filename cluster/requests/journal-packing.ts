@@ -5,10 +5,10 @@
  * compresses, after the digest of the put-back is made. So replicas and repetitions agree, whatever their version of zlib.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
-import type { Command } from "../../src/select/command.js";
-import { keys } from "../../src/select/keys.js";
-import type { Raw } from "../../src/select/types.js";
-import type { View } from "../../src/select/view.js";
+import type { Command } from "../../select/command.js";
+import { keys } from "../../select/keys.js";
+import type { Raw } from "../../select/types.js";
+import type { View } from "../../select/view.js";
 
 const packedMark = 0;
 /** A shorter entry saves too little for the time that zlib needs to start. */

@@ -6,10 +6,10 @@
  * command that was not applied before never will be: it can be sent again. Within a term the leader recognises repetitions by their
  * number (intake.ts), so numbers have to arrive in order: nothing is sent under a new term before all of the earlier one is decided.
  */
-import { encodeEntry } from "../../src/codec.js";
+import { encodeEntry } from "../codec.js";
 import { SlctError } from "../../src/errors.js";
-import { countOf, type Command } from "../../src/select/command.js";
-import type { AnswerOf, Outcome } from "../../src/select/outcome.js";
+import { countOf, type Command } from "../../select/command.js";
+import type { AnswerOf, Outcome } from "../../select/outcome.js";
 import type { NodeId, Term } from "../../raft/types.js";
 import { isHousekeeping } from "./admission.js";
 import { systemTime, type Time } from "../environment.js";

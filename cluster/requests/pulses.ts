@@ -5,10 +5,10 @@
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Command } from "../../src/select/command.js";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import type { Command } from "../../select/command.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";
 

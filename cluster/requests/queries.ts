@@ -1,11 +1,11 @@
 /**
  * Reads states and channels from this node's own records, one or a page of them. reads.ts has made sure that they are fresh enough.
  */
-import { chanSeen, waitersIn } from "../../src/select/chan.js";
-import { dataOf } from "../../src/select/data.js";
-import { entriesOf } from "../../src/select/journal.js";
-import { keys } from "../../src/select/keys.js";
-import type { Chan, State } from "../../src/select/types.js";
+import { chanSeen, waitersIn } from "../../select/chan.js";
+import { dataOf } from "../../select/data.js";
+import { entriesOf } from "../../select/journal.js";
+import { keys } from "../../select/keys.js";
+import type { Chan, State } from "../../select/types.js";
 import type { StateRecord, ChanRecord, JournalRange, JournalRecord, Reading } from "../node.js";
 import { unpacked } from "./journal-packing.js";
 import type { StatePage, StateQuery } from "../node.js";
@@ -13,7 +13,7 @@ import { Page, scan } from "./scan.js";
 import { comparePositions, countStates, matches, positionOf, search, type Readable } from "./search.js";
 import { sides, statesOn, waitsOn } from "./waiting.js";
 
-export { isReached } from "../../src/select/outcome.js";
+export { isReached } from "../../select/outcome.js";
 export { Inspector } from "./inspector.js";
 export type { Readable };
 

@@ -3,8 +3,8 @@
  * is applied here, the client that waits gets the outcome.
  */
 import type { Counter, Histogram } from "prom-client";
-import type { Command } from "../../src/select/command.js";
-import type { Applied, Effect } from "../../src/select/outcome.js";
+import type { Command } from "../../select/command.js";
+import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
 import type { NodeConfig } from "../config.js";

@@ -1,7 +1,7 @@
 /**
  * Pages of records: visits those under a prefix, and ends when a page has enough of them.
  */
-import { compareKeys } from "../../src/select/keys.js";
+import { compareKeys } from "../../select/keys.js";
 import type { Store } from "../storage.js";
 
 const mebibyte = 1024 * 1024;

@@ -1,13 +1,13 @@
 /**
- * Finds and counts states with the rows of the search index (src/select/rows.ts). A search reads the lists of its
+ * Finds and counts states with the rows of the search index (select/rows.ts). A search reads the lists of its
  * rarest label in its narrowest scope, one for each status, and checks the rest of the filter state by state.
  */
-import { isFull } from "../../src/select/inspect/findings.js";
-import { compareKeys, keys, pad } from "../../src/select/keys.js";
-import { anyLabel, minuteMs, readCount, readSummary, rowKeys, timePosition } from "../../src/select/rows.js";
-import { writeChanges, type Summary } from "../../src/select/rows.js";
-import { scopesOf } from "../../src/select/scope.js";
-import { statuses, type Chan, type State, type Status } from "../../src/select/types.js";
+import { isFull } from "../../select/inspect/findings.js";
+import { compareKeys, keys, pad } from "../../select/keys.js";
+import { anyLabel, minuteMs, readCount, readSummary, rowKeys, timePosition } from "../../select/rows.js";
+import { writeChanges, type Summary } from "../../select/rows.js";
+import { scopesOf } from "../../select/scope.js";
+import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";
 import type { Rows, Store } from "../storage.js";
 import { bytesOf, scan, scanBytesMax, scanMax, successor } from "./scan.js";

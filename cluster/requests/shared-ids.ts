@@ -5,9 +5,9 @@
  * does a node of 0.2.0: there, all clients share the IDs. A retry must find its first attempt under either route. So a request uses the
  * shared ID if its first attempt did, or if the ID is free and the retry may reach such a node.
  */
-import { keys } from "../../src/select/keys.js";
-import type { Remembered } from "../../src/select/outcome.js";
-import type { Demand, State } from "../../src/select/types.js";
+import { keys } from "../../select/keys.js";
+import type { Remembered } from "../../select/outcome.js";
+import type { Demand, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { PlainRequest } from "../node.js";
 import type { Store } from "../storage.js";

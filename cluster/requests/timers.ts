@@ -4,12 +4,12 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
-import type { Command } from "../../src/select/command.js";
-import { latestMs } from "../../src/select/expire.js";
-import { dueOf, keys } from "../../src/select/keys.js";
-import type { Deadline } from "../../src/select/timer.js";
-import type { Meta } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import type { Command } from "../../select/command.js";
+import { latestMs } from "../../select/expire.js";
+import { dueOf, keys } from "../../select/keys.js";
+import type { Deadline } from "../../select/timer.js";
+import type { Meta } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import { systemTime, type Time } from "../environment.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";

@@ -7,9 +7,9 @@
  * A state whose client has left is given back, unless the request has a Request-Id: a repetition at another node gets the same lease.
  */
 import { SlctError } from "../../src/errors.js";
-import type { Command } from "../../src/select/command.js";
-import type { Acceptance, AnswerOf, Effect, HandOut } from "../../src/select/outcome.js";
-import type { Ref, Result } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { Acceptance, AnswerOf, Effect, HandOut } from "../../select/outcome.js";
+import type { Ref, Result } from "../../select/types.js";
 import { pause, systemTime, type Time } from "../environment.js";
 import { failpoint } from "../failpoint.js";
 import type { Committed, Waitable } from "../node.js";

@@ -2,8 +2,8 @@
  * Holds the answer to a command that closed channels, or gave them a buffer, until all who need not wait there any longer
  * are woken, which can take several entries. So a client that has closed a channel finds no state that still waits for it.
  */
-import type { Effect } from "../../src/select/outcome.js";
-import type { ChanId } from "../../src/select/types.js";
+import type { Effect } from "../../select/outcome.js";
+import type { ChanId } from "../../select/types.js";
 import type { Time } from "../environment.js";
 
 interface Held {

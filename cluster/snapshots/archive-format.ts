@@ -10,8 +10,8 @@
  */
 import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { encode } from "../../src/codec.js";
-import { newestVersion } from "../../src/select/version.js";
+import { encode } from "../codec.js";
+import { newestVersion } from "../../select/version.js";
 import type { Index, Term } from "../../raft/types.js";
 import { FrameError, MsgpackReader } from "../peers/msgpack-reader.js";
 import { appliedKey, checkRecord, type StoredPair } from "../store/record.js";

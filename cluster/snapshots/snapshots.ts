@@ -3,9 +3,9 @@
  * log may be cut.
  */
 import type { Logger } from "pino";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import { encodeConfiguration } from "../../raft/configuration.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Configuration, Index, NodeId } from "../../raft/types.js";

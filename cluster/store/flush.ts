@@ -5,9 +5,9 @@
 import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import { setImmediate as nextTurn, setTimeout as rest } from "node:timers/promises";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
-import { versionOf } from "../../src/select/version.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
+import { versionOf } from "../../select/version.js";
 import { failpoint } from "../failpoint.js";
 import type { FullCheck } from "./full-check.js";
 import type { LevelRecords } from "./level-records.js";

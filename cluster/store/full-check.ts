@@ -5,7 +5,7 @@
  * It runs page by page while the store is in use. When a record that it has already read changes, it updates its hash,
  * so in the end it has the hash of all records as they are then.
  */
-import { compareKeys } from "../../src/select/keys.js";
+import { compareKeys } from "../../select/keys.js";
 import { damaged } from "../disk/storage-error.js";
 import type { LevelRecords } from "./level-records.js";
 import { absent } from "./overlay.js";

@@ -10,7 +10,7 @@
  * {@link LevelStore.verify}.
  */
 import { invariant } from "../../src/invariant.js";
-import type { Changes } from "../../src/select/view.js";
+import type { Changes } from "../../select/view.js";
 import type { Index, Term } from "../../raft/types.js";
 import type { DirectoryLock } from "../disk/lock.js";
 import { storageErrorOf } from "../disk/storage-error.js";

@@ -1,9 +1,9 @@
 /**
  * Loads the indexes that the engine keeps in memory (pending selects and parked demands) from the records of a store.
  */
-import type { Machine } from "../../src/select/machine.js";
-import type { PendingRecord } from "../../src/select/pending.js";
-import type { Demand } from "../../src/select/types.js";
+import type { Machine } from "../../select/machine.js";
+import type { PendingRecord } from "../../select/pending.js";
+import type { Demand } from "../../select/types.js";
 import type { Store } from "../storage.js";
 
 /** Records read at once. */

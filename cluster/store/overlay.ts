@@ -4,8 +4,8 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Place } from "./value-reader.js";
-import { compareKeys, keys } from "../../src/select/keys.js";
-import type { Changes } from "../../src/select/view.js";
+import { compareKeys, keys } from "../../select/keys.js";
+import type { Changes } from "../../select/view.js";
 
 /** In place of the checksum of a record that does not exist. */
 export const absent = -1;

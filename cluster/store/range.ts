@@ -3,7 +3,7 @@
  * full scan takes.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { compareKeys } from "../../src/select/keys.js";
+import { compareKeys } from "../../select/keys.js";
 import type { DbIterator } from "./level.js";
 
 export type Page = readonly (readonly [key: string, value: unknown])[];

@@ -5,8 +5,8 @@
  * its key and value, and the store keeps a hash of all records (docs/decisions/003-hash-of-all-records.md).
  */
 import { crc32 } from "node:zlib";
-import { decode, encode } from "../../src/codec.js";
-import { newestVersion } from "../../src/select/version.js";
+import { decode, encode } from "../codec.js";
+import { newestVersion } from "../../select/version.js";
 import { invariant } from "../../src/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import type { Account } from "./value-files.js";
@@ -159,7 +159,7 @@ function scramble(n: number): number {
 
 // ----------------------------------------------------------------------------------------------- the applied mark
 
-/** Not in any range of the engine's keys (src/select/keys.ts). */
+/** Not in any range of the engine's keys (select/keys.ts). */
 export const appliedKey = "\0applied";
 /** The format of cluster version 1; each later version has the next one, so that older programs refuse its records. */
 const firstFormat = 2;

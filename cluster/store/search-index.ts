@@ -1,5 +1,5 @@
 /**
- * The search index on disk: a LevelDB of its own, with the rows of src/select/rows.ts. It belongs to this node alone,
+ * The search index on disk: a LevelDB of its own, with the rows of select/rows.ts. It belongs to this node alone,
  * and is built again from the records if it is missing, damaged or behind.
  *
  * It catches up with the changed states before each flush of the store and before each search. So after a crash it can
@@ -9,9 +9,9 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { SlctError } from "../../src/errors.js";
-import { carrierPrefix } from "../../src/select/history.js";
-import { isFull } from "../../src/select/inspect/findings.js";
-import { keys } from "../../src/select/keys.js";
+import { carrierPrefix } from "../../select/history.js";
+import { isFull } from "../../select/inspect/findings.js";
+import { keys } from "../../select/keys.js";
 import {
   anyLabel,
   readCount,
@@ -21,8 +21,8 @@ import {
   writeChanges,
   type StateChange,
   type Summary,
-} from "../../src/select/rows.js";
-import { statuses, type Chan, type State } from "../../src/select/types.js";
+} from "../../select/rows.js";
+import { statuses, type Chan, type State } from "../../select/types.js";
 import { StorageError } from "../disk/storage-error.js";
 import type { Rows, Search, Store } from "../storage.js";
 import { checkLevelFiles } from "./level-check.js";

@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { CountsOut, Status } from "../../api/answers.js";
-import type { FindingOut } from "../../src/select/inspect/answers.js";
+import type { FindingOut } from "../../select/inspect/answers.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { scopes, settings } from "./session.js";
 

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { JournalOut, StateOut } from "../../api/answers.js";
 import { isProcessData } from "../../sdk/client/process-data.js";
-import type { ChangeKind, ChangeOut, HistoryOut } from "../../src/select/inspect/answers.js";
+import type { ChangeKind, ChangeOut, HistoryOut } from "../../select/inspect/answers.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { statePath } from "../data/session.js";

@@ -1,7 +1,7 @@
 /** Why a process does not go on, and what helps. */
 import type { StateOut } from "../../api/answers.js";
 import { isProcessData } from "../../sdk/client/process-data.js";
-import type { PartnerOut, WaitOut, WhyOut } from "../../src/select/inspect/answers.js";
+import type { PartnerOut, WaitOut, WhyOut } from "../../select/inspect/answers.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";

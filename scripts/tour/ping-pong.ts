@@ -7,8 +7,8 @@ import { createInterface } from "node:readline";
 import { join } from "node:path";
 import type { NodeOut } from "../../api/answers.js";
 import { startCluster, type ClusterChild, type RunningMember } from "../cluster-child.js";
-import { leaderAt, poll, readCluster } from "../../cli/local/cluster-status.js";
-import { projectDir } from "../../cli/local/project.js";
+import { leaderAt, poll, readCluster } from "../../src/cli/local/cluster-status.js";
+import { projectDir } from "../../src/cli/local/project.js";
 import { at, curl, expect, heading, note } from "./stage.js";
 import { isEmpty } from "./wake-ups.js";
 

@@ -9,14 +9,14 @@ import * as queries from "../../cluster/requests/queries.js";
 import type { Time } from "../../cluster/environment.js";
 import type { Committed, Freshness, MemberStatus, Node, Reading } from "../../cluster/node.js";
 import { Waits } from "../../cluster/requests/waits.js";
-import type { Command } from "../../src/select/command.js";
-import { dueOf, keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { AnswerOf } from "../../src/select/outcome.js";
-import type { Meta, Settings } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import { dueOf, keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { AnswerOf } from "../../select/outcome.js";
+import type { Meta, Settings } from "../../select/types.js";
 import { SlctError } from "../../src/errors.js";
-import { newestVersion, versionOf } from "../../src/select/version.js";
-import { MapView } from "../../src/select/view.js";
+import { newestVersion, versionOf } from "../../select/version.js";
+import { MapView } from "../../select/view.js";
 import { Sorted } from "./sorted.js";
 
 export interface MemoryNodeOptions {

@@ -2,8 +2,8 @@
  * What a token gets back: no name, value or remembered answer of others, and its own first answer also at its limits.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import type { PutCommand } from "../../src/select/command.js";
-import type { State } from "../../src/select/types.js";
+import type { PutCommand } from "../../select/command.js";
+import type { State } from "../../select/types.js";
 import { TokenFixture } from "./token-fixture.js";
 
 const api = new TokenFixture();

@@ -6,7 +6,7 @@ import { request, type IncomingMessage } from "node:http";
 import { describe, expect, test, vi } from "vitest";
 import { GuardedNode } from "../../api/access/guarded-node.js";
 import { hashOf } from "../../api/access/tokens.js";
-import type { State } from "../../src/select/types.js";
+import type { State } from "../../select/types.js";
 import { fronts } from "./local-server.js";
 import { TokenFixture } from "./token-fixture.js";
 

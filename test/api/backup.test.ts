@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ArchivePart } from "../../cluster/snapshots/archive-format.js";
 import { readArchive } from "../../cluster/snapshots/archive.js";
 import { backupsMax } from "../../cluster/snapshots/backups.js";
-import { keys } from "../../src/select/keys.js";
+import { keys } from "../../select/keys.js";
 import { Client, expectProblem } from "./behaviour/client.js";
 import { fronts, startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";

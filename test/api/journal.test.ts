@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import { systemTime } from "../../cluster/environment.js";
 import { MemoryNode } from "../../sdk/testing/memory-node.js";
-import { keys } from "../../src/select/keys.js";
-import type { Meta } from "../../src/select/types.js";
+import { keys } from "../../select/keys.js";
+import type { Meta } from "../../select/types.js";
 import { startLocalServer } from "./local-server.js";
 
 test("a journal needs cluster version 2, and the node asks whether it has come", async () => {

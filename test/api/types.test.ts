@@ -6,7 +6,7 @@ import type { answerSchemas } from "../../api/contract.js";
 import type * as requests from "../../api/requests.js";
 import type { Schema, Static } from "../../api/schema.js";
 import type { inspectionSchemas } from "../../api/openapi/inspection.js";
-import type * as inspection from "../../src/select/inspect/answers.js";
+import type * as inspection from "../../select/inspect/answers.js";
 
 interface Bodies {
   Case: requests.CaseBody;

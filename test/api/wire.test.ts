@@ -13,8 +13,8 @@ import { stateId } from "../../api/wire/values.js";
 import { SlctError, errorCodes } from "../../src/errors.js";
 import { outcome } from "./outcome.js";
 import { badCases } from "./rows/bad-requests.js";
-import type { PutCommand } from "../../src/select/command.js";
-import type { Result, State } from "../../src/select/types.js";
+import type { PutCommand } from "../../select/command.js";
+import type { Result, State } from "../../select/types.js";
 
 const raw = (text: string) => Buffer.from(text);
 

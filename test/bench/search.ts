@@ -8,7 +8,7 @@ import { join } from "node:path";
 import type { StateQuery } from "../../cluster/node.js";
 import { listStates } from "../../cluster/requests/queries.js";
 import { LevelStore } from "../../cluster/store/level-store.js";
-import { keys } from "../../src/select/keys.js";
+import { keys } from "../../select/keys.js";
 import { mix } from "../random.js";
 
 const searches: Readonly<Record<string, Partial<StateQuery>>> = {

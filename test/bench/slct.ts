@@ -1,10 +1,10 @@
 /** The measured cluster: its nodes are child processes with the default settings. */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { openCluster, type ClusterFile, type ClusterMember } from "../../cli/local/cluster-file.js";
-import { isReady, leaderAt, poll } from "../../cli/local/cluster-status.js";
-import { freeRun } from "../../cli/local/free-ports.js";
-import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../cli/local/node-process.js";
+import { openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.js";
+import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.js";
+import { freeRun } from "../../src/cli/local/free-ports.js";
+import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 import { Connection } from "./load/connection.js";
 import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.js";
 import { sum } from "./load/statistics.js";

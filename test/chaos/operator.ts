@@ -3,8 +3,8 @@
  */
 import { performance } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
-import { apiOf } from "../../cli/local/node-process.js";
-import { loopback } from "../../cli/local/free-ports.js";
+import { apiOf } from "../../src/cli/local/node-process.js";
+import { loopback } from "../../src/cli/local/free-ports.js";
 import type { ChaosCluster } from "./cluster.js";
 
 const stepMs = 100;

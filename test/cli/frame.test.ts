@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { exitCodeOf, exits, messageOf, UsageError } from "../../cli/errors.js";
-import { readJson, valueOf, writeJson } from "../../cli/json.js";
-import { placeOf, writeContexts } from "../../cli/settings.js";
-import { ageText, aligned, visible } from "../../cli/text.js";
+import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.js";
+import { readJson, valueOf, writeJson } from "../../src/cli/json.js";
+import { placeOf, writeContexts } from "../../src/cli/settings.js";
+import { ageText, aligned, visible } from "../../src/cli/text.js";
 import { SlctError } from "../../sdk/client.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));

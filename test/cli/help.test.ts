@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { expect, test } from "vitest";
-import { buildProgram } from "../../cli/program.js";
+import { buildProgram } from "../../src/cli/program.js";
 
 const manual = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8");
 

@@ -4,7 +4,7 @@ import { systemTime } from "../../cluster/environment.js";
 import { MemoryLog } from "../../raft/memory-log.js";
 import { Raft } from "../../raft/raft.js";
 import type { Configuration, Message } from "../../raft/types.js";
-import { encodeEntry, stampEntry } from "../../src/codec.js";
+import { encodeEntry, stampEntry } from "../../cluster/codec.js";
 import { configurationOf } from "../raft/messages.js";
 import { nameOf, named } from "./mesh.js";
 import { Engine } from "./engine.js";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { readConfiguration } from "../../cluster/members/configuration.js";
-import { encodeEntry, stampEntry } from "../../src/codec.js";
+import { encodeEntry, stampEntry } from "../../cluster/codec.js";
 import { accepted, brief, heartbeatResponse, rejected, requestVote, vote } from "../raft/messages.js";
 import { build, open, stamped, turns } from "./driver-fixture.js";
 

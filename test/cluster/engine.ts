@@ -3,13 +3,13 @@
  * commands.
  */
 import { SlctError } from "../../src/errors.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Command } from "../../src/select/command.js";
-import type { Applied } from "../../src/select/outcome.js";
-import type { Settings } from "../../src/select/types.js";
+import { Machine } from "../../select/machine.js";
+import type { Command } from "../../select/command.js";
+import type { Applied } from "../../select/outcome.js";
+import type { Settings } from "../../select/types.js";
 import type { Committed } from "../../cluster/node.js";
-import { compareKeys } from "../../src/select/keys.js";
-import { MapView } from "../../src/select/view.js";
+import { compareKeys } from "../../select/keys.js";
+import { MapView } from "../../select/view.js";
 
 interface Queued {
   readonly command: Command;

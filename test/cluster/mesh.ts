@@ -11,9 +11,9 @@ import type { Committed } from "../../cluster/node.js";
 import { MemoryLog } from "../../raft/memory-log.js";
 import { Raft } from "../../raft/raft.js";
 import type { Entry, NodeId, Term } from "../../raft/types.js";
-import { decodeEntry } from "../../src/codec.js";
+import { decodeEntry } from "../../cluster/codec.js";
 import { configurationOf } from "../raft/messages.js";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 import type { Forward, Frame } from "../../cluster/links.js";
 
 export interface Sent {

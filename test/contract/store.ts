@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { writeArchive } from "../../cluster/snapshots/archive.js";
 import type { ReadView, Store } from "../../cluster/storage.js";
 import { decodeRecord } from "../../cluster/store/record.js";
-import { compareKeys } from "../../src/select/keys.js";
+import { compareKeys } from "../../select/keys.js";
 import { Random } from "../random.js";
 import { namesOfPeople } from "../names.js";
 import { viewContract } from "./view.js";

@@ -2,7 +2,7 @@
  * What every view of the records must do for the engine.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { View } from "../../src/select/view.js";
+import type { View } from "../../select/view.js";
 import { namesOfPeople } from "../names.js";
 
 export interface ViewUnderTest {

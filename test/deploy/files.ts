@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { onTestFinished } from "vitest";
-import { projectDir } from "../../cli/local/project.js";
+import { projectDir } from "../../src/cli/local/project.js";
 
 export const run = promisify(execFile);
 export const deployFile = (name: string) => join(projectDir, "deploy", name);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { validate } from "dockerfile-utils";
 import { expect, test } from "vitest";
-import { projectDir } from "../../cli/local/project.js";
+import { projectDir } from "../../src/cli/local/project.js";
 import { shipped } from "./files.js";
 
 test("the linter accepts the Dockerfile", () => {

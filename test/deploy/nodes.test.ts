@@ -16,8 +16,8 @@ import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { freeRun } from "../../cli/local/free-ports.js";
-import { mainFile } from "../../cli/local/node-process.js";
+import { freeRun } from "../../src/cli/local/free-ports.js";
+import { mainFile } from "../../src/cli/local/node-process.js";
 import { background, run, scratch, shipped } from "./files.js";
 
 interface Launch {

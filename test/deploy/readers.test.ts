@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Agent, request } from "undici";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { freeRun } from "../../cli/local/free-ports.js";
+import { freeRun } from "../../src/cli/local/free-ports.js";
 import { waitFor } from "../e2e/harness.js";
 import { background, deployFile, run, scratch, shipped } from "./files.js";
 import { needs } from "../needs.js";

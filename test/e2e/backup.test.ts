@@ -12,7 +12,7 @@ import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.js";
-import { freePorts, freeRun } from "../../cli/local/free-ports.js";
+import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
 import { TestCluster, waitFor } from "./harness.js";
 import { Load } from "./load.js";
 import { agreedHash } from "./replicas.js";

@@ -12,8 +12,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { strikeAt } from "../chaos/arming.js";
 import { armFailpoints, type Site } from "../../cluster/failpoint.js";
-import type { Command } from "../../src/select/command.js";
-import type { SelectSpec, State } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { SelectSpec, State } from "../../select/types.js";
 import { openMember, type LocalNode } from "../cluster/local-member.js";
 import { Network } from "../cluster/network.js";
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { freeRun } from "../../cli/local/free-ports.js";
-import { newToken } from "../../cli/token.js";
+import { freeRun } from "../../src/cli/local/free-ports.js";
+import { newToken } from "../../src/cli/token.js";
 import { slct } from "./cli/command.js";
 import { waitFor } from "./harness.js";
 

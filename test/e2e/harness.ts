@@ -15,10 +15,10 @@ import {
   type Ended,
   type RunningMember,
 } from "../../scripts/cluster-child.js";
-import { openCluster } from "../../cli/local/cluster-file.js";
-import { tokenHeader } from "../../cli/local/cluster-status.js";
-import { freeRun } from "../../cli/local/free-ports.js";
-import { logTail, startNode, type NodeProcess } from "../../cli/local/node-process.js";
+import { openCluster } from "../../src/cli/local/cluster-file.js";
+import { tokenHeader } from "../../src/cli/local/cluster-status.js";
+import { freeRun } from "../../src/cli/local/free-ports.js";
+import { logTail, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 
 export interface Answer<T = unknown> {
   readonly status: number;

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { tokenHeader } from "../../cli/local/cluster-status.js";
+import { tokenHeader } from "../../src/cli/local/cluster-status.js";
 import { nameOf } from "../names.js";
 import type { TestCluster } from "./harness.js";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../cli/local/free-ports.js";
+import { freePorts } from "../../src/cli/local/free-ports.js";
 import { TestCluster, waitFor } from "./harness.js";
 import { Load } from "./load.js";
 import { agreedHash } from "./replicas.js";

@@ -16,7 +16,7 @@ import { shellVariables } from "./cli/command.js";
 import { atPort, runAll } from "./console.js";
 import { TestCluster } from "./harness.js";
 import { needs } from "../needs.js";
-import { builtFile } from "../../cli/local/project.js";
+import { builtFile } from "../../src/cli/local/project.js";
 
 const root = new URL("../../", import.meta.url);
 const read = (page: string) => readFileSync(new URL(page, root), "utf8");

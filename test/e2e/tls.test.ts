@@ -13,7 +13,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { mainFile } from "../../cli/local/node-process.js";
+import { mainFile } from "../../src/cli/local/node-process.js";
 import { waitFor } from "./harness.js";
 import { needs } from "../needs.js";
 import { readCertificate } from "../../src/files.js";

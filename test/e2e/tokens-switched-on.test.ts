@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { hashOf } from "../../api/access/tokens.js";
-import { mainFile } from "../../cli/local/node-process.js";
+import { mainFile } from "../../src/cli/local/node-process.js";
 import { cleanUp } from "../cluster/cleanup.js";
 import { receive } from "../cluster/callbacks/receiver.js";
 import { TestCluster, waitFor } from "./harness.js";

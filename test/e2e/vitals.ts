@@ -1,7 +1,7 @@
 /** Reads the metrics, the memory and the log of a node. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterFile } from "../../cli/local/cluster-file.js";
+import type { ClusterFile } from "../../src/cli/local/cluster-file.js";
 import type { TestCluster } from "./harness.js";
 
 /** The value of a metric. @param name may have labels: `name{label="value"}`. @throws Error when the node lacks it */

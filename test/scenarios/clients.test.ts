@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 import { openMember, type LocalNode } from "../cluster/local-member.js";
 import { Network } from "../cluster/network.js";
 

@@ -2,10 +2,10 @@
  * Group N, tested on the engine alone: each entry is applied to two replicas, one of which restarts before every entry.
  */
 import { describe, expect, test } from "vitest";
-import { keys } from "../../src/select/keys.js";
-import type { Command } from "../../src/select/command.js";
-import type { Answer, Effect, HandOut, Outcome } from "../../src/select/outcome.js";
-import type { CaseSpec, Result, SelectSpec, State } from "../../src/select/types.js";
+import { keys } from "../../select/keys.js";
+import type { Command } from "../../select/command.js";
+import type { Answer, Effect, HandOut, Outcome } from "../../select/outcome.js";
+import type { CaseSpec, Result, SelectSpec, State } from "../../select/types.js";
 import { TestEngine, poll, put, recv, ref, send } from "../select/engine-fixture.js";
 
 const text = (value: string) => new TextEncoder().encode(JSON.stringify(value));

@@ -2,17 +2,17 @@
  * A {@link Timeline} in which each node applies the committed entries to its own select engine, as in cluster/driver.ts.
  */
 import type { NodeId } from "../../raft/types.js";
-import { decodeEntry, encodeEntry, stampEntry } from "../../src/codec.js";
-import type { Command } from "../../src/select/command.js";
-import { waitersIn } from "../../src/select/chan.js";
-import { keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Outcome } from "../../src/select/outcome.js";
-import type { PendingRecord } from "../../src/select/pending.js";
-import type { Chan, Demand, State } from "../../src/select/types.js";
+import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
+import type { Command } from "../../select/command.js";
+import { waitersIn } from "../../select/chan.js";
+import { keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { Outcome } from "../../select/outcome.js";
+import type { PendingRecord } from "../../select/pending.js";
+import type { Chan, Demand, State } from "../../select/types.js";
 import { settings } from "../select/engine-fixture.js";
 import { Timeline } from "./timeline.js";
-import { MapView } from "../../src/select/view.js";
+import { MapView } from "../../select/view.js";
 
 const entryVersion = 1;
 const sides = ["send", "recv"] as const;

@@ -3,9 +3,9 @@
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { problems } from "../../api/problem.js";
-import type { Command } from "../../src/select/command.js";
-import type { Answer } from "../../src/select/outcome.js";
-import type { SelectSpec } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { Answer } from "../../select/outcome.js";
+import type { SelectSpec } from "../../select/types.js";
 import { now, poll, put, recv, ref } from "../select/engine-fixture.js";
 import { Replicas, type Ask } from "./replicas.js";
 

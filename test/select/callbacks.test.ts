@@ -2,9 +2,9 @@
  * States with a callback: how long they are tried, and what users are told.
  */
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../src/select/command.js";
-import { keys } from "../../src/select/keys.js";
-import type { State } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import { keys } from "../../select/keys.js";
+import type { State } from "../../select/types.js";
 import { now, put, recv, ref, settings, TestEngine } from "./engine-fixture.js";
 
 const callback = { type: 1, uri: "http://x/" } as const;

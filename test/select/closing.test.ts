@@ -2,8 +2,8 @@
  * A channel where many wait is closed, or gets a buffer: from cluster version 2 on, one entry wakes a limited number of them.
  */
 import { expect, test } from "vitest";
-import type { Chan, SelectSpec, State } from "../../src/select/types.js";
-import { releasedMax } from "../../src/select/select.js";
+import type { Chan, SelectSpec, State } from "../../select/types.js";
+import { releasedMax } from "../../select/select.js";
 import { now, poll, put, recv, ref, send, settings, TestEngine } from "./engine-fixture.js";
 
 const many = 2 * releasedMax + 50;

@@ -1,8 +1,8 @@
 /**
  * The verbs of the transcript language: one line of text → one {@link Command}. Cases and selects: language.ts.
  */
-import type { Command, CloseSpec, JournalChange, MakeSpec, SpawnSpec } from "../../src/select/command.js";
-import type { Callback, Settings } from "../../src/select/types.js";
+import type { Command, CloseSpec, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
+import type { Callback, Settings } from "../../select/types.js";
 import { digestOf, optional } from "../sim/model/spelling.js";
 import type { Names, Options } from "./language.js";
 import { parseDuration, parseOptions, parseSelects, toRaw, Words } from "./language.js";

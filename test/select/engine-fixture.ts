@@ -1,13 +1,13 @@
 /**
  * An engine that counts what it reads and writes, with short names for commands and answers.
  */
-import { keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Command, PutCommand } from "../../src/select/command.js";
-import type { Answer, Effect, Refusal } from "../../src/select/outcome.js";
-import type { PendingRecord } from "../../src/select/pending.js";
-import type { Demand, Ref, SelectSpec } from "../../src/select/types.js";
-import { MapView } from "../../src/select/view.js";
+import { keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { Command, PutCommand } from "../../select/command.js";
+import type { Answer, Effect, Refusal } from "../../select/outcome.js";
+import type { PendingRecord } from "../../select/pending.js";
+import type { Demand, Ref, SelectSpec } from "../../select/types.js";
+import { MapView } from "../../select/view.js";
 
 export const settings = {
   attemptsMax: 2,

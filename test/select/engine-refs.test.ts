@@ -2,8 +2,8 @@
  * Requests that wait: repeated, replaced, served, withdrawn, and after a restart.
  */
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../src/select/command.js";
-import type { PendingRecord } from "../../src/select/pending.js";
+import type { Command } from "../../select/command.js";
+import type { PendingRecord } from "../../select/pending.js";
 import { TestEngine, now, poll, put, receive, recv, ref, send } from "./engine-fixture.js";
 
 describe("plain requests", () => {

@@ -3,9 +3,9 @@
  * record of the state, large data has a record of its own.
  */
 import { describe, expect, test } from "vitest";
-import { dataInStateMax, dataOf } from "../../src/select/data.js";
-import { keys } from "../../src/select/keys.js";
-import type { Raw, State } from "../../src/select/types.js";
+import { dataInStateMax, dataOf } from "../../select/data.js";
+import { keys } from "../../select/keys.js";
+import type { Raw, State } from "../../select/types.js";
 import { TestEngine, now, put } from "./engine-fixture.js";
 
 const of = (bytes: number): Raw => new Uint8Array(Buffer.from(`"${"x".repeat(bytes - 2)}"`));

@@ -3,9 +3,9 @@
  * part of the record of its channel, others have records of their own.
  */
 import { describe, expect, test } from "vitest";
-import { waitersIn } from "../../src/select/chan.js";
-import { keys } from "../../src/select/keys.js";
-import type { CaseSpec, Chan, Waiter } from "../../src/select/types.js";
+import { waitersIn } from "../../select/chan.js";
+import { keys } from "../../select/keys.js";
+import type { CaseSpec, Chan, Waiter } from "../../select/types.js";
 import { TestEngine, put } from "./engine-fixture.js";
 
 type Side = Waiter["side"];

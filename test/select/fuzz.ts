@@ -4,13 +4,13 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { expect } from "vitest";
-import { decodeEntry, encodeEntry, stampEntry } from "../../src/codec.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Command, Extras } from "../../src/select/command.js";
-import type { CaseSpec, Raw, Ref, SelectSpec } from "../../src/select/types.js";
+import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
+import { Machine } from "../../select/machine.js";
+import type { Command, Extras } from "../../select/command.js";
+import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.js";
 import { Random } from "../random.js";
 import { settings } from "../sim/model/steps.js";
-import { MapView } from "../../src/select/view.js";
+import { MapView } from "../../select/view.js";
 
 const commandsPerRun = 100;
 

@@ -1,9 +1,9 @@
 /** The stored form of commands that share an entry. */
 import { expect, test } from "vitest";
-import { decodeEntry, encodeEntry } from "../../src/codec.js";
-import type { Command } from "../../src/select/command.js";
-import { Machine } from "../../src/select/machine.js";
-import { MapView } from "../../src/select/view.js";
+import { decodeEntry, encodeEntry } from "../../cluster/codec.js";
+import type { Command } from "../../select/command.js";
+import { Machine } from "../../select/machine.js";
+import { MapView } from "../../select/view.js";
 import { settings } from "./engine-fixture.js";
 
 test("a stored group is read and applied", () => {

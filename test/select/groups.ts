@@ -1,11 +1,11 @@
 /** Commands that share an entry do what they would do one after the other, and nobody sees a part of it. */
 import { expect } from "vitest";
-import type { Command } from "../../src/select/command.js";
-import { keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Applied } from "../../src/select/outcome.js";
-import type { State } from "../../src/select/types.js";
-import { MapView } from "../../src/select/view.js";
+import type { Command } from "../../select/command.js";
+import { keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { Applied } from "../../select/outcome.js";
+import type { State } from "../../select/types.js";
+import { MapView } from "../../select/view.js";
 import { Random } from "../random.js";
 import { logOf, stepsOf } from "./run.js";
 

@@ -1,8 +1,8 @@
 /** The stored form of a history, and the bounds of the memory of traffic. */
 import { expect, test } from "vitest";
-import { changesOf } from "../../src/select/history.js";
-import { groupOf, namesMax, Traffic } from "../../src/select/inspect/traffic.js";
-import type { State } from "../../src/select/types.js";
+import { changesOf } from "../../select/history.js";
+import { groupOf, namesMax, Traffic } from "../../select/inspect/traffic.js";
+import type { State } from "../../select/types.js";
 
 test("a history of cluster version 2 is read", () => {
   const page = `["created",5,1,null,null]\n${'["changed",6,2]\n'.repeat(7)}`;

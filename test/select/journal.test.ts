@@ -2,10 +2,10 @@
  * Journals of states: many entries are removed in pieces, and the limit.
  */
 import { expect, test } from "vitest";
-import { removedMax } from "../../src/select/chan.js";
-import { checkJournal, entriesOf, journalMax } from "../../src/select/journal.js";
-import { keys } from "../../src/select/keys.js";
-import type { State } from "../../src/select/types.js";
+import { removedMax } from "../../select/chan.js";
+import { checkJournal, entriesOf, journalMax } from "../../select/journal.js";
+import { keys } from "../../select/keys.js";
+import type { State } from "../../select/types.js";
 import { now, put, settings, TestEngine } from "./engine-fixture.js";
 
 function open(version = 2): TestEngine {

@@ -9,7 +9,7 @@
  * answered (times absolute), `carry` with its `Result` still on it.
  */
 import { respell } from "../sim/model/spelling.js";
-import type { CaseSpec, ChanId, Choice, Raw, Ref, Select, SelectSpec } from "../../src/select/types.js";
+import type { CaseSpec, ChanId, Choice, Raw, Ref, Select, SelectSpec } from "../../select/types.js";
 
 /** What a line refers to by name. */
 export interface Names {

@@ -2,9 +2,9 @@
  * Channels of states that are gone: they count as not there at once, and are removed in pieces.
  */
 import { expect, test } from "vitest";
-import { removedMax } from "../../src/select/chan.js";
-import { dueOf } from "../../src/select/keys.js";
-import type { Deadline } from "../../src/select/timer.js";
+import { removedMax } from "../../select/chan.js";
+import { dueOf } from "../../select/keys.js";
+import type { Deadline } from "../../select/timer.js";
 import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
 
 const dayMs = 86_400_000;

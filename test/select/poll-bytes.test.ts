@@ -2,7 +2,7 @@
  * Large states in one poll: from cluster version 2 on, it takes as many as fit.
  */
 import { expect, test } from "vitest";
-import { pollBytesMax } from "../../src/select/poll.js";
+import { pollBytesMax } from "../../select/poll.js";
 import { now, poll, put, ref, settings, TestEngine } from "./engine-fixture.js";
 
 const data = Buffer.from(JSON.stringify("订".repeat(pollBytesMax / 8)));

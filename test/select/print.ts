@@ -1,8 +1,8 @@
 /**
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
-import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../src/select/outcome.js";
-import type { Case, Chan, PutAnswer, Raw, Ref, Result, State } from "../../src/select/types.js";
+import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../select/outcome.js";
+import type { Case, Chan, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
 
 /** How the transcript calls what has no readable name of its own. */
 export interface Namer {

@@ -2,12 +2,12 @@
  * Runs one seeded sequence of commands against the engine, the naive model, and a second engine that restarts midway.
  */
 import { isDeepStrictEqual } from "node:util";
-import { keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Command, Entry } from "../../src/select/command.js";
-import type { Applied } from "../../src/select/outcome.js";
-import type { Deadline } from "../../src/select/timer.js";
-import type { State } from "../../src/select/types.js";
+import { keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { Command, Entry } from "../../select/command.js";
+import type { Applied } from "../../select/outcome.js";
+import type { Deadline } from "../../select/timer.js";
+import type { State } from "../../select/types.js";
 import { compareRecords, findDeadline, modelNames } from "../sim/model/compare.js";
 import { Random } from "../random.js";
 import { checkInvariants, readRecords, type Records } from "../sim/model/invariants.js";
@@ -17,7 +17,7 @@ import { commandOf, pauseOf, settings } from "../sim/model/steps.js";
 import { canon } from "../sim/model/verdict.js";
 import { demand } from "../sim/model/model-error.js";
 import type { ModelSelect, ModelState } from "../sim/model/records.js";
-import { MapView } from "../../src/select/view.js";
+import { MapView } from "../../select/view.js";
 
 const baseMs = 1_700_000_000_000;
 const dayMs = 86_400_000;

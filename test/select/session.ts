@@ -3,14 +3,14 @@
  * invariants checked after every entry.
  */
 import { InvariantError } from "../../src/invariant.js";
-import { chanSeen, waitersIn } from "../../src/select/chan.js";
-import { dataOf } from "../../src/select/data.js";
-import { entriesOf } from "../../src/select/journal.js";
-import { dueOf, keys } from "../../src/select/keys.js";
-import { Machine } from "../../src/select/machine.js";
-import type { Command } from "../../src/select/command.js";
-import type { Applied } from "../../src/select/outcome.js";
-import type { Raw, Ref, Select, State } from "../../src/select/types.js";
+import { chanSeen, waitersIn } from "../../select/chan.js";
+import { dataOf } from "../../select/data.js";
+import { entriesOf } from "../../select/journal.js";
+import { dueOf, keys } from "../../select/keys.js";
+import { Machine } from "../../select/machine.js";
+import type { Command } from "../../select/command.js";
+import type { Applied } from "../../select/outcome.js";
+import type { Raw, Ref, Select, State } from "../../select/types.js";
 import { parseCommand } from "./command.js";
 import { checkInvariants, readRecords, type Records } from "../sim/model/invariants.js";
 import { parseDuration, type Names } from "./language.js";
@@ -24,7 +24,7 @@ import {
   printWhole,
   type Namer,
 } from "./print.js";
-import { MapView } from "../../src/select/view.js";
+import { MapView } from "../../select/view.js";
 
 const baseMs = 1_700_000_000_000;
 

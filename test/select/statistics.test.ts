@@ -4,8 +4,8 @@
  * The choices depend on the seed and the log alone, so these tests give the same numbers every time.
  */
 import { describe, expect, test } from "vitest";
-import type { State } from "../../src/select/types.js";
-import { keys } from "../../src/select/keys.js";
+import type { State } from "../../select/types.js";
+import { keys } from "../../select/keys.js";
 import { Session } from "./session.js";
 
 const draws = 2_000;

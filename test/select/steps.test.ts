@@ -3,8 +3,8 @@
  * last one.
  */
 import { expect, test } from "vitest";
-import type { Command } from "../../src/select/command.js";
-import type { SelectSpec } from "../../src/select/types.js";
+import type { Command } from "../../select/command.js";
+import type { SelectSpec } from "../../select/types.js";
 import { now, put, settings, TestEngine } from "./engine-fixture.js";
 
 const many = 1000;

@@ -7,11 +7,11 @@
  */
 import { SlctError } from "../../src/errors.js";
 import { invariant } from "../../src/invariant.js";
-import type { Command } from "../../src/select/command.js";
+import type { Command } from "../../select/command.js";
 import type { Committed, Waitable } from "../../cluster/node.js";
 import type { Replica } from "../../cluster/replica.js";
 import type { RestartingNode } from "../../cluster/restarting-node.js";
-import type { Ref } from "../../src/select/types.js";
+import type { Ref } from "../../select/types.js";
 import { takeBackup } from "./backup.js";
 import { wallStartMs } from "./cluster/clock.js";
 import type { SimConfig } from "./config.js";

@@ -5,7 +5,7 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { loopback } from "../../../cli/local/free-ports.js";
+import { loopback } from "../../../src/cli/local/free-ports.js";
 import type { Connection } from "./connection.js";
 import { sum } from "./statistics.js";
 import { expectAnswer, freshPrefix, textOf, WrongAnswer, type Workload } from "./workload.js";

@@ -6,7 +6,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { freePorts, loopback } from "../../../cli/local/free-ports.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import { GrpcConnection } from "./grpc.js";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import { sum } from "../load/statistics.js";

@@ -6,7 +6,7 @@ import { execFileSync, fork, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePorts, loopback } from "../../../cli/local/free-ports.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import { Connection } from "../load/connection.js";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import type { Awaiting } from "./restate-service.js";

@@ -11,8 +11,8 @@ import { Registry } from "prom-client";
 import { defaultLimits } from "../../../api/rules.js";
 import { createServer } from "../../../api/server.js";
 import type { Committed, Node } from "../../../cluster/node.js";
-import type { Command } from "../../../src/select/command.js";
-import { loopback } from "../../../cli/local/free-ports.js";
+import type { Command } from "../../../select/command.js";
+import { loopback } from "../../../src/cli/local/free-ports.js";
 
 const answer = {
   kind: "put",

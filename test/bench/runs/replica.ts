@@ -10,7 +10,7 @@ import { createServer, type ServerResponse } from "node:http";
 import { connect, createServer as createPeerServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { crc32 } from "node:zlib";
-import { loopback } from "../../../cli/local/free-ports.js";
+import { loopback } from "../../../src/cli/local/free-ports.js";
 
 interface Proposal {
   readonly id: number;

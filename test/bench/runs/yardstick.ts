@@ -3,7 +3,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { freePorts, loopback } from "../../../cli/local/free-ports.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import { Connection } from "../load/connection.js";
 import type { Subject } from "../load/workload.js";
 

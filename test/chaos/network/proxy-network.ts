@@ -2,8 +2,8 @@
  * A network of TCP proxies in this process: one in front of each peer port and each API port, with rules for each pair
  * of dialer and node. It needs no permissions, and it can also flip bits, repeat requests and cut messages short.
  */
-import { apiOf } from "../../../cli/local/node-process.js";
-import { freePorts, loopback } from "../../../cli/local/free-ports.js";
+import { apiOf } from "../../../src/cli/local/node-process.js";
+import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import type { Network, Place } from "./network.js";
 import type { Impairment } from "./pipe.js";
 import { Proxy, type LinkRule, type ProxyCounts } from "./proxy.js";

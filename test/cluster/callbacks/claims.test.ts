@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
 import { Claims } from "../../../cluster/callbacks/claims.js";
 import { Receivers, type Place } from "../../../cluster/callbacks/receivers.js";
-import type { Command } from "../../../src/select/command.js";
-import type { HandOut } from "../../../src/select/outcome.js";
-import type { State } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { HandOut } from "../../../select/outcome.js";
+import type { State } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";
 import { ManualTime } from "../manual-time.js";
 

@@ -1,9 +1,9 @@
 /**
  * A callback dispatcher between real receivers and a log whose answers the test decides.
  */
-import type { Command } from "../../../src/select/command.js";
-import type { HandOut, Outcome } from "../../../src/select/outcome.js";
-import type { State } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { HandOut, Outcome } from "../../../select/outcome.js";
+import type { State } from "../../../select/types.js";
 import { SlctError } from "../../../src/errors.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
 import { Dispatcher, type DispatcherOptions } from "../../../cluster/callbacks/dispatcher.js";

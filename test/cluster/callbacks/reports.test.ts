@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { Reports } from "../../../cluster/callbacks/reports.js";
-import type { State } from "../../../src/select/types.js";
+import type { State } from "../../../select/types.js";
 import { ManualTime } from "../manual-time.js";
 
 function open() {

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { CallbackSlots } from "../../../cluster/callbacks/slots.js";
 import { SlctError } from "../../../src/errors.js";
-import { keys } from "../../../src/select/keys.js";
-import type { Command } from "../../../src/select/command.js";
-import type { HandOut } from "../../../src/select/outcome.js";
-import type { State } from "../../../src/select/types.js";
+import { keys } from "../../../select/keys.js";
+import type { Command } from "../../../select/command.js";
+import type { HandOut } from "../../../select/outcome.js";
+import type { State } from "../../../select/types.js";
 import { Engine, settled } from "../engine.js";
 
 beforeEach(() => {

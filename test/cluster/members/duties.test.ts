@@ -3,8 +3,8 @@ import { LeaderDuties } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
 import { SlctError } from "../../../src/errors.js";
-import { dueOf } from "../../../src/select/keys.js";
-import type { Meta, Settings } from "../../../src/select/types.js";
+import { dueOf } from "../../../select/keys.js";
+import type { Meta, Settings } from "../../../select/types.js";
 import { Engine, settings, settled } from "../engine.js";
 import { Mesh } from "../mesh.js";
 

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Committed } from "../../../cluster/node.js";
 import type { SlctError } from "../../../src/errors.js";
-import type { Command } from "../../../src/select/command.js";
-import type { Outcome } from "../../../src/select/outcome.js";
-import type { Raw, Ref } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Outcome } from "../../../select/outcome.js";
+import type { Raw, Ref } from "../../../select/types.js";
 import { openMember, type LocalNode } from "../local-member.js";
 import { Network } from "../network.js";
 

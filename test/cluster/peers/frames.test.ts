@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
 import { FrameParser } from "../../../cluster/peers/frame-parser.js";
-import { entryBytesMax } from "../../../src/codec.js";
+import { entryBytesMax } from "../../../cluster/codec.js";
 import { encodeFrame, frameBytesMax } from "../../../cluster/peers/frame-encoder.js";
 import { FrameError } from "../../../cluster/peers/msgpack-reader.js";
 import { anyFrame } from "./any-frame.js";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { admits, isHousekeeping } from "../../../cluster/requests/admission.js";
-import type { Command } from "../../../src/select/command.js";
+import type { Command } from "../../../select/command.js";
 import { settings } from "../engine.js";
 import { type Restriction } from "../../../cluster/links.js";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Feed } from "../../../cluster/requests/feed.js";
 import type { SlctError } from "../../../src/errors.js";
-import type { State } from "../../../src/select/types.js";
+import type { State } from "../../../select/types.js";
 import { settled } from "../engine.js";
 
 beforeEach(() => {

@@ -4,7 +4,7 @@ import { configurationOf } from "../../raft/messages.js";
 import { Intake } from "../../../cluster/requests/intake.js";
 import { MemoryLog } from "../../../raft/memory-log.js";
 import { Raft } from "../../../raft/raft.js";
-import { decodeEntry, encodeEntry } from "../../../src/codec.js";
+import { decodeEntry, encodeEntry } from "../../../cluster/codec.js";
 import { named, nameOf } from "../mesh.js";
 import type { Forward, Refused } from "../../../cluster/links.js";
 import { type Limit } from "../../../cluster/links.js";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { encodeEntry } from "../../../src/codec.js";
+import { encodeEntry } from "../../../cluster/codec.js";
 import { forward, heldTicks, open } from "./intake-fixture.js";
 import { Mesh } from "../mesh.js";
 import type { Forward } from "../../../cluster/links.js";

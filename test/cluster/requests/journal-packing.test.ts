@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { packedBytesMax, withPackedJournal } from "../../../cluster/requests/journal-packing.js";
 import { readJournal } from "../../../cluster/requests/queries.js";
-import type { Raw } from "../../../src/select/types.js";
+import type { Raw } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";
 
 const rawOf = (text: string) => Buffer.from(JSON.stringify(text));

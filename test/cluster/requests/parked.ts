@@ -1,7 +1,7 @@
 /** Commands that can wait in the engine, and the waits of one node. */
 import { Waits } from "../../../cluster/requests/waits.js";
-import type { Command } from "../../../src/select/command.js";
-import type { Ref } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Ref } from "../../../select/types.js";
 import { Engine } from "../engine.js";
 
 export const poll = (ref: Ref) =>

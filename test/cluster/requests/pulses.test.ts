@@ -2,8 +2,8 @@ import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { Pulses, watchedMax } from "../../../cluster/requests/pulses.js";
 import { SlctError } from "../../../src/errors.js";
-import { keys } from "../../../src/select/keys.js";
-import type { State } from "../../../src/select/types.js";
+import { keys } from "../../../select/keys.js";
+import type { State } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";
 
 /** The worker `w` holds `a/1` and `b/1`, and another one `a/2`. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { listChans, listStates, readChan, readState, type Readable } from "../../../cluster/requests/queries.js";
-import type { Command } from "../../../src/select/command.js";
+import type { Command } from "../../../select/command.js";
 import { Engine } from "../engine.js";
 import type { Store } from "../../../cluster/storage.js";
 

@@ -2,8 +2,8 @@
 import { setImmediate as settled } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SlctError } from "../../../src/errors.js";
-import { keys } from "../../../src/select/keys.js";
-import type { Ref } from "../../../src/select/types.js";
+import { keys } from "../../../select/keys.js";
+import type { Ref } from "../../../select/types.js";
 import { Engine } from "../engine.js";
 import { createAndWait, openWaits, select } from "./parked.js";
 

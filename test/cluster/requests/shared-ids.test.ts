@@ -3,7 +3,7 @@
  */
 import { beforeEach, expect, test } from "vitest";
 import { SharedIds } from "../../../cluster/requests/shared-ids.js";
-import type { CaseSpec } from "../../../src/select/types.js";
+import type { CaseSpec } from "../../../select/types.js";
 import { openLocalNode, type LocalNode } from "../../api/local-node.js";
 
 let node: LocalNode;

@@ -1,9 +1,9 @@
 /** The timers of a leader with the real engine. Submitted commands are applied at the time of the fake clock. */
 import { expect } from "vitest";
 import { Timers } from "../../../cluster/requests/timers.js";
-import { keys } from "../../../src/select/keys.js";
-import type { Command } from "../../../src/select/command.js";
-import type { State } from "../../../src/select/types.js";
+import { keys } from "../../../select/keys.js";
+import type { Command } from "../../../select/command.js";
+import type { State } from "../../../select/types.js";
 import { Engine } from "../engine.js";
 
 export const startMs = 1_000_000;

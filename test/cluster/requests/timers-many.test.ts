@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { keys } from "../../../src/select/keys.js";
+import { keys } from "../../../select/keys.js";
 import { open, startMs } from "./timers-fixture.js";
 
 beforeEach(() => {

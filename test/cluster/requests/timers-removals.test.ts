@@ -4,8 +4,8 @@
  */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { SlctError } from "../../../src/errors.js";
-import { keys } from "../../../src/select/keys.js";
-import type { Deadline } from "../../../src/select/timer.js";
+import { keys } from "../../../select/keys.js";
+import type { Deadline } from "../../../select/timer.js";
 import { open, sleeper, startMs } from "./timers-fixture.js";
 
 beforeEach(() => {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { SlctError } from "../../../src/errors.js";
-import { keys } from "../../../src/select/keys.js";
-import type { Command } from "../../../src/select/command.js";
+import { keys } from "../../../select/keys.js";
+import type { Command } from "../../../select/command.js";
 import type { Committed, Waitable } from "../../../cluster/node.js";
-import type { Ref, State } from "../../../src/select/types.js";
+import type { Ref, State } from "../../../select/types.js";
 import { Engine, settled } from "../engine.js";
 import { create, createAndWait, openWaits, poll, select } from "./parked.js";
 

@@ -8,7 +8,7 @@ import { encodeRecord } from "../../../cluster/store/record.js";
 import { Random } from "../../random.js";
 import { readViewOf } from "./read-view.js";
 import type { ReadView } from "../../../cluster/storage.js";
-import { compareKeys } from "../../../src/select/keys.js";
+import { compareKeys } from "../../../select/keys.js";
 
 const header = { clusterId: "c1", nowMs: 1_763_000_000_123.5, configuration: Buffer.from("members"), version: 2 };
 

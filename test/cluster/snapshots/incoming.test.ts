@@ -11,7 +11,7 @@ import { LevelIncoming } from "../../../cluster/snapshots/incoming.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
 import { Random } from "../../random.js";
-import { compareKeys } from "../../../src/select/keys.js";
+import { compareKeys } from "../../../select/keys.js";
 import type { StoredPair } from "../../../cluster/store/record.js";
 
 let dir: string;

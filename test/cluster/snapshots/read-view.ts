@@ -3,7 +3,7 @@
  */
 import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
 import type { ReadView } from "../../../cluster/storage.js";
-import { compareKeys } from "../../../src/select/keys.js";
+import { compareKeys } from "../../../select/keys.js";
 
 export function readViewOf(
   values: ReadonlyMap<string, unknown>,

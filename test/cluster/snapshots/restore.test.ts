@@ -15,13 +15,13 @@ import { seedOf } from "../../../cluster/members/cluster-mark.js";
 import { inspectArchive, restoreNode, type NewNode } from "../../../cluster/snapshots/restore.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeConfiguration } from "../../../raft/configuration.js";
-import type { Command } from "../../../src/select/command.js";
-import { keys } from "../../../src/select/keys.js";
-import { Machine } from "../../../src/select/machine.js";
-import type { Meta } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import { keys } from "../../../select/keys.js";
+import { Machine } from "../../../select/machine.js";
+import type { Meta } from "../../../select/types.js";
 import { settings } from "../engine.js";
 import { readViewOf } from "./read-view.js";
-import { MapView } from "../../../src/select/view.js";
+import { MapView } from "../../../select/view.js";
 
 let root: string;
 let file: string;

@@ -9,7 +9,7 @@ import { pino } from "pino";
 import { systemEnvironment, systemTime, type Environment } from "../../../cluster/environment.js";
 import type { NodeConfig } from "../../../cluster/config.js";
 import type { RestartingNode } from "../../../cluster/restarting-node.js";
-import type { Command } from "../../../src/select/command.js";
+import type { Command } from "../../../select/command.js";
 import { openMember } from "../local-member.js";
 import { Network } from "../network.js";
 

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { Overlay } from "../../../cluster/store/overlay.js";
-import { keys } from "../../../src/select/keys.js";
+import { keys } from "../../../select/keys.js";
 
 function heapBytes(): number {
   setFlagsFromString("--expose-gc");

@@ -9,8 +9,8 @@ import type { StateQuery } from "../../../cluster/node.js";
 import { listStates, type Readable } from "../../../cluster/requests/queries.js";
 import { searchFull } from "../../../cluster/requests/search.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
-import { compareKeys, keys } from "../../../src/select/keys.js";
-import { statuses, type State } from "../../../src/select/types.js";
+import { compareKeys, keys } from "../../../select/keys.js";
+import { statuses, type State } from "../../../select/types.js";
 import { Random } from "../../random.js";
 import { copyAsCrashed } from "./crash-copy.js";
 

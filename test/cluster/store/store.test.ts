@@ -11,8 +11,8 @@ import { viewContract } from "../../contract/view.js";
 import { Random } from "../../random.js";
 import { SimStore, type StoreHost } from "../../sim/cluster/store.js";
 import { StoredRecords } from "../../sim/cluster/stored-records.js";
-import { compareKeys } from "../../../src/select/keys.js";
-import { MapView } from "../../../src/select/view.js";
+import { compareKeys } from "../../../select/keys.js";
+import { MapView } from "../../../select/view.js";
 
 let root: string;
 beforeEach(async () => {

@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { readSettings } from "../../../cli/init.js";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { readSettings } from "../../../src/cli/init.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 import { program, slct as run } from "./command.js";
 

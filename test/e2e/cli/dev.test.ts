@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { freeRun, isFree } from "../../../cli/local/free-ports.js";
+import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
 import { runAll } from "../console.js";
 import { waitFor } from "../harness.js";
 import { shellVariables, slct as run, type Started } from "./command.js";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { hashOf } from "../../../api/access/tokens.js";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { TestCluster } from "../harness.js";
 import { program, slct as run } from "./command.js";
 

@@ -4,8 +4,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { placeOf } from "../../../cli/settings.js";
-import { newToken } from "../../../cli/token.js";
+import { placeOf } from "../../../src/cli/settings.js";
+import { newToken } from "../../../src/cli/token.js";
 import { TestCluster } from "../harness.js";
 import { slct as run } from "./command.js";
 

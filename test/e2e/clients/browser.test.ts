@@ -4,7 +4,7 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { TestCluster } from "../harness.js";
 import { openPage } from "./chromium.js";
 import { startProxy } from "./proxies.js";

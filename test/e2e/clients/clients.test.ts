@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import { EventSource } from "eventsource";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { clients } from "./clients.js";
 import { TestCluster } from "../harness.js";
 import { proxies, startProxy, type Proxy } from "./proxies.js";

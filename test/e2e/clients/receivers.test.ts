@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { atPort, runAll } from "../console.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { needs } from "../../needs.js";

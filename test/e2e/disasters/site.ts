@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { expect, onTestFinished } from "vitest";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { program, slct, type Ran } from "../cli/command.js";
 import { waitFor } from "../harness.js";
 

@@ -4,8 +4,8 @@ import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { isReady } from "../../../cli/local/cluster-status.js";
-import { freePorts } from "../../../cli/local/free-ports.js";
+import { isReady } from "../../../src/cli/local/cluster-status.js";
+import { freePorts } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 import { needs } from "../../needs.js";
 

@@ -8,7 +8,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { builtFile } from "../../../cli/local/project.js";
+import { builtFile } from "../../../src/cli/local/project.js";
 import { createClient } from "../../../sdk/client.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { order } from "./sdk-orders.js";

@@ -5,7 +5,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { freeRun } from "../../../cli/local/free-ports.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker, type Worker } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";

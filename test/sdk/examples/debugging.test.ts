@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createTestCluster } from "slct/testing";
-import { whyText } from "../../../cli/commands/why-text.js";
+import { whyText } from "../../../src/cli/commands/why-text.js";
 import { trace } from "../../../examples/debugging.js";
 import { order } from "../../../examples/order.js";
 

@@ -6,9 +6,9 @@
  * in the log or not. The idea is from openraft's oracle.rs.
  */
 import type { SlctError } from "../../../src/errors.js";
-import type { Origin } from "../../../src/codec.js";
-import type { Command } from "../../../src/select/command.js";
-import type { Effect, HandOut, Outcome } from "../../../src/select/outcome.js";
+import type { Origin } from "../../../cluster/codec.js";
+import type { Command } from "../../../select/command.js";
+import type { Effect, HandOut, Outcome } from "../../../select/outcome.js";
 import type { Committed } from "../../../cluster/node.js";
 import type { Index, NodeId } from "../../../raft/types.js";
 import { equal } from "./equal.js";

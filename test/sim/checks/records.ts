@@ -3,11 +3,11 @@
  */
 import { configurationKey } from "../../../cluster/members/configuration.js";
 import type { Configuration } from "../../../raft/types.js";
-import { keys } from "../../../src/select/keys.js";
-import type { PendingRecord } from "../../../src/select/pending.js";
-import type { Deadline } from "../../../src/select/timer.js";
-import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../src/select/types.js";
-import type { View } from "../../../src/select/view.js";
+import { keys } from "../../../select/keys.js";
+import type { PendingRecord } from "../../../select/pending.js";
+import type { Deadline } from "../../../select/timer.js";
+import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
+import type { View } from "../../../select/view.js";
 import type { Records } from "../model/invariants.js";
 import type { Writes } from "../cluster/store.js";
 

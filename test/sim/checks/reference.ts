@@ -6,11 +6,11 @@
  */
 import { applyConfiguration, firstConfiguration, forgetting } from "../../../cluster/members/configuration.js";
 import { votersOf } from "../../../raft/configuration.js";
-import { decodeEntry, type Origin } from "../../../src/codec.js";
-import type { Command } from "../../../src/select/command.js";
-import type { Applied } from "../../../src/select/outcome.js";
-import { compareKeys } from "../../../src/select/keys.js";
-import { Machine } from "../../../src/select/machine.js";
+import { decodeEntry, type Origin } from "../../../cluster/codec.js";
+import type { Command } from "../../../select/command.js";
+import type { Applied } from "../../../select/outcome.js";
+import { compareKeys } from "../../../select/keys.js";
+import { Machine } from "../../../select/machine.js";
 import type { Configuration, Entry, Index, Term, Address } from "../../../raft/types.js";
 import { equal } from "./equal.js";
 import { compareRecords, findDeadline, modelNames } from "../model/compare.js";

@@ -1,11 +1,11 @@
 /**
  * The engine of a node. It reports each entry before it applies it.
  */
-import type { Entry } from "../../../src/select/command.js";
-import { Machine } from "../../../src/select/machine.js";
-import type { Applied } from "../../../src/select/outcome.js";
-import type { Steps } from "../../../src/select/txn.js";
-import type { View } from "../../../src/select/view.js";
+import type { Entry } from "../../../select/command.js";
+import { Machine } from "../../../select/machine.js";
+import type { Applied } from "../../../select/outcome.js";
+import type { Steps } from "../../../select/txn.js";
+import type { View } from "../../../select/view.js";
 
 export class WatchedMachine extends Machine {
   readonly #onApplying: () => void;

@@ -6,7 +6,7 @@ import { ArchiveError, type ArchiveHeader, type ArchiveTrailer } from "../../../
 import type { Incoming } from "../../../cluster/snapshots/incoming.js";
 import { checkRecord, encodeRecord, StateHash, type StoredPair } from "../../../cluster/store/record.js";
 import type { Index, Term } from "../../../raft/types.js";
-import { compareKeys } from "../../../src/select/keys.js";
+import { compareKeys } from "../../../select/keys.js";
 import type { Arrived, StoredRecords } from "./stored-records.js";
 import type { ReadView } from "../../../cluster/storage.js";
 

@@ -2,7 +2,7 @@
  * The applied records of one process. They are in memory, and are flushed to the simulated disk in atomic batches.
  */
 import type { Index, Term } from "../../../raft/types.js";
-import { compareKeys } from "../../../src/select/keys.js";
+import { compareKeys } from "../../../select/keys.js";
 import type { Event, Loop } from "../loop.js";
 import type { StoredRecords } from "./stored-records.js";
 import { SimView } from "./snapshots.js";

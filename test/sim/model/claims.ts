@@ -1,7 +1,7 @@
 /**
  * What nodes do for callbacks in the naive model: they claim pending states, and tell others why they wait.
  */
-import type { CommandOf } from "../../../src/select/command.js";
+import type { CommandOf } from "../../../select/command.js";
 import { isPending, lease } from "./grants.js";
 import { fail } from "./leases.js";
 import { accept, canon, type Verdict } from "./verdict.js";

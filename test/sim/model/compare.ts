@@ -2,11 +2,11 @@
  * Compares the records of the naive model with those of the engine.
  */
 import { isDeepStrictEqual } from "node:util";
-import { chanSeen, waitersIn } from "../../../src/select/chan.js";
-import { dataOf } from "../../../src/select/data.js";
-import { dueOf, keys } from "../../../src/select/keys.js";
-import type { Deadline } from "../../../src/select/timer.js";
-import type { Chan, Raw, Select, State } from "../../../src/select/types.js";
+import { chanSeen, waitersIn } from "../../../select/chan.js";
+import { dataOf } from "../../../select/data.js";
+import { dueOf, keys } from "../../../select/keys.js";
+import type { Deadline } from "../../../select/timer.js";
+import type { Chan, Raw, Select, State } from "../../../select/types.js";
 import type { Records } from "./invariants.js";
 import { entriesIn } from "./journals.js";
 import { canon, sameResult } from "./verdict.js";

@@ -5,9 +5,9 @@
  * other steps still make sense when some are removed.
  */
 import { largeBytes } from "../../../cluster/store/record.js";
-import type { Command, Extras, MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../src/select/command.js";
-import { dataInStateMax } from "../../../src/select/data.js";
-import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../src/select/types.js";
+import type { Command, Extras, MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../select/command.js";
+import { dataInStateMax } from "../../../select/data.js";
+import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import { journalOf } from "./journals.js";
 import { digestOf, optional, respell } from "./spelling.js";

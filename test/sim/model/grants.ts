@@ -5,7 +5,7 @@
  * entry the engine may choose. So the model does not predict the hand-outs, but checks that no state and no demand was
  * passed over.
  */
-import type { HandOut } from "../../../src/select/outcome.js";
+import type { HandOut } from "../../../select/outcome.js";
 import { demand } from "./model-error.js";
 import type { ModelDemand, ModelState } from "./records.js";
 import type { World } from "./world.js";

@@ -2,13 +2,13 @@
  * What must be true of the records after each entry, checked over all records. It knows the types of the records, but
  * not the engine.
  */
-import { dataInStateMax } from "../../../src/select/data.js";
-import { historyKeys } from "../../../src/select/history.js";
-import { dueOf, keys } from "../../../src/select/keys.js";
-import type { PendingRecord } from "../../../src/select/pending.js";
+import { dataInStateMax } from "../../../select/data.js";
+import { historyKeys } from "../../../select/history.js";
+import { dueOf, keys } from "../../../select/keys.js";
+import type { PendingRecord } from "../../../select/pending.js";
 import { checkJournals } from "./journals.js";
-import type { Deadline } from "../../../src/select/timer.js";
-import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../src/select/types.js";
+import type { Deadline } from "../../../select/timer.js";
+import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
 
 /** All records of one store, sorted by kind. Names that clients choose contain no `\0`, so keys can be split. */
 export interface Records {

@@ -1,11 +1,11 @@
 /**
  * Journals of states in the naive model: a plain list for each state.
  */
-import { keys } from "../../../src/select/keys.js";
-import { removedMax } from "../../../src/select/chan.js";
-import type { JournalChange } from "../../../src/select/command.js";
-import type { Deadline } from "../../../src/select/timer.js";
-import type { Owner, Raw, State } from "../../../src/select/types.js";
+import { keys } from "../../../select/keys.js";
+import { removedMax } from "../../../select/chan.js";
+import type { JournalChange } from "../../../select/command.js";
+import type { Deadline } from "../../../select/timer.js";
+import type { Owner, Raw, State } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import type { ModelState } from "./records.js";
 import { textOf, type World } from "./world.js";

@@ -2,7 +2,7 @@
  * The commands of the naive model for one state, other than PUT and PATCH: leases, pause, removal, and deadlines that
  * are due.
  */
-import type { Command } from "../../../src/select/command.js";
+import type { Command } from "../../../select/command.js";
 import { lease } from "./grants.js";
 import { objectToLock, type Objections } from "./rules.js";
 import { demand } from "./model-error.js";

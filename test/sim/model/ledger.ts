@@ -4,9 +4,9 @@
  * Each value is sent once in a run, so it is in exactly one place: with its waiting sender, in a buffer, or in the
  * result of one receive.
  */
-import type { Command } from "../../../src/select/command.js";
-import type { Applied } from "../../../src/select/outcome.js";
-import type { Raw, Result } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Applied } from "../../../select/outcome.js";
+import type { Raw, Result } from "../../../select/types.js";
 import type { Records } from "./invariants.js";
 import { demand } from "./model-error.js";
 import { textOf } from "./world.js";

@@ -5,9 +5,9 @@
  * Where the engine may choose, the model takes over its choice and checks that it is allowed. Channels and selects are
  * in world.ts, refusals in rules.ts, PUT and PATCH in puts.ts, leases in leases.ts and grants.ts.
  */
-import type { Command, Entry } from "../../../src/select/command.js";
-import type { Answer, Applied } from "../../../src/select/outcome.js";
-import type { Ref } from "../../../src/select/types.js";
+import type { Command, Entry } from "../../../select/command.js";
+import type { Answer, Applied } from "../../../select/outcome.js";
+import type { Ref } from "../../../select/types.js";
 import { runClaim, runHold } from "./claims.js";
 import { grant, isPending, oldestPending, type GrantSeen } from "./grants.js";
 import { expire, objectToVerb, runVerb, type StateCommand } from "./leases.js";

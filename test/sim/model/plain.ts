@@ -1,8 +1,8 @@
 /**
  * Channels by name and plain requests in the naive model.
  */
-import type { Command } from "../../../src/select/command.js";
-import type { Ref } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Ref } from "../../../select/types.js";
 import { remove } from "./leases.js";
 import { make, registerAll } from "./puts.js";
 import { objectToMake } from "./rules.js";

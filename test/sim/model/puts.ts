@@ -1,9 +1,9 @@
 /**
  * PUT and PATCH in the naive model, in the order Cancel, Make, Close, Own, own selects, Spawn, Disown.
  */
-import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../src/select/command.js";
-import type { Answer } from "../../../src/select/outcome.js";
-import type { SelectSpec } from "../../../src/select/types.js";
+import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../select/command.js";
+import type { Answer } from "../../../select/outcome.js";
+import type { SelectSpec } from "../../../select/types.js";
 import { changeJournal } from "./journals.js";
 import { objectTo, settle } from "./rules.js";
 import { accept, canon, putOf, refuse, type Verdict } from "./verdict.js";

@@ -1,8 +1,8 @@
 /**
  * The records of the naive model: what it keeps of states, selects, channels and deadlines.
  */
-import type { Deadline } from "../../../src/select/timer.js";
-import type { Case, Choice, Ref } from "../../../src/select/types.js";
+import type { Deadline } from "../../../select/timer.js";
+import type { Case, Choice, Ref } from "../../../select/types.js";
 
 export type Value = string | undefined;
 

@@ -3,8 +3,8 @@
  * of them is a right answer. So the result is a set.
  */
 import type { ErrorCode } from "../../../src/errors.js";
-import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../src/select/command.js";
-import type { Case, CaseSpec, SelectSpec } from "../../../src/select/types.js";
+import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../select/command.js";
+import type { Case, CaseSpec, SelectSpec } from "../../../select/types.js";
 import { keepsTooMany } from "./journals.js";
 import type { ModelSelect, ModelState } from "./records.js";
 import { textOf, type World } from "./world.js";

@@ -1,8 +1,8 @@
 /**
  * One random step of a run: the next command, and how far the clock moves before it.
  */
-import type { Command } from "../../../src/select/command.js";
-import type { Settings } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Settings } from "../../../select/types.js";
 import {
   anonymousOf,
   bufferOf,

@@ -1,11 +1,11 @@
 /**
  * What the naive model expects of a command, and how answers are compared.
  */
-import { keys } from "../../../src/select/keys.js";
+import { keys } from "../../../select/keys.js";
 import type { ErrorCode } from "../../../src/errors.js";
-import type { Command } from "../../../src/select/command.js";
-import type { Answer } from "../../../src/select/outcome.js";
-import type { PutAnswer, Ref, Result } from "../../../src/select/types.js";
+import type { Command } from "../../../select/command.js";
+import type { Answer } from "../../../select/outcome.js";
+import type { PutAnswer, Ref, Result } from "../../../select/types.js";
 import { demand } from "./model-error.js";
 import type { ModelResult } from "./records.js";
 import { textOf } from "./world.js";

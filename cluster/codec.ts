@@ -1,0 +1,70 @@
+/**
+ * Encodes and decodes msgpack: records, log entries and messages between nodes.
+ *
+ * A log entry is `version (1 byte) · time stamp (8 bytes, float64, ms) · origin and command`. The node that receives a
+ * command encodes it with an empty stamp. The leader then writes the stamp into the bytes without decoding them.
+ */
+import { Packr, RESERVE_START_SPACE } from "msgpackr";
+import { SlctError } from "../src/errors.js";
+import type { Command } from "../select/command.js";
+import type { Ref } from "../select/types.js";
+
+const formatVersion = 1;
+const headerBytes = 9;
+/**
+ * The largest entry. It must fit into a frame between nodes (cluster/peers/frame-encoder.ts), because an entry that cannot
+ * be sent would block all entries after it.
+ */
+export const entryBytesMax = 20 * 1024 * 1024 - 64 * 1024;
+
+const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: false, int64AsType: "number" });
+
+/** @param reserved free bytes at the front, for the caller */
+export function encode(value: unknown, reserved = 0): Buffer {
+  return packr.pack(value, RESERVE_START_SPACE + reserved);
+}
+
+/** @throws Error if `bytes` are not exactly one msgpack value */
+export function decode(bytes: Uint8Array): unknown {
+  return packr.unpack(bytes);
+}
+
+/** Identifies the request that waits for the outcome. */
+export type Origin = Ref;
+
+/**
+ * The entry for `command`, with an empty stamp.
+ * @throws SlctError `too_large`
+ */
+export function encodeEntry(origin: Origin, command: Command): Buffer {
+  const entry = encode([origin.node, origin.epoch, origin.seq, command], headerBytes);
+  if (entry.length > entryBytesMax)
+    throw new SlctError(
+      "too_large",
+      `The request takes ${entry.length} bytes in the log, of at most ${entryBytesMax}.`,
+    );
+  entry[0] = formatVersion;
+  entry.fill(0, 1, headerBytes);
+  return entry;
+}
+
+/** Writes the time stamp into the entry. */
+export function stampEntry(entry: Uint8Array, nowMs: number): void {
+  new DataView(entry.buffer, entry.byteOffset, entry.byteLength).setFloat64(1, nowMs);
+}
+
+export interface DecodedEntry {
+  readonly nowMs: number;
+  readonly origin: Origin;
+  readonly command: Command;
+}
+
+export function decodeEntry(entry: Uint8Array): DecodedEntry {
+  if (entry[0] !== formatVersion) {
+    const what = `a log entry has format ${entry[0]}: it was written by a newer version of slct`;
+    throw new Error(`${what}. Start that version or a later one, and keep the data directory as it is.`);
+  }
+  const nowMs = new DataView(entry.buffer, entry.byteOffset, entry.byteLength).getFloat64(1);
+  const [node, epoch, seq, command] = packr.unpack(entry.subarray(headerBytes)) as [string, number, number, Command];
+  return { nowMs, origin: { node, epoch, seq }, command };
+}

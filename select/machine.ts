@@ -1,0 +1,207 @@
+/**
+ * The select engine: applies the committed entries, one after the other. Start reading here, then select.ts.
+ *
+ * It is pure and synchronous: its answers depend on the log alone. No command makes it throw, only a broken invariant
+ * does. Each command is one transaction (txn.ts). A refusal drops the transaction, and only log time moves on. Records
+ * are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
+ */
+
+import { unreachable } from "../src/invariant.js";
+import { runAnonymous } from "./anonymous.js";
+import { sealChan } from "./chan.js";
+import { closeChan, dropChan, makeChan } from "./channels.js";
+import { Demands } from "./demand.js";
+import { expireDeadlines } from "./expire.js";
+import { applyGroup } from "./group.js";
+import { failCallback, lockState, unlockState } from "./holder.js";
+import { keys } from "./keys.js";
+import { joinDemand, withdrawRef } from "./park.js";
+import { PendingStates, type PendingRecord } from "./pending.js";
+import { claimStates, holdStates, pollStates } from "./poll.js";
+import { patchState, putState } from "./put.js";
+import { recall, remember, requestKeyOf } from "./request.js";
+import { sealGrant, sealState, serveOwnWait, settleState, byPriority, settleWoken } from "./settle.js";
+import { deleteState, pauseState, resumeState } from "./state.js";
+import { Txn, type Steps } from "./txn.js";
+import { versionOf } from "./version.js";
+import type { Command, CommandOf, Entry } from "./command.js";
+import type { Applied, Outcome } from "./outcome.js";
+import type { Demand, Meta, Ref, State, StateId } from "./types.js";
+import type { View } from "./view.js";
+import { done, refuse, type Handled } from "./outcome.js";
+
+export class Machine {
+  readonly #view: View;
+  #pending = new PendingStates();
+  #demands = new Demands();
+
+  /** If `view` has records already, call {@link load} next. */
+  constructor(view: View) {
+    this.#view = view;
+  }
+
+  /** Without plain requests. */
+  get demandCount(): number {
+    return this.#demands.size;
+  }
+
+  get pendingCount(): number {
+    return this.#pending.size;
+  }
+
+  /** Nodes that make callbacks and claim states for them. */
+  get callers(): readonly string[] {
+    return this.#demands.callers;
+  }
+
+  /** Pending states with a callback, the oldest first. */
+  get pendingCallbacks(): readonly StateId[] {
+    return this.#pending.called;
+  }
+
+  /** Rebuilds the indexes in memory from the `p` and `q` records, in the order of their keys. */
+  load(pending: Iterable<readonly [seq: number, PendingRecord | string]>, demands: Iterable<Demand>): void {
+    this.#pending = new PendingStates();
+    this.#demands = new Demands();
+    for (const [seq, record] of pending) {
+      const { id, taker, priority } = typeof record === "string" ? this.#completed(record) : record;
+      this.#pending.add(taker, id, seq, priority);
+    }
+    for (const demand of demands) this.#demands.add(demand);
+  }
+
+  /** Older versions stored the ID alone. */
+  #completed(id: string): PendingRecord {
+    const state = this.#view.get(keys.state(id)) as State | undefined;
+    return { id, taker: state?.callback ? "callback" : "poll" };
+  }
+
+  /** @throws InvariantError if records contradict each other: the node must stop */
+  apply(entry: Entry): Applied {
+    const steps = this.steps(entry);
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return step.value;
+  }
+
+  /**
+   * As {@link apply}. An entry that asks for much takes several steps. In between the records can be read, and are as
+   * before the entry, but no other entry may be applied.
+   */
+  steps(entry: Entry): Steps<Applied> {
+    const { index, nowMs, command: whole } = entry;
+    if (whole.kind !== "group") return this.#transact(this.#view, entry);
+    return applyGroup(this.#view, whole.commands, (view, command) => this.#transact(view, { index, nowMs, command }));
+  }
+
+  *#transact(view: View, entry: Entry): Steps<Applied> {
+    const { command } = entry;
+    const meta = view.get(keys.meta) as Meta | undefined;
+    if (command.kind === "configure") return this.#configure(view, meta, entry.nowMs, command);
+    if (meta === undefined) return { outcome: refuse("no_leader", "cluster not configured"), effects: [] };
+    const indexes = { pending: this.#pending, demands: this.#demands };
+    const txn = new Txn(view, { meta, entry, indexes, requestKey: requestKeyOf(command) });
+    const outcome = yield* run(txn, command);
+    if (outcome.ok) txn.commit();
+    else view.put(keys.meta, { ...meta, nowMs: txn.nowMs });
+    return { outcome, effects: outcome.ok ? txn.effects : [] };
+  }
+
+  /** The first one starts the cluster and sets its seed. The cluster version never falls. */
+  #configure(view: View, meta: Meta | undefined, nowMs: number, command: CommandOf<"configure">): Applied {
+    const { seed, settings } = command;
+    const counts = { waiting: 0, pending: 0, running: 0, done: 0, paused: 0 };
+    const values = { sent: 0, received: 0, buffered: 0 };
+    const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };
+    const version = Math.max(versionOf(begun), versionOf(command));
+    const agreed = version > 1 ? { ...settings, version } : settings;
+    view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
+    return { outcome: { ok: true, answer: { kind: "done" } }, effects: [] };
+  }
+}
+
+/** Its loops are all here, because a small entry would notice the cost of further generators. */
+function* run(txn: Txn, command: Command): Steps<Outcome> {
+  const join = (demand: number, ref: Ref) => joinDemand(txn, demand, ref);
+  const recalled = recall(txn, { command, join });
+  const handled = recalled ?? dispatch(txn, command);
+  if (!handled.ok) return handled;
+  for (const part of txn.parts) {
+    const refusal = part();
+    if (refusal) return refusal;
+    if (txn.endsStep()) yield;
+  }
+  for (const draft of txn.woken.sort(byPriority)) {
+    settleWoken(txn, draft);
+    if (txn.endsStep()) yield;
+  }
+  if (txn.ownWait) serveOwnWait(txn, txn.ownWait);
+  for (const draft of txn.states.values()) {
+    settleState(txn, draft);
+    if (txn.endsStep()) yield;
+  }
+  const answer = handled.answer();
+  if (!recalled) remember(txn, answer);
+  for (const draft of txn.states.values()) {
+    sealState(txn, draft);
+    if (txn.endsStep()) yield;
+  }
+  for (const chan of txn.chans.values()) {
+    sealChan(txn, chan);
+    if (txn.endsStep()) yield;
+  }
+  for (const [seq, drafts] of txn.grants) sealGrant(txn, seq, drafts);
+  return handled.repeated ? { ok: true, answer, repeated: true } : { ok: true, answer };
+}
+
+function dispatch(txn: Txn, command: Command): Handled {
+  switch (command.kind) {
+    case "put":
+      return putState(txn, command);
+    case "patch":
+      return patchState(txn, command);
+    case "delete":
+      return deleteState(txn, command);
+    case "lock":
+      return lockState(txn, command);
+    case "unlock":
+      return unlockState(txn, command);
+    case "pause":
+      return pauseState(txn, command);
+    case "resume":
+      return resumeState(txn, command);
+    case "make":
+      return makeChan(txn, command);
+    case "close":
+      return closeChan(txn, command);
+    case "drop":
+      return dropChan(txn, command.chan);
+    case "select":
+      return runAnonymous(txn, command);
+    case "demand":
+      return pollStates(txn, command);
+    case "claim":
+      return claimStates(txn, command);
+    case "hold":
+      return holdStates(txn, command);
+    case "withdraw":
+      return withdrawAll(txn, command.refs, command.waited);
+    case "forget":
+      return withdrawAll(txn, txn.demands.refsBefore(command.node, command.epoch));
+    case "expire":
+      return expireDeadlines(txn, command.keys);
+    case "callbackFailed":
+      return failCallback(txn, command);
+    case "configure":
+      return done;
+    case "group":
+      return refuse("bad_request", "a group cannot contain a group");
+    default:
+      return unreachable(command);
+  }
+}
+
+function withdrawAll(txn: Txn, refs: readonly Ref[], waited = false): Handled {
+  for (const ref of refs) txn.parts.push(() => withdrawRef(txn, ref, waited));
+  return done;
+}

@@ -1,0 +1,165 @@
+/**
+ * What the engine gives back for one entry: the answer to the node that proposed it, and effects for everybody else.
+ */
+import type { ErrorCode } from "../src/errors.js";
+import type { Command } from "./command.js";
+import type { Chan, ChanId, Demand, PutAnswer, Raw, Ref, Result, State, StateId, Status } from "./types.js";
+
+/** The answer to a request with a Request-Id, kept for its repetitions. */
+export interface Remembered {
+  /** Absent while a plain request waits. While a `PUT ?wait` waits: the answer of the PUT alone. */
+  readonly answer?: Answer;
+  /** The first request still waits, with this demand. */
+  readonly waiting?: { readonly demand: number };
+}
+
+/** A state as its holder gets it. */
+export interface HandOut {
+  readonly state: State;
+  readonly data?: Raw;
+}
+
+export type Answer =
+  | PutAnswer
+  /** States handed out in this entry; none if a poll found nothing and does not wait. `put`: with a `PUT ?wait`. */
+  | { readonly kind: "handOuts"; readonly handOuts: readonly HandOut[]; readonly put?: PutAnswer }
+  /** The request waits: its answer comes with a later effect. `put`: the answer if its time is up before. */
+  | { readonly kind: "parked"; readonly put?: PutAnswer }
+  | { readonly kind: "result"; readonly result: Result }
+  | { readonly kind: "lease"; readonly token: string; readonly untilMs: number }
+  | { readonly kind: "state"; readonly id: StateId; readonly status: Status; readonly version: number }
+  /** `oldestWaiterMs`: of a channel that got a buffer while somebody waited there. */
+  | { readonly kind: "chan"; readonly chan: Chan; readonly created: boolean; readonly oldestWaiterMs?: number }
+  | { readonly kind: "group"; readonly outcomes: readonly Outcome[] }
+  | { readonly kind: "done" };
+
+type Of<K extends Answer["kind"]> = Extract<Answer, { kind: K }>;
+type Written = PutAnswer | (Of<"handOuts" | "parked"> & { readonly put: PutAnswer });
+
+/** The answer to each kind of command, unless it is refused. */
+interface Answers {
+  put: Written;
+  patch: Written;
+  delete: Of<"done">;
+  /** A heartbeat gets its lease, a lease by ID the state. */
+  lock: Of<"lease"> | (Of<"handOuts"> & { readonly handOuts: readonly [HandOut] });
+  unlock: Of<"state">;
+  pause: Of<"state">;
+  resume: Of<"state">;
+  callbackFailed: Of<"state">;
+  make: Of<"chan">;
+  close: Of<"chan">;
+  drop: Of<"done">;
+  select: Of<"result" | "parked">;
+  /** `done`: a callback dispatcher has used all its slots. */
+  demand: Of<"handOuts" | "parked" | "done">;
+  claim: Of<"handOuts">;
+  group: Of<"group">;
+  hold: Of<"done">;
+  withdraw: Of<"done">;
+  forget: Of<"done">;
+  expire: Of<"done">;
+  configure: Of<"done">;
+}
+
+export type AnswerOf<C extends Command> = Answers[C["kind"]];
+
+/** The keys of `details` are spelled as in the API: they become members of the problem document. */
+export interface Refusal {
+  readonly ok: false;
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly details?: Readonly<Record<string, unknown>>;
+  /** With `already_resolved`: the result. */
+  readonly result?: Result;
+}
+
+export interface Acceptance<A extends Answer = Answer> {
+  readonly ok: true;
+  readonly answer: A;
+  /** This is the answer to an earlier request, which this one repeats. */
+  readonly repeated?: boolean;
+}
+
+export type Outcome<A extends Answer = Answer> = Acceptance<A> | Refusal;
+
+/** What happens to states and channels, as the event feed tells it. */
+export const eventTypes = [
+  "state.created",
+  "state.resolved",
+  "state.handed_out",
+  "state.put_back",
+  "state.changed",
+  "state.released",
+  "state.paused",
+  "state.resumed",
+  "state.deleted",
+  "chan.made",
+  "chan.closed",
+  "chan.deleted",
+] as const;
+export type EventType = (typeof eventTypes)[number];
+
+export type Effect =
+  /** A demand got these states, in this order: the nodes of its holders answer them. */
+  | { readonly kind: "granted"; readonly demand: Demand; readonly handOuts: readonly HandOut[] }
+  /** A plain request that waited got its result. */
+  | { readonly kind: "answered"; readonly holders: readonly Ref[]; readonly result: Result }
+  /** These requests repeated one whose time is up: they answer that nothing came. */
+  | { readonly kind: "withdrawn"; readonly holders: readonly Ref[] }
+  /** `state` sent or received a value: for the node's memory of traffic. */
+  | {
+      readonly kind: "moved";
+      readonly chan: ChanId;
+      readonly side: "send" | "recv";
+      readonly state: StateId;
+      readonly other: StateId | undefined;
+      readonly waitedMs: number;
+    }
+  /** A new deadline: the leader watches it. */
+  | { readonly kind: "armed"; readonly key: string }
+  /** A channel that was closed or got a buffer still has to wake some (`over: false`), or has woken the last ones. */
+  | { readonly kind: "waking"; readonly chan: ChanId; readonly over: boolean }
+  /** A state changed, or was removed if `state` is absent: for the event feed. */
+  | { readonly kind: "state"; readonly type: EventType; readonly id: StateId; readonly state?: State }
+  | { readonly kind: "chan"; readonly type: EventType; readonly id: ChanId };
+
+/**
+ * What a watch waits for: this status, if given, and a higher version, if given; or that the state is gone. `ended`: it is
+ * `done` or `failed`.
+ */
+export interface Until {
+  readonly status?: Status | "ended";
+  readonly after?: number;
+}
+
+/** Whether a watch is over. */
+export function isReached({ status, after }: Until, state: State | undefined): boolean {
+  if (state === undefined) return true;
+  const wanted = status === "ended" ? ["done", "failed"] : [status ?? state.status];
+  return wanted.includes(state.status) && (after === undefined || state.version > after);
+}
+
+export interface Applied {
+  readonly outcome: Outcome;
+  readonly effects: readonly Effect[];
+}
+
+export function refuse(code: ErrorCode, message: string, details?: Refusal["details"]): Refusal {
+  return details === undefined ? { ok: false, code, message } : { ok: false, code, message, details };
+}
+
+/** `answer` is called after all states of the entry have their final status and version. */
+export interface Accepted {
+  readonly ok: true;
+  readonly answer: () => Answer;
+  readonly repeated?: boolean;
+}
+
+export type Handled = Accepted | Refusal;
+
+export function accept(answer: () => Answer): Accepted {
+  return { ok: true, answer };
+}
+
+export const done: Accepted = accept(() => ({ kind: "done" }));

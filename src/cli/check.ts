@@ -1,0 +1,137 @@
+/**
+ * `slct check`: tries what a node needs at its start. It leaves the data directory as it was.
+ */
+import { once } from "node:events";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { dirname, join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { urlHost } from "../../api/addresses.js";
+import type { NodeConfig } from "../../cluster/config.js";
+import { findIdentity } from "../../cluster/disk/identity.js";
+import { skewMsMax } from "../../cluster/health/cluster-clock.js";
+import { spaceOf } from "../../cluster/health/disk-space.js";
+import { parseConfig } from "../config.js";
+import { readCertificate, readPeerKeys, readTokens, type Reader } from "../files.js";
+import { readSettings } from "./init.js";
+import { readText } from "./input.js";
+import type { Columns, Output } from "./output.js";
+import { sizeText } from "./text.js";
+import { hideSecrets } from "../../sdk/client/secrets.js";
+
+type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
+
+/** The node can start in spite of it. */
+class Warning extends Error {}
+
+/** As the alert of deploy/slct.rules.yml. */
+const certificateWarnMs = 21 * 86_400_000;
+const answerMs = 2000;
+const clockSamples = 22;
+const sampleMs = 50;
+const columns: Columns<Finding> = {
+  CHECK: (one) => one.Check,
+  RESULT: (one) => one.Result,
+  DETAIL: (one) => one.Detail,
+};
+
+/** @returns the exit code @throws ConfigError */
+export async function check(out: Output, argv: readonly string[], settings?: string): Promise<number> {
+  const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
+  const { node, api, warnings } = parseConfig({ argv, env: file.variables });
+  const { tokensFile, tls } = api;
+  const { peerKeyFile, members, id } = node;
+  const doubts = [
+    ...file.warnings,
+    ...warnings,
+    ...(node.isOpen ? ["everybody in the network may use the API: set --tokens-file"] : []),
+  ];
+  const checks: Record<string, () => string | Promise<string>> = {
+    settings: () => {
+      if (doubts.length > 0) throw new Warning(doubts.join("; "));
+      return `node ${id} of cluster ${node.clusterId}`;
+    },
+    ...(tokensFile && { tokens: () => `${checked(readTokens, [tokensFile]).length} in ${tokensFile}` }),
+    ...(peerKeyFile && { "peer keys": () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}` }),
+    ...(tls && { certificate: () => checkCertificate(tls) }),
+    disk: () => checkDisk(node),
+    "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
+  };
+  for (const member of members) {
+    if (member.id === id) checks["peer port"] = () => checkPort(node.peerListen ?? member.peer);
+    else checks[`clock of ${member.id}`] = () => checkClock(member.api);
+  }
+  const running = Object.entries(checks).map(async ([Check, run]): Promise<Finding> => {
+    try {
+      return { Check, Result: "ok", Detail: await run() };
+    } catch (error) {
+      return {
+        Check,
+        Result: error instanceof Warning ? "warning" : "failed",
+        Detail: hideSecrets((error as Error).message),
+      };
+    }
+  });
+  const findings = await Promise.all(running);
+  await out.write(out.list(findings, columns, ({ Check }) => Check));
+  return findings.some(({ Result }) => Result === "failed") ? 1 : 0;
+}
+
+/** Refuses also what a node only raises an alarm for. */
+function checked<T>(reader: Reader<T>, files: readonly string[]): T {
+  const { value, problems } = reader(
+    files.map((file) => readText(file)),
+    Date.now(),
+  );
+  if (problems.length > 0) throw new Error(problems.join("; "));
+  return value;
+}
+
+function checkCertificate(files: readonly string[]): string {
+  const { endMs } = checked(readCertificate, files);
+  const text = `valid until ${new Date(endMs).toISOString()}`;
+  if (endMs - Date.now() < certificateWarnMs) throw new Warning(`only ${text}`);
+  return text;
+}
+
+async function checkDisk({ dataDir, clusterId, id, diskFreeMin }: NodeConfig): Promise<string> {
+  findIdentity(dataDir, clusterId, id);
+  let dir = resolve(dataDir);
+  while (!existsSync(dir)) dir = dirname(dir);
+  const probe = join(dir, `.slct-check-${process.pid}`);
+  const beganMs = performance.now();
+  try {
+    writeFileSync(probe, new Uint8Array(4096), { flag: "wx", flush: true });
+  } finally {
+    rmSync(probe, { force: true });
+  }
+  const syncMs = performance.now() - beganMs;
+  const { freeBytes, sizeBytes } = await spaceOf(dir);
+  const free = `${sizeText(freeBytes)} free in ${dir}`;
+  if (freeBytes < Math.min(diskFreeMin, sizeBytes / 10)) throw new Error(`${free}, less than --disk-free-min`);
+  return `${free}, a synced write took ${syncMs.toFixed(1)} ms`;
+}
+
+/** The port stays open until the command ends, so that two equal ports in the settings collide. */
+async function checkPort(address: string): Promise<string> {
+  const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
+  const server = createServer((socket) => socket.destroy()).unref();
+  await once(server.listen(Number(port), host), "listening");
+  return `${address} is free`;
+}
+
+/** The `Date` of an answer needs no token, but has whole seconds. Each sample narrows the range of the difference. */
+async function checkClock(api: string): Promise<string> {
+  let [lowMs, highMs] = [-Infinity, Infinity];
+  for (let n = 0; n < clockSamples; n++) {
+    const askedMs = Date.now();
+    const answer = await fetch(`${api}/healthz`, { signal: AbortSignal.timeout(answerMs) }).catch(() => undefined);
+    const dateMs = Date.parse(answer?.headers.get("date") ?? "");
+    if (Number.isNaN(dateMs)) throw new Warning(`not compared: ${api} does not answer`);
+    [lowMs, highMs] = [Math.max(lowMs, dateMs - Date.now()), Math.min(highMs, dateMs + 1000 - askedMs)];
+    await pause(sampleMs);
+  }
+  const skewMs = Math.max(lowMs, -highMs);
+  if (skewMs > skewMsMax) throw new Error(`differs by ${skewMs} ms or more: check the time service of both machines`);
+  return `within ${Math.max(Math.abs(lowMs), Math.abs(highMs))} ms of this one`;
+}

@@ -1,0 +1,119 @@
+/**
+ * `slct status`, `wait`, `member`, `lead`, `backup` and `bench`: commands for a cluster that runs.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import type { Command } from "@commander-js/extra-typings";
+import { createClient, durationMs, SlctError } from "../../../sdk/client.js";
+import { machineOf, time, whole } from "../arguments.js";
+import { bench } from "../bench.js";
+import { isPassing, Unfinished } from "../errors.js";
+import { confirm } from "../input.js";
+import { act, outputOf, show, type Shell } from "../shell.js";
+import { problemsOf, statusText } from "../status.js";
+
+/** The time for a change of the members or the leader. It may have to wait for an election. */
+const changeMs = 15_000;
+const pollMs = 200;
+const probeMs = 3000;
+
+export function addCluster(program: Command): void {
+  program
+    .command("status")
+    .description("show the members. The exit code is 1 if something is wrong")
+    .option("-w, --watch", "show changes")
+    .action(act(status));
+  program
+    .command("wait")
+    .description("wait until the node at each endpoint serves requests")
+    .option("--healthy", "and until `slct status` finds nothing wrong")
+    .option("--timeout <time>", "give up after this time", time, "60s")
+    .action(act(wait));
+  addMembers(program.command("member").description("add, remove and move nodes"));
+  program
+    .command("lead <id>")
+    .description("make this node the leader")
+    .action(
+      act(async ({ client, out, signal }, id) =>
+        out.done(await client.transferLeadership(id, { signal, timeoutMs: changeMs }), id, `${id} is the leader`),
+      ),
+    );
+  program
+    .command("backup <file>")
+    .description("save all records. The file appears only when it is complete and checked")
+    .option("--stale", "take what one node has, also without a leader")
+    .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
+    .action(async (file, { stale, dataDir }, command) => {
+      const { backUp, backUpDirectory } = await import("../backups.js");
+      if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
+      return act<[unknown]>((shell) => backUp(shell, file, stale))(command);
+    });
+  program
+    .command("bench")
+    .description("measure how fast the cluster passes values from senders to receivers")
+    .option("--duration <time>", "how long", time, "10s")
+    .option("--pairs <n>", "pairs of a sender and a receiver", whole(1, 1000), 32)
+    .option("--bytes <n>", "size of a value", whole(1, 1_000_000), 100)
+    .action(act(bench));
+}
+
+function addMembers(member: Command): void {
+  const change = async ({ client, endpoints, out, signal }: Shell, words: string[], done: "added" | "moved") => {
+    const { id, peer: Peer, api: API } = machineOf(words.join("="), new URL(endpoints[0] ?? "").protocol);
+    const options = { signal, timeoutMs: changeMs };
+    const answer = await (done === "added"
+      ? client.addMember({ ID: id, Peer, API }, options)
+      : client.moveMember(id, { Peer, API }, options));
+    await out.done(answer, id, `${id} is ${done}: ${Peer}, ${API}. Next: slct wait --healthy`);
+  };
+  member
+    .command("add <machine...>")
+    .description("add a node that starts with --join: ID=HOST, or ID=HOST:PORT=URL")
+    .action(act((shell, words) => change(shell, words, "added")));
+  member
+    .command("move <machine...>")
+    .description("change the addresses of a node: ID=HOST, or ID=HOST:PORT=URL")
+    .action(act((shell, words) => change(shell, words, "moved")));
+  member
+    .command("rm <id>")
+    .description("remove a node. Its ID cannot be used again")
+    .option("-y, --yes", "do not ask")
+    .action(
+      act(async ({ client, out, signal }, id, { yes }) => {
+        if (!yes && !(await confirm(`Remove ${id} permanently?`, signal))) return 1;
+        return out.done(await client.removeMember(id, { signal, timeoutMs: changeMs }), id, `${id} is removed`);
+      }),
+    );
+}
+
+async function status(shell: Shell, { watch }: { readonly watch?: true }): Promise<number> {
+  let problems = 0;
+  await show(shell, watch, async () => {
+    const cluster = await shell.client.cluster({ signal: shell.signal });
+    problems = problemsOf(cluster).length;
+    return statusText(cluster, shell.out);
+  });
+  return problems === 0 ? 0 : 1;
+}
+
+async function wait(shell: Shell, { healthy, timeout }: { readonly healthy?: true; readonly timeout: string }) {
+  const endMs = performance.now() + durationMs(timeout);
+  const probe = { signal: shell.signal, timeoutMs: probeMs, retry: false };
+  const until = async (what: string, ask: () => Promise<void>) => {
+    for (;;) {
+      try {
+        return await ask();
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        if (performance.now() >= endMs) throw new Unfinished(error, `Waited ${timeout} for ${what}. See: slct status`);
+      }
+      await pause(pollMs, undefined, probe);
+    }
+  };
+  for (const endpoint of shell.endpoints)
+    await until(endpoint, () => createClient({ endpoints: endpoint }).health({ ...probe, ready: true }));
+  if (!healthy) return;
+  await until("a healthy cluster", async () => {
+    const problems = problemsOf(await shell.client.cluster(probe));
+    if (problems.length > 0) throw new SlctError("not_ready", problems.join("; "));
+  });
+}

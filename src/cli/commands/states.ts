@@ -1,0 +1,157 @@
+/**
+ * `slct state` and `slct chan`: look at states and channels, and repair them.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import type { ChannelOut, StateOut } from "../../../sdk/client.js";
+import type { CountsOut } from "../../../api/answers.js";
+import { channelPath } from "../../../sdk/client/channels.js";
+import { readJournal } from "../../../sdk/client/journal.js";
+import { statePath } from "../../../sdk/client/states.js";
+import { instant, whole } from "../arguments.js";
+import { since, stateText, waitText } from "../describe.js";
+import { editState } from "../edit.js";
+import { importStates } from "../import.js";
+import { confirm, inputLines } from "../input.js";
+import { valueOf, writeJson } from "../json.js";
+import { each, list } from "../many.js";
+import { act, show, type Request, type Shell } from "../shell.js";
+
+const idsHelp = "IDs, or - for those in the input";
+
+export function addStates(program: Command): void {
+  const state = program.command("state").description("look at states, and repair them");
+  addList(state);
+  state
+    .command("get <id>")
+    .description("show one. With -o json all of it, with its journal")
+    .option("-w, --watch", "show changes")
+    .action(act((shell, id, { watch }) => show(shell, watch, () => readState(shell, id))));
+  state
+    .command("put <id> [json]")
+    .description("create or put back a state. Without JSON, reads it from the input")
+    .action(
+      act(async (shell, id, json) => {
+        const lines: string[] = [];
+        if (json === undefined) for await (const line of inputLines(shell.signal)) lines.push(line);
+        await shell.out.json(await shell.call("PUT", statePath(id), { body: valueOf(json ?? lines.join("\n")) }));
+      }),
+    );
+  state.command("import").description("create a state for each JSON line of the input").action(act(importStates));
+  state.command("edit <id>").description("change it in $EDITOR").action(act(editState));
+  state
+    .command("pause <ids...>")
+    .description(`nobody can take them until they are resumed. ${idsHelp}`)
+    .option("--reason <text>", "shown with the state")
+    .action(act((shell, ids, { reason }) => each(shell, ids, (id) => shell.client.pauseState(id, reason))));
+  state
+    .command("resume <ids...>")
+    .description(`let paused ones go on. ${idsHelp}`)
+    .action(act((shell, ids) => each(shell, ids, (id) => shell.client.resumeState(id))));
+  addRemoval(state, statePath, { force: true });
+}
+
+function addList(state: Command): void {
+  state
+    .command("ls")
+    .description("list or count them")
+    .option("--prefix <text>", "only IDs that begin like this")
+    .option("--type <name>", "only processes of this name")
+    .option("--status <status>", "only waiting, pending, running, done, failed or paused ones")
+    .option("-l, --label <name=value...>", "only those with all of these labels")
+    .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
+    .option("--before <time>", "only those last changed before then", instant)
+    .option("--chan <name>", "only those that wait at this channel")
+    .option("--order <order>", "id, or by the last change: oldest, newest")
+    .option("--counts", "show how many there are of each status")
+    .option("--limit <n>", "at most so many", whole(1))
+    .option("-w, --watch", "show changes")
+    .action(
+      act((shell, options) => {
+        const { prefix, type, status, label, before, chan, order } = options;
+        const query = { prefix, type, status, label, since: options.since, before, chan, order };
+        if (options.counts) return show(shell, options.watch, () => readCounts(shell, query));
+        const columns = {
+          ID: ({ ID }: StateOut) => ID,
+          STATUS: ({ Status }: StateOut) => Status,
+          FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
+          "WAITS FOR": waitText,
+        };
+        return list(shell, options, { path: "/state", query, columns, nameOf: columns.ID });
+      }),
+    );
+}
+
+async function readCounts({ requester, signal, out }: Shell, filter: Request["query"] = {}): Promise<string> {
+  const query = { ...filter, counts: true, data: false, limit: 1 };
+  const { Counts, Complete, Minutes } = await requester.call<CountsOut>("GET", "/state", { signal }, { query });
+  if (out.format === "json") return `${writeJson({ Counts, Complete, Minutes })}\n`;
+  const rows = Object.entries(Counts).filter(([status]) => status === (filter["status"] ?? status));
+  const COUNT = ([, count]: [string, number]) => `${count}${Complete ? "" : " or more"}`;
+  return out.list(rows, { STATUS: ([status]) => status, COUNT }, COUNT);
+}
+
+export function addChannels(program: Command): void {
+  const chan = program.command("chan").description("look at channels, make and delete them");
+  chan
+    .command("ls")
+    .description("list them, in the order of their names")
+    .option("--prefix <text>", "only names that begin like this")
+    .option("--before <time>", "only those that were closed before this time", instant)
+    .option("--limit <n>", "at most so many", whole(1))
+    .option("-w, --watch", "show changes")
+    .action(
+      act((shell, { prefix, before, ...options }) => {
+        const columns = {
+          CHAN: ({ Chan }: ChannelOut) => Chan,
+          VALUES: ({ Values, Buffer }: ChannelOut) => `${Values}/${Buffer}`,
+          SENDERS: ({ Senders }: ChannelOut) => `${Senders}`,
+          RECEIVERS: ({ Receivers }: ChannelOut) => `${Receivers}`,
+          "OLDEST WAITER": ({ OldestWaiter }: ChannelOut) => (OldestWaiter === null ? "" : since(OldestWaiter)),
+          CLOSED: ({ Closed }: ChannelOut) => (Closed ? "closed" : ""),
+        };
+        return list(shell, options, { path: "/channel", query: { prefix, before }, columns, nameOf: columns.CHAN });
+      }),
+    );
+  chan
+    .command("get <chan>")
+    .description("show one as JSON")
+    .option("-w, --watch", "show changes")
+    .action(act((shell, name, { watch }) => show(shell, watch, () => readChannel(shell, name))));
+  chan
+    .command("traffic <chan>")
+    .description("show who has sent and received so far, as JSON")
+    .action(act(async ({ client, out }, name) => out.json(await client.getTraffic(name))));
+  chan
+    .command("make <chan>")
+    .description("make a channel with a buffer")
+    .argument("[buffer]", "how many values it holds", whole(0), 0)
+    .action(act(async ({ client, out }, name, buffer) => out.json(await client.makeChannel(name, buffer))));
+  addRemoval(chan, channelPath);
+}
+
+/** `rm`, which asks first if somebody sits at the terminal. */
+function addRemoval(group: Command, pathOf: (name: string) => string, query: Request["query"] = {}): void {
+  group
+    .command("rm <names...>")
+    .description("delete them; - stands for the names in the input")
+    .option("-y, --yes", "do not ask")
+    .action(
+      act(async (shell, names, { yes }) => {
+        if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
+        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query }));
+      }),
+    );
+}
+
+async function readChannel({ call, out }: Shell, name: string): Promise<string> {
+  const channel = await call("GET", channelPath(name));
+  return `${out.format === "name" ? out.plain(name) : writeJson(channel)}\n`;
+}
+
+async function readState(shell: Shell, id: string): Promise<string> {
+  const state = (await shell.call("GET", statePath(id))) as unknown as StateOut;
+  if (shell.out.format === "name") return `${shell.out.plain(id)}\n`;
+  if (shell.out.format === "table") return stateText(state);
+  const Journal = state.JournalLength ? await readJournal(shell.requester, state, shell) : undefined;
+  return `${writeJson({ ...state, Journal })}\n`;
+}

@@ -1,0 +1,173 @@
+/**
+ * `slct select`, `send`, `recv` and `close`: channels for shells.
+ *
+ * Each value has a `Request-Id` of its own, which all its requests repeat. So it is sent or received once, also when a node
+ * dies meanwhile, or when the user repeats the command with the same `--request-id`.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import type { CaseBody } from "../../../api/requests.js";
+import { isSlctError, SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
+import { channelPath } from "../../../sdk/client/channels.js";
+import { inLegs, randomHex } from "../../../sdk/client/request.js";
+import { key, time } from "../arguments.js";
+import { readCase } from "../cases.js";
+import { noteOf, Unfinished, UsageError } from "../errors.js";
+import { inputLines } from "../input.js";
+import { valueOf, writeJson } from "../json.js";
+import { repeatable, type OnEffect } from "../repeatable.js";
+import { act, type Shell } from "../shell.js";
+
+interface Options {
+  readonly wait?: string;
+  readonly text?: true;
+  readonly requestId?: string;
+}
+
+const casesMax = 64;
+const waitHelp = "give up after this time, such as 10s (default: never)";
+const idHelp = "repeat the command with the same ID, and it takes effect once";
+
+export function addValues(program: Command): void {
+  program
+    .command("select")
+    .argument("<cases...>", "'recv CHAN', 'send CHAN VALUE', 'after DURATION', 'at TIME' or 'default'")
+    .description("wait for one of the cases. The exit code is its number, from 0")
+    .option("--text", "values are text, not JSON")
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
+    .action(
+      act(async (shell, cases, options) => {
+        if (cases.length > casesMax) throw new UsageError(`a select has at most ${casesMax} cases here`);
+        const read = cases.map((one) => readCase(one, options.text));
+        const body = (elapsedMs: number) => ({ Cases: read.map((one) => one(elapsedMs)) });
+        return withId(options, async (id, onEffect) => {
+          const result = await run(shell, options, { id, onEffect, path: "/select", body });
+          await shell.out.json(result);
+          return result.Case;
+        });
+      }),
+    );
+
+  program
+    .command("send <chan> [value]")
+    .description("send a value, or each line of the input")
+    .option("--text", "values are text, not JSON")
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
+    .action(
+      act(async (shell, chan, value, options) => {
+        // Only a pipe may have empty lines. An empty argument usually comes from a variable that is not set.
+        if (value !== undefined) valueOf(value, options.text);
+        const lines = value === undefined ? inputLines(shell.signal) : [value];
+        await withId(options, (id, onEffect) => send(shell, { ...options, chan, id, onEffect, lines }));
+      }),
+    );
+
+  program
+    .command("recv <chan>")
+    .description("receive a value. The exit code is 1 if the channel is closed")
+    .option("-f, --follow", "print a line for each value, until the channel is closed")
+    .option("--text", "print text without quotes")
+    .option("--wait <time>", waitHelp, time)
+    .option("--request-id <id>", idHelp, key)
+    .action(
+      act((shell, chan, options) =>
+        withId(options, (id, onEffect) => receive(shell, { ...options, chan, id, onEffect })),
+      ),
+    );
+
+  program
+    .command("close <chan> [value]")
+    .description("close a channel. Receivers get the value, now and later")
+    .option("--text", "the value is text, not JSON")
+    .option("--request-id <id>", idHelp, key)
+    .action(
+      act(async (shell, chan, value, options) => {
+        const body = value === undefined ? {} : { Value: valueOf(value, options.text) };
+        const path = `${channelPath(chan)}/close`;
+        await withId(options, (requestId, onUnknown) => shell.call("POST", path, { body, requestId, onUnknown }));
+      }),
+    );
+}
+
+/** Runs a command under the ID that the user gave, or a new one. */
+function withId<T>({ requestId = randomHex(8) }: Options, run: (id: string, onEffect: OnEffect) => Promise<T>) {
+  return repeatable(`--request-id ${requestId}`, (onEffect) => run(requestId, onEffect));
+}
+
+interface One {
+  readonly id: string;
+  readonly onEffect: OnEffect;
+  readonly path: string;
+  readonly body?: (elapsedMs: number) => { readonly Cases: readonly CaseBody[] } | { readonly Data: Json };
+}
+
+/** Waits for one result. @throws SlctError `not_ready` when the time of `--wait` is over */
+async function run({ requester, call, patient }: Shell, { wait }: Options, one: One) {
+  const { id: requestId, onEffect, path, body } = one;
+  const options = { requestId, onUnknown: onEffect, ...(await patient()) };
+  const waited = await inLegs(requester, wait ?? Infinity, async (leg) => {
+    const content = { waitMs: leg.waitMs, ...(body && { body: body(leg.elapsedMs) }) };
+    try {
+      return (await call("POST", path, { ...options, ...content })) as unknown as ResultOut;
+    } catch (error) {
+      if (isSlctError(error, "not_ready")) return undefined;
+      throw error;
+    }
+  });
+  if (waited === undefined) throw new SlctError("not_ready", `nothing happened within ${wait}`, { status: 409 });
+  // A closed channel has neither taken nor given a value.
+  if (waited.Ok !== false) onEffect();
+  return waited;
+}
+
+type Channel = Options & Pick<One, "id" | "onEffect"> & { readonly chan: string };
+
+async function send(
+  shell: Shell,
+  { chan, id, onEffect, lines, ...options }: Channel & { lines: Iterable<string> | AsyncIterable<string> },
+) {
+  let line = 0;
+  for await (const text of lines) {
+    line += 1;
+    if (text.trim() === "" && !options.text) continue;
+    const Data = lineValue(text, { ...options, line, id });
+    const one = { id: `${id}/${line}`, onEffect, path: `${channelPath(chan)}/send`, body: () => ({ Data }) };
+    const { Ok } = await run(shell, options, one);
+    if (!Ok) throw new SlctError("closed", `channel ${chan} is closed`, { status: 409 });
+  }
+}
+
+function lineValue(text: string, { line, id, text: plain }: Options & { readonly line: number; readonly id: string }) {
+  try {
+    return valueOf(text, plain);
+  } catch (error) {
+    if (line === 1) throw error;
+    const next = `Each line is a value. Correct it, and go on with --request-id ${id}`;
+    throw new Unfinished(new UsageError(`line ${line} is ${(error as Error).message}`), next);
+  }
+}
+
+async function receive(
+  shell: Shell,
+  { chan, id, onEffect, follow, ...options }: Channel & { follow?: true },
+): Promise<number> {
+  for (let line = 1; ; line++) {
+    const { Ok, Data } = await run(shell, options, {
+      id: `${id}/${line}`,
+      onEffect,
+      path: `${channelPath(chan)}/recv`,
+    });
+    const json = writeJson(Data);
+    if (!Ok) {
+      process.stderr.write(noteOf(`channel ${chan} is closed${Data === null ? "" : `: ${json}`}`));
+      return follow ? 0 : 1;
+    }
+    try {
+      await shell.out.write(`${options.text && typeof Data === "string" ? shell.out.plain(Data) : json}\n`);
+    } catch {
+      throw new Error(`nobody has read the last value: ${json}`);
+    }
+    if (!follow) return 0;
+  }
+}

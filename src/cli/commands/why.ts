@@ -1,0 +1,74 @@
+/**
+ * `slct why`, `history`, `findings` and `timers`: what waits, for whom, and what helps.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import { pages, type Page } from "../../../sdk/client/request.js";
+import { statePath } from "../../../sdk/client/states.js";
+import type * as out from "../../../select/inspect/answers.js";
+import { seconds, whole } from "../arguments.js";
+import { since } from "../describe.js";
+import type { Columns } from "../output.js";
+import { act, show, type Shell } from "../shell.js";
+import { incomplete, partyText, timeText, whyText } from "./why-text.js";
+
+export function addWhy(program: Command): void {
+  const add = <Usage extends string>(usage: Usage, text: string) =>
+    program.command(usage).description(text).option("-w, --watch", "show changes");
+  const addList = (name: "findings" | "timers", text: string) =>
+    add(name, text)
+      .option("--prefix <text>", "only such names")
+      .option("--limit <n>", "at most so many", whole(1), 100);
+  add("why <id>", "tell what a process waits for, who could send it, and what helps").action(
+    act((shell, id, { watch }) => show(shell, watch, () => readWhy(shell, id))),
+  );
+  add("history <id>", "list the last 100 changes of a process, the newest first").action(
+    act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes, ({ Kind }) => Kind)),
+  );
+  addList("findings", "list circles, waits without a partner, full buffers and failed processes")
+    .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
+    .action(act((shell, given) => table(shell, "/findings", given, findings, (one) => one.Members[0] ?? one.Chan)));
+  addList("timers", "list the next timers").action(
+    act((shell, options) => table(shell, "/timers", options, timers, ({ ID }) => ID)),
+  );
+}
+
+async function readWhy(shell: Shell, id: string): Promise<string> {
+  const why = await shell.requester.call<out.WhyOut>("GET", `${statePath(id)}/why`, shell);
+  return shell.out.format === "table" ? whyText(why) : shell.out.list([why], {}, () => id);
+}
+
+type Listed = { readonly Cursor: string | null; readonly Complete?: boolean };
+type Options = { readonly watch?: true; readonly limit?: number };
+
+function table<T>(shell: Shell, path: string, given: Options, columns: Columns<T>, nameOf: (row: T) => unknown) {
+  const { watch, limit = 100, ...query } = given;
+  const ask = ({ cursor }: Page) =>
+    shell.requester.call<Listed>("GET", path, shell, { query: { ...query, limit, cursor } });
+  return show(shell, watch, async () => {
+    const rows: T[] = [];
+    let note = "";
+    for await (const page of pages(ask, {})) {
+      const isEnough = rows.push(...(Object.values<unknown>(page).find(Array.isArray) as T[])) >= limit;
+      if (page.Complete === false || rows.length > limit || (isEnough && page.Cursor)) note = `${incomplete}\n`;
+      if (isEnough) break;
+    }
+    const text = shell.out.list(rows.slice(0, limit), columns, (row) => String(nameOf(row)));
+    if (shell.out.format === "table") return (text || "None.\n") + note;
+    process.stderr.write(note);
+    return text;
+  });
+}
+
+const changes: Columns<out.ChangeOut> = {
+  AT: ({ At }) => timeText(At),
+  CHANGE: ({ Kind }) => Kind.replace("_", " "),
+  CHAN: ({ Chan = "" }) => Chan,
+  WITH: ({ Other, Worker, Reason }) => (Other ? partyText(Other) : (Worker ?? Reason ?? "")),
+};
+const findings: Columns<out.FindingOut> = {
+  FINDING: ({ Kind }) => Kind,
+  FOR: ({ Since }) => since(Since),
+  PROCESSES: ({ Members }) => Members.join(", "),
+  ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error ?? Links.map((one) => one.Chan).join(", "),
+};
+const timers: Columns<out.TimerOut> = { AT: ({ At }) => timeText(At), ID: ({ ID }) => ID, KIND: ({ Kind }) => Kind };

@@ -1,0 +1,67 @@
+/**
+ * States for people: what they wait for as Go would write it, what they got, and what went wrong.
+ */
+import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
+import { writeJson } from "./json.js";
+import { ageText, visible } from "./text.js";
+
+const lengthMax = 80;
+
+export function short(value: unknown): string {
+  const text = writeJson(value);
+  return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
+}
+
+export function since(ms: number): string {
+  return ageText(Date.now() - ms);
+}
+
+/** `<-paid-17`, `audit <- {"a":1}`, `<-at(2027-01-01T00:00:00.000Z)` or `default`. */
+export function caseText({ Op, Chan, Data, At }: CaseOut): string {
+  if (Op === 1) return `<-${Chan ?? "nil"}`;
+  if (Op === 2) return `${Chan ?? "nil"} <- ${short(Data)}`;
+  return Op === 3 ? `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})` : "default";
+}
+
+const clauseOf = (one: CaseOut) => (one.Op === 4 ? "default" : `case ${caseText(one)}`);
+
+export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
+  if (Op > 2) return Op === 3 ? "its time came" : "no other case was ready";
+  if (Op === 2) return Ok ? `${Chan} has the value` : `${Chan} is closed`;
+  return `${Ok ? "got" : "closed with"} ${short(Data)}`;
+}
+
+/** Why nobody works on the state, if there is a reason. */
+export function troubleOf({ Status, PausedReason, LastError }: StateOut): string {
+  const reason = Status === "paused" ? (PausedReason ?? "") : "";
+  return [reason, LastError ?? ""].filter(Boolean).join(": ");
+}
+
+/** One line for lists: the cases of all open selects, or the trouble. */
+export function waitText(state: StateOut): string {
+  const open = state.Selects.filter(({ Result }) => Result === undefined).flatMap(({ Cases }) => Cases);
+  return troubleOf(state) || open.map(caseText).join(" | ");
+}
+
+export function stateText(state: StateOut): string {
+  const { ID, Status, Version, UpdatedAt, Callback, Vars, Data, JournalLength, PausedReason, LastError } = state;
+  const selects = state.Selects.flatMap(({ ID: name, Cases, Result }) => [
+    `select {  // ${name}`,
+    ...Cases.map((one, at) => `${clauseOf(one)}:${Result?.Case === at ? `  // ${resultText(Result)}` : ""}`),
+    "}",
+  ]);
+  const fields = {
+    reason: PausedReason,
+    error: LastError,
+    callback: Callback?.URI,
+    journal: JournalLength && `${JournalLength} entries`,
+  };
+  const lines = [
+    `${ID}: ${Status} for ${since(UpdatedAt)}, version ${Version}`,
+    ...selects,
+    ...Object.entries(fields).flatMap(([name, text]) => (text ? [`${name}: ${text}`] : [])),
+    ...(Vars === undefined ? [] : [`vars: ${writeJson(Vars)}`]),
+    `data: ${short(Data)}`,
+  ];
+  return lines.map((line) => `${visible(line)}\n`).join("");
+}

@@ -1,0 +1,126 @@
+/**
+ * Exit codes and the text of errors. The first 64 codes belong to commands: the case of a select, or 1 for "no".
+ *
+ * The codes are those of sysexits.h, which other tools and systemd know.
+ */
+import { Failure, isSlctError, type SlctErrorCode } from "../../sdk/client.js";
+import { hideSecrets } from "../../sdk/client/secrets.js";
+import { visible } from "./text.js";
+
+export const exits = {
+  /** The command line or the input is wrong. */
+  usage: 64,
+  /** The service refuses the content, or a backup is damaged. */
+  data: 65,
+  notFound: 66,
+  /** No node can be reached. */
+  unreachable: 69,
+  /** Anything else. */
+  failed: 70,
+  /** It exists already, is locked, closed or has changed. */
+  conflict: 73,
+  /** Not now: nobody was ready in time, or the cluster is overloaded. Try again. */
+  later: 75,
+  /** The token is missing or has no right. */
+  denied: 77,
+  /** The settings of a node are wrong. */
+  config: 78,
+  /** After SIGINT, as shells report it. */
+  interrupted: 130,
+  /** The reader of the output has ended, as shells report SIGPIPE. */
+  brokenPipe: 141,
+} as const;
+
+/** The command line or a file of the user is wrong. `next` is the command that helps. */
+export class UsageError extends Error {
+  readonly next: string | undefined;
+
+  constructor(message: string, next?: string) {
+    super(message);
+    this.next = next;
+  }
+}
+
+/** The command broke off, and can be repeated so that it goes on where it was. */
+export class Unfinished extends Error {
+  readonly next: string;
+
+  constructor(cause: unknown, next: string) {
+    super(textOf(cause), { cause });
+    this.next = next;
+  }
+}
+
+const textOf = (error: unknown) => (error instanceof Error ? error.message : String(error));
+
+const byStatus: Readonly<Record<number, number>> = {
+  401: exits.denied,
+  403: exits.denied,
+  404: exits.notFound,
+  409: exits.conflict,
+  410: exits.notFound,
+  412: exits.conflict,
+  429: exits.later,
+  502: exits.later,
+  503: exits.later,
+  504: exits.later,
+};
+
+const byCode: Readonly<Partial<Record<SlctErrorCode, number>>> = {
+  unreachable: exits.unreachable,
+  timeout: exits.later,
+  not_ready: exits.later,
+  bad_answer: exits.unreachable,
+};
+
+/** Errors of a node's code. Importing their classes would slow down the start of every command. */
+const byName: Readonly<Record<string, number>> = { ConfigError: exits.config, ArchiveError: exits.data };
+
+/** Whether the same request may succeed later. */
+export function isPassing(error: unknown): boolean {
+  const code = exitCodeOf(error);
+  return code === exits.unreachable || code === exits.later;
+}
+
+export function exitCodeOf(error: unknown): number {
+  if (error instanceof Unfinished) return exitCodeOf(error.cause);
+  if (error instanceof UsageError) return exits.usage;
+  if (error instanceof Failure) return 1;
+  if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
+  if (!isSlctError(error)) return byName[(error as Error).name] ?? exits.failed;
+  const { code, status = 0 } = error;
+  return byCode[code] ?? byStatus[status] ?? (status >= 400 && status < 500 ? exits.data : exits.failed);
+}
+
+/** What went wrong, and what to type next. */
+export function messageOf(error: unknown): string {
+  // Settings and logs have several lines. Text of other users must not look like a line of advice.
+  const cause = error instanceof Unfinished ? error.cause : error;
+  const isRemote = isSlctError(cause) || cause instanceof Failure;
+  const lines = isRemote ? [textOf(error)] : textOf(error).split(/\n */);
+  return noteOf(...lines, ...adviceOf(error));
+}
+
+/** Lines for the standard error. They show no secret, also if the user has put one in the wrong place. */
+export function noteOf(...lines: readonly string[]): string {
+  return `slct: ${lines.map(hideSecrets).map(visible).join("\n  ")}\n`;
+}
+
+/** `fetch` wraps the error that tells a closed port from a wrong name or certificate. */
+function reasonOf({ cause }: Error): string[] {
+  const reason = cause instanceof Error && cause.cause instanceof Error && cause.cause.message.trim();
+  return reason ? [`The reason: ${reason}`] : [];
+}
+
+function adviceOf(error: unknown): readonly string[] {
+  if (error instanceof Unfinished) return [...adviceOf(error.cause), error.next];
+  if (error instanceof UsageError) return error.next === undefined ? [] : [error.next];
+  if (!isSlctError(error)) return [];
+  const { code, status } = error;
+  if (code === "unreachable" || code === "bad_answer")
+    return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev", ...reasonOf(error)];
+  if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
+  if (status === 403) return ["Make a token with this right: slct token new --help"];
+  if (status === 404) return ["See what exists: slct state ls, slct chan ls, or slct status"];
+  return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : [];
+}

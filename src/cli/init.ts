@@ -1,0 +1,112 @@
+/**
+ * `slct init`: a folder for each machine, with its variables (`slct.env`) and the secrets that all nodes share.
+ */
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { isIP } from "node:net";
+import { dirname, join } from "node:path";
+import type { Address } from "../../raft/types.js";
+import { parseConfig } from "../config.js";
+import { parseSettings, type Settings } from "../settings-file.js";
+import { machineOf } from "./arguments.js";
+import { UsageError } from "./errors.js";
+import { readText } from "./input.js";
+import { newToken } from "./token.js";
+
+type Variables = Record<string, string | undefined>;
+type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
+
+/** @throws UsageError */
+export function readSettings(file: string): Settings {
+  // It says why a file cannot be read, but drops a byte order mark.
+  readText(file);
+  try {
+    return parseSettings(readFileSync(file, "utf8"));
+  } catch (error) {
+    throw new UsageError(`${file}: ${(error as Error).message}`);
+  }
+}
+
+/** @returns what the user has to do next */
+export function init(hosts: readonly string[], { out, clusterId, join: other }: Options): string {
+  if (other !== undefined && (hosts.length > 1 || !hosts[0]?.includes("=")))
+    throw new UsageError("--join takes one machine with a new ID", "For example: slct init n4=10.0.0.4 --join n1");
+  const machines = hosts.map((host, n) => machineOf(host.includes("=") ? host : `n${n + 1}=${host}`));
+  const members = machines.map(({ id, peer, api }) => `${id}=${peer}=${api}`).join(",");
+  const admin = newToken("admin", { admin: true });
+  const shared = other
+    ? { ...readSettings(join(other, "slct.env")).variables, SLCT_JOIN: "yes" }
+    : newCluster(clusterId);
+  const secrets = { "peer-keys": randomBytes(32).toString("hex"), tokens: admin.Line };
+  const files = new Map<string, string>(other ? [] : [[join(out, "admin.token"), admin.Token]]);
+  for (const machine of machines) {
+    const env = { ...shared, ...variablesOf(machine), SLCT_MEMBERS: members };
+    // The settings of another node may name files that this machine does not have.
+    if (!other) parseConfig({ argv: [], env });
+    const lines = Object.entries(env).map(([name, value = ""]) => `${name}=${quoted(value)}`);
+    files.set(join(out, machine.id, "slct.env"), lines.join("\n"));
+    for (const [name, made] of Object.entries(secrets))
+      files.set(join(out, machine.id, name), other ? readText(join(other, name)) : made);
+  }
+  writeNew(files);
+  const endpoints = machines.map(({ api }) => api).join(",");
+  const context = `slct context set prod --endpoints ${endpoints} --token-file ${quoted(join(out, "admin.token"))}`;
+  return [
+    ...(other ? [copiedText(other)] : []),
+    ...machines.map(({ id, api }) => `Copy the files of ${join(out, id)} to /etc/slct/ on ${new URL(api).hostname}.`),
+    "Test them there, and start the node:\n  slct check --settings /etc/slct/slct.env",
+    `Then, here:\n  ${other ? `slct member add ${quoted(members)}` : context}\n  slct wait --healthy\n`,
+  ].join("\n");
+}
+
+/** The folder may be older than the files on the nodes, and an old tokens file revives the tokens that were removed. */
+function copiedText(folder: string): string {
+  return (
+    `The settings, peer-keys and tokens are copies of those in ${folder}. If you have changed them on the nodes since,\n` +
+    "take the files from /etc/slct/ of a running node instead: a token that you removed there would be valid again."
+  );
+}
+
+function newCluster(id = `slct-${randomBytes(4).toString("hex")}`): Variables {
+  return {
+    SLCT_CLUSTER_ID: id,
+    SLCT_FOUNDING: "all",
+    SLCT_DATA_DIR: "/var/lib/slct",
+    SLCT_TOKENS_FILE: "/etc/slct/tokens",
+    SLCT_PEER_KEY_FILE: "/etc/slct/peer-keys",
+    SLCT_PEER_TLS: "require",
+    SLCT_CALLBACK_SECRETS: `whsec_${randomBytes(32).toString("base64")}`,
+  };
+}
+
+function variablesOf({ id, peer, api }: Address): Variables {
+  const { hostname, port, protocol } = new URL(api);
+  const isSecure = protocol === "https:";
+  return {
+    SLCT_ID: id,
+    SLCT_HOST: listening(hostname),
+    SLCT_PORT: port || (isSecure ? "443" : "80"),
+    SLCT_PEER_LISTEN: peer.replace(/.*(?=:)/, listening),
+    SLCT_ENDPOINTS: api,
+    ...(isSecure && { SLCT_TLS_CERT: "/etc/slct/cert.pem", SLCT_TLS_KEY: "/etc/slct/key.pem" }),
+  };
+}
+
+/** Many machines resolve their own name to a loopback address, so a node with a name listens on all addresses. */
+function listening(host: string): string {
+  return isIP(host) || host.startsWith("[") || host === "localhost" ? host : "0.0.0.0";
+}
+
+/** For shells and systemd. Docker would keep the quotes, so they are used only if necessary. */
+function quoted(text: string): string {
+  return /^[\w.,:=+/@[\]-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+function writeNew(files: ReadonlyMap<string, string>): void {
+  const taken = [...files.keys()].find(existsSync);
+  if (taken) throw new UsageError(`${taken} exists already`, "Choose another folder with --out.");
+  for (const [file, text] of files) {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    writeFileSync(file, `${text}\n`, { mode: 0o600, flag: "wx" });
+  }
+}

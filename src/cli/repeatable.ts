@@ -1,0 +1,27 @@
+/**
+ * Commands that take effect once if the user repeats them with the same ID.
+ */
+import { isSlctError } from "../../sdk/client.js";
+import { Unfinished, UsageError } from "./errors.js";
+
+/** To be called when a request has taken effect, or may have. */
+export type OnEffect = () => void;
+
+/**
+ * If the command breaks off, the user learns how to go on. A plain refusal before the first effect needs no such advice.
+ * @param flag the option with the ID
+ */
+export async function repeatable<T>(flag: string, run: (onEffect: OnEffect) => Promise<T>): Promise<T> {
+  let hasEffect = false;
+  try {
+    return await run(() => void (hasEffect = true));
+  } catch (error) {
+    if (error instanceof Unfinished || (!hasEffect && isRefusal(error))) throw error;
+    throw new Unfinished(error, `To go on where it stopped, repeat the command with ${flag}`);
+  }
+}
+
+function isRefusal(error: unknown): boolean {
+  if (!isSlctError(error)) return error instanceof UsageError;
+  return error.status === undefined ? !isSlctError(error, "unreachable", "timeout") : error.status < 500;
+}

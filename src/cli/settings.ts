@@ -1,0 +1,103 @@
+/**
+ * Which nodes a command talks to, and with which token: flags, then variables, then the context, then a local node.
+ *
+ * Contexts are in `slct/contexts.json` below the user's configuration directory (XDG). Only the user can read it.
+ */
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { baseUrl } from "../../api/addresses.js";
+import { replaceFile } from "../../cluster/disk/directory.js";
+import { hideSecrets } from "../../sdk/client/secrets.js";
+import { UsageError } from "./errors.js";
+import { readText } from "./input.js";
+
+export interface Place {
+  readonly endpoints: readonly string[];
+  /** A file with the token of the client. */
+  readonly tokenFile?: string;
+}
+
+export interface Contexts {
+  readonly current?: string;
+  readonly contexts: Readonly<Record<string, Place>>;
+}
+
+/** Flags of every command. */
+export interface Chosen {
+  readonly endpoints?: string | undefined;
+  readonly tokenFile?: string | undefined;
+  readonly context?: string | undefined;
+}
+
+type Variables = Readonly<Record<string, string | undefined>>;
+
+const localNode = "http://127.0.0.1:8081";
+
+/** @throws UsageError */
+export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: readonly string[]; token?: string } {
+  const name = chosen.context ?? env["SLCT_CONTEXT"];
+  const written = chosen.endpoints ?? env["SLCT_ENDPOINTS"];
+  // A context that was named counts more than a variable that is always set.
+  const context =
+    written !== undefined && chosen.context === undefined ? undefined : contextOf(readContexts(env), name);
+  const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);
+  const tokenFile = chosen.tokenFile ?? context?.tokenFile;
+  // `slct token new` prints the token, and then its line for the nodes.
+  const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(checkedTokenFile(tokenFile)).split(/\r?\n/)[0];
+  return {
+    endpoints: endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints),
+    ...(token && { token }),
+  };
+}
+
+/** @throws UsageError if the token stands in place of its file */
+export function checkedTokenFile(file: string): string {
+  if (hideSecrets(file) === file || existsSync(file)) return file;
+  throw new UsageError(
+    `there is no such file: ${file}`,
+    "--token-file takes a file. SLCT_TOKEN takes the token itself.",
+  );
+}
+
+/** Endpoints are separated by commas or spaces. `10.0.0.1:8081` is short for `http://10.0.0.1:8081`. */
+export function listOf(text: string): readonly string[] {
+  const endpoints = text.split(/[\s,]+/).filter(Boolean);
+  if (endpoints.length === 0) throw new UsageError("there is no endpoint in the list");
+  return endpoints.map((one) => {
+    const url = baseUrl(one.includes("://") ? one : `http://${one}`);
+    if (url === undefined) throw new UsageError(`not an endpoint: ${one}`, "For example: -e http://10.0.0.1:8081");
+    return url;
+  });
+}
+
+/** @throws UsageError */
+export function contextOf({ current, contexts }: Contexts, name = current): Place | undefined {
+  if (name === undefined) return undefined;
+  const found = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
+  if (found === undefined) throw new UsageError(`there is no context ${name}`, "slct context ls");
+  return found;
+}
+
+// --------------------------------------------------------------------------------------------------------- contexts
+
+function fileOf(env: Variables): string {
+  return join(env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "slct", "contexts.json");
+}
+
+export function readContexts(env: Variables): Contexts {
+  const file = fileOf(env);
+  try {
+    const { current, contexts = {} } = JSON.parse(readFileSync(file, "utf8").trim()) as Partial<Contexts>;
+    return { ...(current !== undefined && { current }), contexts };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return { contexts: {} };
+    throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+export function writeContexts(env: Variables, contexts: Contexts): void {
+  const file = fileOf(env);
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  replaceFile(file, `${JSON.stringify(contexts, null, 2)}\n`);
+}

@@ -1,0 +1,115 @@
+/**
+ * What every command has: the client, the output, and a signal that ends it. {@link act} turns a function into the
+ * action of a command.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { createClient, type CallOptions, type Client, type Json } from "../../sdk/client.js";
+import { Requester, type MutationOptions } from "../../sdk/client/request.js";
+import { Transport, type Call } from "../../sdk/client/transport.js";
+import { isPassing, messageOf, noteOf } from "./errors.js";
+import { readJson, writeJson } from "./json.js";
+import { Output, type Format } from "./output.js";
+import { placeOf } from "./settings.js";
+
+export interface Shell {
+  readonly endpoints: readonly string[];
+  /** For calls whose answers are read by the program. */
+  readonly client: Client;
+  /** For calls with values of users: their numbers stay as they were written. */
+  readonly call: (method: Call["method"], path: string, request?: Request) => Promise<Json>;
+  readonly requester: Requester;
+  /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
+  readonly patient: () => Promise<CallOptions>;
+  readonly out: Output;
+  /** Aborts on SIGINT and SIGTERM. */
+  readonly signal: AbortSignal;
+}
+
+export interface Request extends MutationOptions {
+  readonly query?: Call["query"];
+  readonly body?: unknown;
+  readonly waitMs?: number;
+  readonly ifVersion?: number;
+  readonly lock?: string;
+}
+
+/** When a command gives up: if no node answers from the beginning, and if the cluster is away later. */
+const contactMs = 5_000;
+const outageMs = 600_000;
+
+/** How often `--watch` looks. */
+const watchMs = 1000;
+
+export function outputOf(command: CommandUnknownOpts): Output {
+  return new Output(process.stdout, (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
+}
+
+function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
+  const flags = command.optsWithGlobals();
+  const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
+  const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs }, onWarning };
+  const requester = new Requester(new Transport(place));
+  const client = createClient(place);
+  let contact: Promise<CallOptions> | undefined;
+  return {
+    endpoints: place.endpoints,
+    client,
+    requester,
+    patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),
+    out: outputOf(command),
+    signal,
+    call: async (method, path, { query, body, waitMs, ...options } = {}) => {
+      const names = requester.transport.namespace;
+      const content = { query, waitMs, ...(body !== undefined && { body: writeJson(names.global(body)) }) };
+      return names.local(readJson((await requester.send(method, path, { signal, ...options }, content)).text));
+    },
+  };
+}
+
+const warned = new Set<string>();
+/** The most warnings that are remembered, so that they are not repeated. */
+const warnedMax = 10_000;
+
+function onWarning(warning: string): void {
+  if (warned.has(warning)) return;
+  if (warned.size < warnedMax) warned.add(warning);
+  const meaning = warning === "soft-limit" ? " (the request is larger than recommended)" : "";
+  process.stderr.write(noteOf(`warning of the service: ${warning}${meaning}`));
+}
+
+const stopped = new AbortController();
+
+/** Ends the command that runs. Its calls throw the reason. */
+export function interrupt(): void {
+  stopped.abort(new Error("interrupted"));
+}
+
+/**
+ * The action of a command. It gets the arguments, then the options.
+ * @param run returns the exit code; nothing for 0
+ */
+export function act<Args extends unknown[]>(
+  run: (shell: Shell, ...args: Args) => Promise<number | void>,
+): (...args: Args) => Promise<void> {
+  return async (...args) => {
+    const command = args.at(-1) as CommandUnknownOpts;
+    const code = await run(openShell(command, stopped.signal), ...args);
+    process.exitCode = code ?? 0;
+  };
+}
+
+/** Prints what `read` gives. With `watch`, prints it again whenever it has changed, also after an outage. */
+export async function show(shell: Shell, watch: boolean | undefined, read: () => Promise<string>): Promise<void> {
+  let last: string | undefined;
+  do {
+    const text = await read().catch((error: unknown) => {
+      if (last === undefined || !isPassing(error)) throw error;
+      process.stderr.write(messageOf(error));
+      return "";
+    });
+    if (text !== last) await shell.out.screen(text, watch === true);
+    last = text;
+    if (watch) await pause(watchMs, undefined, { signal: shell.signal });
+  } while (watch);
+}
