@@ -14,7 +14,7 @@ export default {
     "sdk/client/web.ts:RequestInit",
     "sdk/client/web.ts:Response",
     "sdk/schedules/scheduler.ts:Handlers",
-    "select/inspect/answers.ts:Status",
+    "protocol/inspection.ts:Status",
   ],
   out: "dist/reference",
 };

@@ -14,7 +14,7 @@ import type {
   RetryBody,
   SelectBody,
   SpawnBody,
-} from "./requests.js";
+} from "../protocol/requests.js";
 import { Type, type Schema, type Static } from "./schema.js";
 
 /** The schema that has this name in the components of /openapi.json. */

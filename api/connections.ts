@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;

@@ -2,7 +2,7 @@
  * Schemas of answers: for /openapi.json, and for tests that hold real answers against them. Their types: answers.ts.
  * Request bodies: bodies.ts.
  */
-import { errorCodes } from "../src/errors.js";
+import { errorCodes } from "../protocol/errors.js";
 import { eventTypes } from "../select/outcome.js";
 import type {
   AlarmOut,
@@ -15,10 +15,10 @@ import type {
   SelectOut as SelectAnswer,
   SpawnedOut,
   StateOut,
-} from "./answers.js";
+} from "../protocol/answers.js";
 import { ref } from "./bodies.js";
 import { Type, type Schema, type Static } from "./schema.js";
-import type { CallbackBody } from "./requests.js";
+import type { CallbackBody } from "../protocol/requests.js";
 
 export const text = Type.String();
 export const whole = Type.Integer();

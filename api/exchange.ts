@@ -24,7 +24,7 @@ import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
 import type { Target } from "./wire/commands.js";
 import { pathChan, refuse, stateId } from "./wire/values.js";
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 
 export interface Api {
   readonly node: Node;

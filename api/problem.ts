@@ -1,11 +1,11 @@
 /**
  * Errors as RFC 9457 problem documents. Clients see only `internal` of an error that is not a {@link SlctError}.
  */
-import { SlctError } from "../src/errors.js";
-import type { ErrorCode } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
+import type { ErrorCode } from "../protocol/errors.js";
 import type { Refusal } from "../select/outcome.js";
 import type { Result } from "../select/types.js";
-import type { ProblemOut } from "./answers.js";
+import type { ProblemOut } from "../protocol/answers.js";
 import { joinChunks } from "./wire/json-writer.js";
 import { resultChunks } from "./wire/answers.js";
 

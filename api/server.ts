@@ -9,7 +9,7 @@ import type { NextFunction, Request, Response } from "express";
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
 import type { Node } from "../cluster/node.js";
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 import { Access, type Caller, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";

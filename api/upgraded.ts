@@ -2,7 +2,7 @@
  * What only nodes of newer releases understand is refused until all nodes run one: an older one would drop it.
  */
 import type { Node } from "../cluster/node.js";
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 
 /** Nodes that have been at a newer cluster version. It never falls. */
 const upgraded = new WeakSet<Node>();

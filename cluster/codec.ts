@@ -5,7 +5,7 @@
  * command encodes it with an empty stamp. The leader then writes the stamp into the bytes without decoding them.
  */
 import { Packr, RESERVE_START_SPACE } from "msgpackr";
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 import type { Command } from "../select/command.js";
 import type { Ref } from "../select/types.js";
 

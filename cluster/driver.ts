@@ -5,7 +5,7 @@
  * to its followers while it writes them itself; answers leave only after the write (Raft dissertation 10.2.1).
  */
 import { decodeEntry, type Origin } from "./codec.js";
-import { invariant } from "../src/invariant.js";
+import { invariant } from "../protocol/invariant.js";
 import type { Machine } from "../select/machine.js";
 import { countOf, type Command } from "../select/command.js";
 import type { Applied } from "../select/outcome.js";

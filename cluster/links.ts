@@ -3,7 +3,7 @@
  * its own.
  */
 import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.js";
-import type { ErrorCode } from "../src/errors.js";
+import type { ErrorCode } from "../protocol/errors.js";
 
 /**
  * Links to the other members. `send` never waits and never throws. If a link is down or its queue is full, the frame is lost: Raft repeats

@@ -4,7 +4,7 @@
  */
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
-import type * as out from "../select/inspect/answers.js";
+import type * as out from "../protocol/inspection.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
@@ -177,7 +177,7 @@ export interface Tally {
   readonly counts: Readonly<Record<Status, number>>;
   /** False: a limit ended the count. */
   readonly isComplete: boolean;
-  /** The last hour, if the filter is one scope (select/scope.ts). */
+  /** The last hour, if the filter is one scope (protocol/names.ts). */
   readonly minutes?: readonly { readonly atMs: number; readonly started: number; readonly ended: number }[];
 }
 

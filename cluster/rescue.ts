@@ -10,7 +10,7 @@ import { access, cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "nod
 import { basename, join, resolve } from "node:path";
 import { Raft } from "../raft/raft.js";
 import type { Configuration, Index, NodeId, Term } from "../raft/types.js";
-import { invariant } from "../src/invariant.js";
+import { invariant } from "../protocol/invariant.js";
 import { Machine } from "../select/machine.js";
 import { logTimeOf } from "./assemble.js";
 import { raftLimits } from "./config.js";

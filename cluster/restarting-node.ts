@@ -4,7 +4,7 @@
  * To install a snapshot, the replica is closed as at a shutdown and opened again. In between, and as long as its records are missing,
  * requests are refused: other nodes serve them.
  */
-import { SlctError } from "../src/errors.js";
+import { SlctError } from "../protocol/errors.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";

@@ -1,7 +1,7 @@
 /** The frame of the console: the side bar, the state of the connection, and the view that the address names. */
 import { render, type ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
-import type { TokenOut } from "../select/inspect/answers.js";
+import type { TokenOut } from "../protocol/inspection.js";
 import { pace, refresh, useLive, type Get } from "./data/live.js";
 import { route } from "./data/route.js";
 import { client, logIndex, rights, scopes, signIn } from "./data/session.js";

@@ -38,9 +38,10 @@ export type { CollectOptions } from "./client/collect.js";
 export { durationMs } from "./client/duration.js";
 export type { Duration } from "./client/duration.js";
 export { Failure, isSlctError, SlctError } from "./client/errors.js";
-export type { FailureOptions, SlctErrorCode, WrittenError } from "./client/errors.js";
-export type { Stored } from "./client/json.js";
-export type { Fields } from "./client/excerpt.js";
+export type { FailureOptions, SlctErrorCode } from "./client/errors.js";
+export type { WrittenError } from "../protocol/run.js";
+export type { Stored } from "../protocol/run.js";
+export type { Fields } from "../protocol/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
 export type { JournalHead, WholeState } from "./client/journal.js";
 export { isHandedOut } from "./client/states.js";
@@ -53,8 +54,9 @@ export type {
   StateFilter,
   StateOptions,
 } from "./client/states.js";
-export type { Completion, ProcessHeaders, ProcessRef } from "./client/process-data.js";
-export type { FailedIteration, JournalEntry, LoopFrame } from "./client/process-data.js";
+export type { Completion, ProcessHeaders } from "../protocol/run.js";
+export type { ProcessRef } from "./client/reference.js";
+export type { FailedIteration, JournalEntry, LoopFrame } from "../protocol/run.js";
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
 export type { TellOptions, Topic } from "./client/inboxes.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
@@ -78,7 +80,7 @@ export type {
   RetryBody,
   SelectBody,
   SpawnBody,
-} from "../api/requests.js";
+} from "../protocol/requests.js";
 export type {
   AlarmOut,
   CaseOut,
@@ -105,7 +107,7 @@ export type {
   StateOut,
   StatesOut,
   Status,
-} from "../api/answers.js";
+} from "../protocol/answers.js";
 export type {
   ChangeKind,
   ChangeOut,
@@ -125,7 +127,7 @@ export type {
   WaitOut,
   WaitersOut,
   WhyOut,
-} from "../select/inspect/answers.js";
+} from "../protocol/inspection.js";
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {

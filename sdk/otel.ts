@@ -16,7 +16,7 @@ import {
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./client/errors.js";
 import type { Hook } from "./client/intercept.js";
-import type { ProcessHeaders } from "./client/process-data.js";
+import type { ProcessHeaders } from "../protocol/run.js";
 import { isOutcome } from "./process/bug.js";
 import { unwatched } from "./process/guard.js";
 import type { OwnContext } from "./process/host.js";

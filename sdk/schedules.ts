@@ -5,8 +5,8 @@
  */
 import type { Client } from "./client.js";
 import { codeOf, isSlctError, SlctError, unless } from "./client/errors.js";
-import { processId } from "./client/names.js";
-import type { ProcessRef } from "./client/process-data.js";
+import { processId } from "./client/ids.js";
+import type { ProcessRef } from "./client/reference.js";
 import { planOf, type ScheduleOptions } from "./schedules/plan.js";
 import { holderName } from "./schedules/runs.js";
 import { messages, objectName, runKey, type Plan } from "./schedules/scheduler.js";

@@ -7,7 +7,7 @@
  * somebody waits.
  */
 
-import { invariant } from "../src/invariant.js";
+import { invariant } from "../protocol/invariant.js";
 import { lifeOf, type DraftTxn } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm, disarm, type TimerTxn } from "./timer.js";

@@ -13,7 +13,7 @@ import { dueOf } from "./keys.js";
 import { checkOwners } from "./owner.js";
 import { caseDue } from "./select.js";
 import { removeState } from "./state.js";
-import { unreachable } from "../src/invariant.js";
+import { unreachable } from "../protocol/invariant.js";
 import { arm, wholeMs } from "./timer.js";
 import type { Deadline } from "./timer.js";
 import type { Settings, StateId } from "./types.js";

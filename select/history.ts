@@ -6,7 +6,7 @@
  */
 
 import type { Draft } from "./draft.js";
-import type { ChangeKind } from "./inspect/answers.js";
+import type { ChangeKind } from "../protocol/inspection.js";
 import { keys } from "./keys.js";
 import type { Txn } from "./txn.js";
 import type { Result, State } from "./types.js";

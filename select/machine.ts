@@ -6,7 +6,7 @@
  * are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
  */
 
-import { unreachable } from "../src/invariant.js";
+import { unreachable } from "../protocol/invariant.js";
 import { runAnonymous } from "./anonymous.js";
 import { sealChan } from "./chan.js";
 import { closeChan, dropChan, makeChan } from "./channels.js";

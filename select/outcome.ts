@@ -1,7 +1,7 @@
 /**
  * What the engine gives back for one entry: the answer to the node that proposed it, and effects for everybody else.
  */
-import type { ErrorCode } from "../src/errors.js";
+import type { ErrorCode } from "../protocol/errors.js";
 import type { Command } from "./command.js";
 import type { Chan, ChanId, Demand, PutAnswer, Raw, Ref, Result, State, StateId, Status } from "./types.js";
 

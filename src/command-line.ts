@@ -2,7 +2,7 @@
  * Reads flags and `SLCT_*` variables, and collects a message for each mistake. No message contains a secret.
  */
 import { parseArgs } from "node:util";
-import { nearest } from "./near.js";
+import { nearest } from "../protocol/near.js";
 import { SecretError, type Option } from "./option-kinds.js";
 
 export interface Written {

@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";
 import { problems } from "../api/problem.js";
-import { errorCodes } from "../src/errors.js";
+import { errorCodes } from "../protocol/errors.js";
 import { cycles, violations } from "./tidy/matrix.js";
 import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "./tidy/sources.js";
 
@@ -24,7 +24,7 @@ function check(rule: (source: Source) => string[], offender: { path: string; tex
 
 describe("imports", () => {
   test("follow the matrix", () => {
-    check(violations, { path: "raft/x.ts", text: `import { a } from "../src/errors.js";` });
+    check(violations, { path: "raft/x.ts", text: `import { a } from "../protocol/errors.js";` });
     check(violations, { path: "select/x.ts", text: `import type { a } from "../../raft/types.js";` });
     check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.js";` });
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });

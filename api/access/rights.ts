@@ -2,7 +2,7 @@
  * Decides which names a token may use. A prefix covers IDs of states and names of channels alike: what a process named
  * `order` uses begins with `order/`.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Command, SpawnSpec } from "../../select/command.js";
 import type { Callback, SelectSpec } from "../../select/types.js";
 import type { Token } from "./tokens.js";

@@ -2,7 +2,7 @@
  * The tokens that are valid now. Without a list everybody may do everything.
  */
 import type { Node } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import type { State } from "../../select/types.js";
 import { HttpRefusal } from "../problem.js";

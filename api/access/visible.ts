@@ -3,7 +3,7 @@
  * the first request with its Request-Id has used.
  */
 import type { Committed } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Answer } from "../../select/outcome.js";
 import type { Chan, PutAnswer } from "../../select/types.js";
 import { visibleTo } from "./rights.js";

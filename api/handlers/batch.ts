@@ -5,7 +5,7 @@
  */
 import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { BodyOf } from "../bodies.js";
 import { chunks, neededBodyOf, reachMinIndex, warnIgnored } from "../exchange.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";

@@ -1,7 +1,7 @@
 /**
  * `/channel`: make, read, list, close and delete channels.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Node } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import type { Chan } from "../../select/types.js";

@@ -4,7 +4,7 @@
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { TokenList } from "../access/token-list.js";
 import type { Handler } from "../exchange.js";
 import { isFromThisMachine } from "../page-guard.js";

@@ -9,7 +9,7 @@ import type { ServerResponse } from "node:http";
 import type { Event } from "../../cluster/node.js";
 import { freshen, json, signalOf, waitMsOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { toProblem } from "../problem.js";
 import { wholeOf } from "../wire/query.js";
 import { eventOut } from "../wire/answers.js";

@@ -2,7 +2,7 @@
  * The routes that tell why something waits (docs/api/inspection.md), and `/token`.
  */
 import type { Question } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { present } from "../wire/present.js";
 import { cursorOf, cursorText, limitOf, msOf } from "../wire/query.js";

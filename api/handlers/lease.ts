@@ -1,9 +1,9 @@
 /**
  * Requests of workers: poll for states, take and extend a lease, give it back, list leases, send a pulse, pause a state.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import type { LeasesOut } from "../answers.js";
+import type { LeasesOut } from "../../protocol/answers.js";
 import {
   accepted,
   bodyOf,

@@ -2,7 +2,7 @@
  * Members of the cluster and its leader. Any node accepts these requests and the leader carries them out. All can be
  * repeated.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { baseUrl, isPeerAddress, memberIdPattern } from "../addresses.js";
 import { json, neededBodyOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";

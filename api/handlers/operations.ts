@@ -1,7 +1,7 @@
 /**
  * Requests of operators, monitoring and load balancers.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { json } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { openapiDocument } from "../openapi/document.js";

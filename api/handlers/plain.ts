@@ -4,7 +4,7 @@
  * Each is one anonymous select. When its wait ends, it is withdrawn through the log: so a value is either in the
  * answer or still in its channel, never lost.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { CaseSpec, Choice } from "../../select/types.js";
 import {
   accepted,

@@ -2,7 +2,7 @@
  * Resume paused states, one or many. A callback that is wrong can be corrected with it.
  */
 import type { Callback, State } from "../../select/types.js";
-import type { CallbackBody } from "../requests.js";
+import type { CallbackBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";

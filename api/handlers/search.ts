@@ -3,7 +3,7 @@
  */
 import type { StateQuery, Tally } from "../../cluster/node.js";
 import { statuses } from "../../select/types.js";
-import type { CountsOut } from "../answers.js";
+import type { CountsOut } from "../../protocol/answers.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { stateChunks } from "../wire/answers.js";
 import { listChunks } from "../wire/json-writer.js";

@@ -4,7 +4,7 @@
 import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type AnswerOf, type Until } from "../../select/outcome.js";
 import { statuses, type State } from "../../select/types.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
 import { reachMinIndex, signalOf, submit, waitMsOf, targetOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";

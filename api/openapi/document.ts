@@ -1,7 +1,7 @@
 /**
  * Builds /openapi.json (OpenAPI 3.1) from the schemas of bodies.ts and contract.ts and the table of routes.
  */
-import type { ErrorCode } from "../../src/errors.js";
+import type { ErrorCode } from "../../protocol/errors.js";
 import { examples } from "./examples.js";
 import { inspectionSchemas } from "./inspection.js";
 import { routeDocs } from "./routes.js";

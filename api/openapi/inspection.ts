@@ -1,5 +1,5 @@
 /**
- * Schemas of the answers of docs/api/inspection.md. Their types: select/inspect/answers.ts.
+ * Schemas of the answers of docs/api/inspection.md. Their types: protocol/inspection.ts.
  */
 import { cursor, list, maybe, ms, status, text, whole, yes } from "../contract.js";
 import { Type } from "../schema.js";

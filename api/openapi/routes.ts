@@ -1,7 +1,7 @@
 /**
  * Describes each route for /openapi.json. Which handler serves it: api/routes.ts.
  */
-import type { ErrorCode } from "../../src/errors.js";
+import type { ErrorCode } from "../../protocol/errors.js";
 import type { BodyName } from "../bodies.js";
 import type { answerSchemas } from "../contract.js";
 import type { inspectionSchemas } from "./inspection.js";

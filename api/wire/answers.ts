@@ -6,7 +6,7 @@
 import type { Event, JournalRecord, Node } from "../../cluster/node.js";
 import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State } from "../../select/types.js";
-import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../answers.js";
+import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
 import { splitLabel } from "./traits.js";
 

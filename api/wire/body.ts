@@ -3,7 +3,7 @@
  * large.
  */
 import type { IncomingMessage } from "node:http";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { HttpRefusal } from "../problem.js";
 import type { ApiLimits } from "../rules.js";
 

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
-import type { PatchBody, PutBody } from "../requests.js";
+import type { PatchBody, PutBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { isNull, parseCallback, parseContent, parseExtras, parseSelects, parseVars, rawOf } from "./parts.js";
 import { present, type Present } from "./present.js";

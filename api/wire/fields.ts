@@ -8,7 +8,7 @@
 import { bodySchemas, type BodyName } from "../bodies.js";
 import { answerSchemas } from "../contract.js";
 import { isUnknown, type Schema } from "../schema.js";
-import { nearest } from "../../src/near.js";
+import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
 
 /** How the value of a member is read: as JSON of the user or a list of it, as a single value, or as objects with these names. */

@@ -6,7 +6,7 @@
  * docs/decisions/005-json-text.md. The grammar: RFC 8259.
  */
 import { isUtf8 } from "node:buffer";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Raw } from "../../select/types.js";
 import {
   byteAt,

@@ -4,8 +4,8 @@
  *
  * Each function moves the {@link Scan} forward or refuses the body.
  */
-import { SlctError } from "../../src/errors.js";
-import type { ErrorCode } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
+import type { ErrorCode } from "../../protocol/errors.js";
 
 export interface Scan {
   readonly bytes: Buffer;

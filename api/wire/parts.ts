@@ -4,7 +4,7 @@
  * The shapes were checked before (checks.ts). Here are the rules that concern several members, so that the engine
  * gets no malformed command.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
 import type { Callback, Case, CaseSpec, Raw, SelectSpec } from "../../select/types.js";
 import { bufferMax } from "../bodies.js";
@@ -18,7 +18,7 @@ import type {
   MakeBody,
   SelectBody,
   SpawnBody,
-} from "../requests.js";
+} from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { present } from "./present.js";
 import type { Rules } from "../rules.js";

@@ -3,7 +3,7 @@
  * refused.
  */
 import type { IncomingMessage } from "node:http";
-import { nearest } from "../../src/near.js";
+import { nearest } from "../../protocol/near.js";
 import { instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
 import { noVersion, type Preconditions } from "./commands.js";

@@ -2,7 +2,7 @@
  * Reads instants and durations. They are rounded up to whole milliseconds, so that no timer fires early. `where` names the
  * value in error messages.
  */
-import { parseDuration } from "../../src/duration.js";
+import { parseDuration } from "../../protocol/duration.js";
 import { isWhole, refuse } from "./values.js";
 
 /** The last instant that a `Date` can hold: the year 275760. */

@@ -2,10 +2,10 @@
  * What a state keeps across put-backs: labels, priority and the limit of attempts. The engine has a label as the text
  * `name=value`.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Traits } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
-import type { ContentBody } from "../requests.js";
+import type { ContentBody } from "../../protocol/requests.js";
 import { namePrefix, refuse } from "./values.js";
 
 /** Each label adds rows to the search index of every node. */

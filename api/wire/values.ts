@@ -1,7 +1,7 @@
 /**
  * Checks single values: names and whole numbers. Times: times.ts. `where` names the value in error messages.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 
 export const chanBytesMax = 256;
 const reservedIds: ReadonlySet<string> = new Set(["poll", ".", ".."]);

@@ -1,7 +1,7 @@
 /**
  * Splits a stream of bytes into messages. Each has its length in front (4 bytes, big-endian).
  */
-import { invariant } from "../../src/invariant.js";
+import { invariant } from "../../protocol/invariant.js";
 
 const lengthBytes = 4;
 /** Both ends are processes of one node, so a larger message is a bug. */

@@ -6,8 +6,8 @@
  */
 import type { Duplex } from "node:stream";
 import { decode, encode } from "../../cluster/codec.js";
-import { SlctError } from "../../src/errors.js";
-import { InvariantError } from "../../src/invariant.js";
+import { SlctError } from "../../protocol/errors.js";
+import { InvariantError } from "../../protocol/invariant.js";
 import { sentErrorOf, toError, type SentError } from "./sent-error.js";
 import { MessageReader } from "./message-reader.js";
 

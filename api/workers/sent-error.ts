@@ -2,7 +2,7 @@
  * Errors that are sent from one process of a node to another. A {@link SlctError} stays one. Any other error arrives
  * with its message and stack, for the log.
  */
-import { SlctError, type ErrorCode } from "../../src/errors.js";
+import { SlctError, type ErrorCode } from "../../protocol/errors.js";
 
 export type SentError =
   | { readonly code: ErrorCode; readonly message: string; readonly details: Readonly<Record<string, unknown>> }

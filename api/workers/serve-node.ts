@@ -3,7 +3,7 @@
  * disconnected: waits are withdrawn, hand-outs given back and backups closed.
  */
 import type { Node, Waitable } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Ref } from "../../select/types.js";
 import type { NodeCalls, OpenBackup, WithIndex } from "./calls.js";
 import type { CallHandlers } from "./rpc.js";

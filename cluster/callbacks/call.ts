@@ -8,7 +8,7 @@
 import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Resolve } from "./dns.js";
 import { checkCallbackUrl, checkResolved, bareHost, hostOf, type CallbackAllow } from "./guard.js";
 import { failureOf, readRetryAfter } from "./failure.js";

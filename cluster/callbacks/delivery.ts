@@ -5,8 +5,8 @@
  * the lease ends, and the state is handed out again.
  */
 import { setMaxListeners } from "node:events";
-import { SlctError } from "../../src/errors.js";
-import { InvariantError } from "../../src/invariant.js";
+import { SlctError } from "../../protocol/errors.js";
+import { InvariantError } from "../../protocol/invariant.js";
 import type { Command } from "../../select/command.js";
 import type { HandOut, Outcome } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";

@@ -4,7 +4,7 @@
  * They are stored with the state and shown to its owner, so they must not reveal the network of the service or repeat
  * parts of an answer.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 
 export interface Failure {
   readonly text: string;

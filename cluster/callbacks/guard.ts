@@ -6,7 +6,7 @@
  * of metadata services are checked. At each call all addresses of the host are checked. All ports are allowed.
  */
 import ipaddr from "ipaddr.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 
 type Address = ipaddr.IPv4 | ipaddr.IPv6;
 

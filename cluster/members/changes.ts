@@ -4,7 +4,7 @@
  * A request can be repeated: if its change was made already, it succeeds and changes nothing. So when an answer is lost, the request is
  * sent again, to the leader of that time, until its deadline. The leader joins repetitions of a change that is under way.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, MemberChange, MemberChanged, NodeId, Term } from "../../raft/types.js";
 import { pause, type Time } from "../environment.js";

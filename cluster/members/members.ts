@@ -6,7 +6,7 @@
  */
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
-import { invariant } from "../../src/invariant.js";
+import { invariant } from "../../protocol/invariant.js";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
 import { versionOf } from "../../select/version.js";

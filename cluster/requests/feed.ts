@@ -4,7 +4,7 @@
  * The feed is made from applied entries, so it is the same on every node. Each node keeps the last `eventsMax` events since its start in
  * memory, and a part of them over an orderly stop; older ones are `compacted`.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Effect } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import { systemTime, type Time } from "../environment.js";

@@ -2,7 +2,7 @@
  * Answers the questions of docs/api/inspection.md from this node's records. select/inspect/ decides what to say; this
  * file reads the pages for it, and lets other requests run between its steps.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { nameOf, plainRequest } from "../../select/history.js";
 import type {
   FindingOut,
@@ -11,7 +11,7 @@ import type {
   GroupsOut,
   TimerOut,
   TimersOut,
-} from "../../select/inspect/answers.js";
+} from "../../protocol/inspection.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups, findInChan, findInState } from "../../select/inspect/findings.js";
 import { Reader } from "../../select/inspect/reader.js";

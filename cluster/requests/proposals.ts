@@ -7,7 +7,7 @@
  * number (intake.ts), so numbers have to arrive in order: nothing is sent under a new term before all of the earlier one is decided.
  */
 import { encodeEntry } from "../codec.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { countOf, type Command } from "../../select/command.js";
 import type { AnswerOf, Outcome } from "../../select/outcome.js";
 import type { NodeId, Term } from "../../raft/types.js";

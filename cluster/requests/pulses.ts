@@ -4,7 +4,7 @@
  * The node that got the last pulse watches the worker. It tells the others, which stop watching when they are told a second time.
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";

@@ -3,7 +3,7 @@
  * applied that index. One round serves all reads that waited when it began.
  */
 import TinyQueue from "tinyqueue";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { ReadState, Term } from "../../raft/types.js";
 import { systemTime, type Time } from "../environment.js";
 import type { Freshness } from "../node.js";

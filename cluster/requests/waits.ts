@@ -6,7 +6,7 @@
  *
  * A state whose client has left is given back, unless the request has a Request-Id: a repetition at another node gets the same lease.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import type { Acceptance, AnswerOf, Effect, HandOut } from "../../select/outcome.js";
 import type { Ref, Result } from "../../select/types.js";

@@ -5,7 +5,7 @@
  * disk cannot free the space of records that are overwritten. Therefore the number and the duration of backups are
  * limited.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import type { ArchiveHeader } from "./archive-format.js";
 import { writeArchive } from "./archive.js";
 import type { Time } from "../environment.js";

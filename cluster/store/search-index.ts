@@ -8,7 +8,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { carrierPrefix } from "../../select/history.js";
 import { isFull } from "../../select/inspect/findings.js";
 import { keys } from "../../select/keys.js";

@@ -3,7 +3,7 @@ import { createClient } from "../../sdk/client.js";
 import { splitId } from "../../sdk/client/namespace.js";
 import { Requester } from "../../sdk/client/request.js";
 import { Transport } from "../../sdk/client/transport.js";
-import type { TokenOut } from "../../select/inspect/answers.js";
+import type { TokenOut } from "../../protocol/inspection.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
 

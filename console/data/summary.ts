@@ -1,8 +1,8 @@
 /** What all views know of the cluster: the counts by status, and the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { CountsOut, Status } from "../../api/answers.js";
-import type { FindingOut } from "../../select/inspect/answers.js";
+import type { CountsOut, Status } from "../../protocol/answers.js";
+import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { scopes, settings } from "./session.js";
 

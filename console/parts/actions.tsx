@@ -1,7 +1,7 @@
 /** What a person can do to processes and channels. A token gets no button for which it has no right. */
-import type { ResultOut, StateOut } from "../../api/answers.js";
-import { cancelChannel, isPromiseOf, ownerOf } from "../../sdk/client/names.js";
-import { bugReason, isProcessData } from "../../sdk/client/process-data.js";
+import type { ResultOut, StateOut } from "../../protocol/answers.js";
+import { cancelChannel, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { bugReason, isProcessData } from "../../protocol/run.js";
 import { readJson } from "../data/json.js";
 import { channelPath, client, mayWrite, post } from "../data/session.js";
 import { question, report, toast } from "./dialog.js";

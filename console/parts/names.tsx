@@ -1,7 +1,7 @@
 /** Names, which are always links, and the wait line that joins them to a sentence. */
 import type { ComponentChild } from "preact";
-import type { Status } from "../../api/answers.js";
-import type { PartyOut } from "../../select/inspect/answers.js";
+import type { Status } from "../../protocol/answers.js";
+import type { PartyOut } from "../../protocol/inspection.js";
 import { channelUrl, processUrl } from "../data/route.js";
 import { Icon } from "./icon.js";
 

@@ -1,5 +1,5 @@
 /** Counts by status that lead to their lists, and findings in a few words. */
-import type { FindingOut } from "../../select/inspect/answers.js";
+import type { FindingOut } from "../../protocol/inspection.js";
 import { searchUrl } from "../data/route.js";
 import { statuses, useFinding, useSummary, type Counts } from "../data/summary.js";
 import { Icon } from "./icon.js";

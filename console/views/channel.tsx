@@ -1,7 +1,7 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
-import type { ChannelOut } from "../../api/answers.js";
+import type { ChannelOut } from "../../protocol/answers.js";
 import { isSlctError } from "../../sdk/client.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "../../select/inspect/answers.js";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { searchUrl } from "../data/route.js";
 import { channelPath, mayWrite } from "../data/session.js";

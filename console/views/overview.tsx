@@ -1,7 +1,7 @@
 /** Whether anything needs a person, and how the cluster does. */
 import { useRef } from "preact/hooks";
-import type { ClusterOut, NodeOut } from "../../api/answers.js";
-import type { FindingOut } from "../../select/inspect/answers.js";
+import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
+import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, processUrl } from "../data/route.js";
 import { mayWrite, rights } from "../data/session.js";

@@ -1,8 +1,8 @@
 /** The past of a process: the history that slct keeps, and the journal that its code keeps. */
 import { useState } from "preact/hooks";
-import type { JournalOut, StateOut } from "../../api/answers.js";
-import { isProcessData } from "../../sdk/client/process-data.js";
-import type { ChangeKind, ChangeOut, HistoryOut } from "../../select/inspect/answers.js";
+import type { JournalOut, StateOut } from "../../protocol/answers.js";
+import { isProcessData } from "../../protocol/run.js";
+import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { statePath } from "../data/session.js";

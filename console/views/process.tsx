@@ -1,7 +1,7 @@
 /** One process: why it waits, its selects, its past and its values. */
-import type { SelectOut, StateOut } from "../../api/answers.js";
-import { cancelSelect, isProcessData } from "../../sdk/client/process-data.js";
-import type { WhyOut } from "../../select/inspect/answers.js";
+import type { SelectOut, StateOut } from "../../protocol/answers.js";
+import { cancelSelect, isProcessData } from "../../protocol/run.js";
+import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { searchUrl } from "../data/route.js";

@@ -1,7 +1,7 @@
 /** The list of processes, with counts, a filter, and actions on marked rows. */
 import { useState } from "preact/hooks";
-import type { StateOut } from "../../api/answers.js";
-import { cancelChannel } from "../../sdk/client/names.js";
+import type { StateOut } from "../../protocol/answers.js";
+import { cancelChannel } from "../../protocol/names.js";
 import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";
 import { route } from "../data/route.js";

@@ -1,7 +1,7 @@
 /** What fires next: timers and schedules. */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import { schedules, type Timetable } from "../../sdk/schedules.js";
-import type { TimerOut } from "../../select/inspect/answers.js";
+import type { TimerOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, readList, startAt, useLive } from "../data/live.js";
 import { inNamespace, mayWrite, scopes } from "../data/session.js";

@@ -1,7 +1,7 @@
 /** Why a process does not go on, and what helps. */
-import type { StateOut } from "../../api/answers.js";
-import { isProcessData } from "../../sdk/client/process-data.js";
-import type { PartnerOut, WaitOut, WhyOut } from "../../select/inspect/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
+import { isProcessData } from "../../protocol/run.js";
+import type { PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";

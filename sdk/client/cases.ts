@@ -4,8 +4,8 @@
  * `select({ paid: recv(payments), late: after("24h") })` gives `{ tag: "paid", … } | { tag: "late", … }`, so the
  * compiler finds a switch over `tag` that misses a case.
  */
-import type { CaseBody } from "../../api/requests.js";
-import type { Json, ResultOut } from "../../api/answers.js";
+import type { CaseBody } from "../../protocol/requests.js";
+import type { Json, ResultOut } from "../../protocol/answers.js";
 import { nameOf, validate, type ChannelLike } from "./channel.js";
 import { durationMs, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";

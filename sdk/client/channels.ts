@@ -1,7 +1,7 @@
 /**
  * Calls of `/channel` and `/select`: channels, and sends, receives and selects without a state.
  */
-import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../api/answers.js";
+import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
 import { readSelected, recv, send, type Case, type CaseOptions, type Cases } from "./cases.js";
 import type { Selected } from "./cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "./channel.js";

@@ -5,7 +5,7 @@
  * that was written with another codec stays readable for everyone who has that codec. `Vars` are never encoded: they
  * are there to be read by people.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "./errors.js";
 
 /** Turns JSON text into the bytes that are stored for a process, and back. Both functions may throw. */

@@ -6,7 +6,7 @@
  */
 import type { ChannelCalls } from "./channels.js";
 import { unless } from "./errors.js";
-import { ownerOf, prefixOf } from "./names.js";
+import { ownerOf, prefixOf } from "../../protocol/names.js";
 import type { StateCalls } from "./states.js";
 import type * as web from "./web.js";
 

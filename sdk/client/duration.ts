@@ -1,7 +1,7 @@
 /**
  * Durations of the SDK: a number is milliseconds, a text is read as the API reads it.
  */
-import { parseDuration } from "../../src/duration.js";
+import { parseDuration } from "../../protocol/duration.js";
 
 /** Milliseconds, or a number with a unit, or several: ms, s, m, h, d, w, or the word. */
 export type Duration = number | string;

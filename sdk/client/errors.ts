@@ -4,10 +4,12 @@
  *
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
-import type { Json, ProblemOut } from "../../api/answers.js";
+import type { Json, ProblemOut } from "../../protocol/answers.js";
 import { joinCopies } from "./copies.js";
-import { detailsOf, Excerpt, wellFormed, type Fields } from "./excerpt.js";
+import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
+import type { Fields } from "../../protocol/run.js";
 import { hideSecrets } from "./secrets.js";
+import { type WrittenError } from "../../protocol/run.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =
@@ -108,20 +110,6 @@ export class Failure extends Error {
 }
 
 joinCopies(Failure, "Failure");
-
-/** An error as it is stored in a journal or in the result of a process. */
-export type WrittenError = {
-  readonly message: string;
-  readonly code?: string;
-  readonly details?: Json;
-  /** Own fields of an error that is no {@link Failure}, in short. */
-  readonly fields?: Fields;
-  readonly cause?: WrittenError;
-  /** See {@link Failure.maybeDone}. */
-  readonly maybeDone?: true;
-  /** The body of a loop threw it, and it is no {@link Failure}: if nothing catches it, the process is paused. */
-  readonly bug?: true;
-};
 
 /** How many causes of causes are kept. */
 const causesMax = 4;

@@ -3,7 +3,7 @@
  *
  * The stream uses the WHATWG event-stream format (server-sent events).
  */
-import type { EventOut, EventsOut, ProblemOut } from "../../api/answers.js";
+import type { EventOut, EventsOut, ProblemOut } from "../../protocol/answers.js";
 import { sleep } from "./clock.js";
 import { isSlctError, type SlctError } from "./errors.js";
 import type { Duration } from "./duration.js";

@@ -1,19 +1,21 @@
 /**
  * Messages to a process. An inbox is a buffered channel that belongs to the process; the first sender makes it.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
 import { recv, send, type Cases } from "./cases.js";
 import { nameOf, validateStored, type Channel } from "./channel.js";
 import { encode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
-import { longFingerprint } from "./fingerprint.js";
+import { longFingerprint } from "../../protocol/fingerprint.js";
 import { intercept } from "./intercept.js";
-import { store, type Stored } from "./json.js";
-import { inboxChannel, resultChannel } from "./names.js";
-import type { ProcessHeaders } from "./process-data.js";
+import { store } from "./json.js";
+import type { Stored } from "../../protocol/run.js";
+import { inboxChannel, resultChannel } from "../../protocol/names.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
 import type { MutationOptions } from "./request.js";
 import { storedHeaders } from "./start.js";
+import { lettersMax } from "../../protocol/run.js";
 
 /** The name of an inbox or a stream. `channel<T>(name, schema)` gives both sides its type. */
 export type Topic<In, Out = In> = Channel<In, Out> | string;
@@ -22,14 +24,6 @@ export type Topic<In, Out = In> = Channel<In, Out> | string;
 export interface TellOptions extends MutationOptions {
   readonly headers?: Readonly<ProcessHeaders>;
 }
-
-/** A message as its channel has it. */
-export interface Letter extends Omit<Stored, "none"> {
-  readonly headers?: ProcessHeaders;
-}
-
-/** The most unread messages of one inbox. */
-export const lettersMax = 10_000;
 
 export function topicName(topic: Topic<never, unknown>): string {
   return nameOf(topic) ?? "";

@@ -1,7 +1,7 @@
 /**
  * Calls that tell why something waits. Their answers: docs/api/inspection.md.
  */
-import type * as out from "../../select/inspect/answers.js";
+import type * as out from "../../protocol/inspection.js";
 import type { Duration } from "./duration.js";
 import { seconds, type CallOptions, type ReadOptions, type Requester } from "./request.js";
 

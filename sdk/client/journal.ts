@@ -1,7 +1,7 @@
 /**
  * Reads the journals of states.
  */
-import type { JournalOut, Json, StateOut } from "../../api/answers.js";
+import type { JournalOut, Json, StateOut } from "../../protocol/answers.js";
 import type { CallOptions, Requester } from "./request.js";
 
 /** The most entries that a page can have. */

@@ -4,16 +4,14 @@
  * As in JSON, properties that are undefined or functions are left out, `undefined` elsewhere is null, and `toJSON` is
  * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
+import { type Path, type Stored } from "../../protocol/run.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;
 export type Code = "bad_request" | "not_durable";
-/** The names and positions that lead to a part of a value. */
-export type Path = readonly (string | number)[];
-
 /** The service takes 64 levels in a request. A process needs some of them around its values. */
 const depthMax = 58;
 
@@ -46,14 +44,6 @@ export function toPlainJson(value: unknown, what: string): Json {
   const json = toJson(value, what, "not_durable");
   checkPlain(json, what);
   return json;
-}
-
-/** A value as it is stored. JSON has no `undefined`: with `none`, the null in `value` stands for it. */
-export interface Stored {
-  readonly value: Json;
-  readonly none?: true | undefined;
-  /** The texts in `value` that were dates. SDKs up to 0.2 neither write nor read it: they leave them as text. */
-  readonly dates?: readonly Path[] | undefined;
 }
 
 /** @throws SlctError as {@link toJson} */

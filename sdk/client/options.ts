@@ -3,8 +3,8 @@
  *
  * Messages repeat a text only if it should be a duration or one of some words, so they never have a secret.
  */
-import { parseDuration } from "../../src/duration.js";
-import { nearest } from "../../src/near.js";
+import { parseDuration } from "../../protocol/duration.js";
+import { nearest } from "../../protocol/near.js";
 import { SlctError } from "./errors.js";
 
 /** What the value of an option must be. */

@@ -1,20 +1,22 @@
 /**
  * Calls about processes: start, await, cancel, and settle their promises.
  */
-import type { Json, StateOut } from "../../api/answers.js";
+import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
 import { decode } from "./codec.js";
 import { limitMs, type Duration } from "./duration.js";
 import { isSlctError, readError, SlctError, unless, writeError } from "./errors.js";
-import { fingerprint } from "./fingerprint.js";
+import { fingerprint } from "../../protocol/fingerprint.js";
 import { hasEnded, inboxCalls } from "./inboxes.js";
 import { intercept } from "./intercept.js";
 import { copyOfInput } from "./input.js";
 import { restore, store } from "./json.js";
-import { cancelChannel, heartbeatChannel, processId } from "./names.js";
+import { cancelChannel, heartbeatChannel } from "../../protocol/names.js";
+import { processId } from "./ids.js";
 import { awaitedBy, notReady } from "./not-ready.js";
-import { bugReason, isProcessData } from "./process-data.js";
-import type { Completion, ProcessRef } from "./process-data.js";
+import { bugReason, isProcessData } from "../../protocol/run.js";
+import type { Completion } from "../../protocol/run.js";
+import type { ProcessRef } from "./reference.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { forget, retryCalls } from "./retries.js";
 import { streamCalls } from "./streams.js";

@@ -1,7 +1,7 @@
 /**
  * Turns answers with an error status into errors.
  */
-import type { ProblemOut } from "../../api/answers.js";
+import type { ProblemOut } from "../../protocol/answers.js";
 import { SlctError } from "./errors.js";
 import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";

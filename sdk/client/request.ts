@@ -1,7 +1,7 @@
 /**
  * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
  */
-import { parseDuration } from "../../src/duration.js";
+import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, type Duration } from "./duration.js";
 import type { SlctError } from "./errors.js";
 import type { Answer } from "./exchange.js";

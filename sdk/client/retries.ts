@@ -1,16 +1,16 @@
 /**
  * Calls about processes that have ended: retry the failed ones, and free an ID for a new start.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
 import { decode } from "./codec.js";
 import { SlctError, unless } from "./errors.js";
 import { intercept } from "./intercept.js";
-import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "./names.js";
+import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "../../protocol/names.js";
 import { splitId } from "./namespace.js";
-import { isProcessData, layouts, repairSelect, startSelect, type DoneData, type RunningData } from "./process-data.js";
+import { isProcessData, layouts, repairSelect, startSelect, type DoneData, type RunningData } from "../../protocol/run.js";
 import type { CallOptions } from "./request.js";
-import { rollBack } from "./rollback.js";
+import { rollBack } from "../../protocol/rollback.js";
 import { interruption, startNow } from "./start.js";
 import type { StateFilter } from "./states.js";
 import { rewritten, withJournal } from "./stored.js";
@@ -125,7 +125,10 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     throw new SlctError("bad_request", `process ${id} has kept no journal: start it again`, { status: 400 });
   const { undone, ...stored } = run;
   const old = await withJournal(stored, codecs, async () => (await calls.getJournal(state, options)) ?? []);
-  const { at, awaited, journal, loops, calls: others } = rollBack(old, result.error, from ?? undone);
+  const rollback = rollBack(old, result.error, from ?? undone);
+  if (rollback === undefined)
+    throw new SlctError("bad_request", `the journal has no step or call ${JSON.stringify(from)}`, { status: 400 });
+  const { at, awaited, journal, loops, calls: others } = rollback;
   const children: Record<string, boolean> = {};
   for (const chan of (from ?? undone) ? [] : awaited) {
     const child = ownerOf(chan);

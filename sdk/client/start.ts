@@ -1,15 +1,16 @@
 /**
  * New processes, as clients and other processes start them.
  */
-import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "../../api/requests.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { storedInput } from "./input.js";
-import { cancelChannel, ownChannels } from "./names.js";
-import { cancelSelect, layouts, startSelect } from "./process-data.js";
-import type { ProcessHeaders, ProcessRef, RunningData } from "./process-data.js";
+import { cancelChannel, ownChannels } from "../../protocol/names.js";
+import { cancelSelect, layouts, startSelect } from "../../protocol/run.js";
+import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
+import type { ProcessRef } from "./reference.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {

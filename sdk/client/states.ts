@@ -3,9 +3,9 @@
  *
  * Bodies and answers are those of the API (docs/api/reference.md). Options have the SDK's durations instead of seconds.
  */
-import type { CallbackBody, PatchBody, PutBody } from "../../api/requests.js";
-import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../api/answers.js";
-import type { CountsOut, StateOut, StatesOut, Status } from "../../api/answers.js";
+import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
+import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/answers.js";
 import type { Duration } from "./duration.js";
 import { isSlctError } from "./errors.js";
 import { inspectionCalls } from "./inspection.js";

@@ -1,11 +1,11 @@
 /**
  * Reads and writes the data of a process, whose journal is in `Data` or in the journal of its state.
  */
-import type { Json } from "../../api/answers.js";
-import type { PatchBody } from "../../api/requests.js";
+import type { Json } from "../../protocol/answers.js";
+import type { PatchBody } from "../../protocol/requests.js";
 import { decode, encode, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
-import { layouts, type JournalEntry, type RunningData, type StoredData } from "./process-data.js";
+import { layouts, type JournalEntry, type RunningData, type StoredData } from "../../protocol/run.js";
 
 /**
  * The data of a process with its journal, wherever that is.

@@ -4,16 +4,17 @@
  * A stream is a row of channels that belong to the process. Each is closed with some values, and named after the offset of the
  * first one. A closed channel gives its value to every receiver, so readers need no registration.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
 import { recv } from "./cases.js";
 import { validateStored } from "./channel.js";
 import { decode } from "./codec.js";
 import { unless } from "./errors.js";
 import { topicName, type Topic } from "./inboxes.js";
-import type { Path } from "./json.js";
-import { resultChannel, streamChannel } from "./names.js";
+import type { Path } from "../../protocol/run.js";
+import { resultChannel, streamChannel } from "../../protocol/names.js";
 import type { CallOptions } from "./request.js";
+import { type Batch, batchMax } from "../../protocol/run.js";
 
 /** A value of a stream. */
 export interface Published<T> {
@@ -30,10 +31,6 @@ export interface SubscribeOptions extends CallOptions {
   readonly from?: number;
 }
 
-export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[]])[];
-
-/** A batch begins at each multiple of this, so a reader can begin there. */
-export const batchMax = 100;
 /** After this silence a reader checks that the process still exists. */
 const silenceMs = 40_000;
 

@@ -10,8 +10,8 @@
  */
 import type { Duration } from "../client/duration.js";
 import { Failure } from "../client/errors.js";
-import { checkProcessName } from "../client/names.js";
-import type { ProcessRef } from "../client/process-data.js";
+import { checkProcessName } from "../client/ids.js";
+import type { ProcessRef } from "../client/reference.js";
 import { storedLimits, type Activity } from "../process/activity.js";
 import type { RetryPolicy } from "../process/context.js";
 import type { StepInput } from "./message.js";

@@ -8,11 +8,12 @@
  * Flows of version 1 move to this code while they wait. So from a carry of version 1, an iteration must start the same
  * processes as version 1 did.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Cases, Received } from "../client/cases.js";
 import { Failure } from "../client/errors.js";
-import { inboxChannel, processId } from "../client/names.js";
-import type { ProcessRef } from "../client/process-data.js";
+import { inboxChannel } from "../../protocol/names.js";
+import { processId } from "../client/ids.js";
+import type { ProcessRef } from "../client/reference.js";
 import type { LoopContext, Settled } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
 import { unlessClosed } from "../process/effects.js";

@@ -1,12 +1,13 @@
 /**
  * Calls about flows: run, inspect and change them, and save them under names.
  */
-import type { Json, StateOut } from "../../api/answers.js";
+import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { Failure, isSlctError, SlctError } from "../client/errors.js";
-import { prefixOf, processId } from "../client/names.js";
-import { startSelect } from "../client/process-data.js";
+import { prefixOf } from "../../protocol/names.js";
+import { processId } from "../client/ids.js";
+import { startSelect } from "../../protocol/run.js";
 import type { ResultOptions } from "../client/processes.js";
 import type { AnyProcess } from "../process/definition.js";
 import { commandProcess, commandRef } from "./command-process.js";

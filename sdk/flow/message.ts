@@ -4,9 +4,10 @@
  * The body stays the JSON text that arrived until somebody needs its value. So between two HTTP endpoints it does not
  * change, not even the digits of `1.0` or the order of keys.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { validate, type StandardSchema } from "../client/channel.js";
-import { Failure, type WrittenError } from "../client/errors.js";
+import { Failure } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
 
 /** Names and values that go along with a message, for example a trace ID. */
 export type Header = Readonly<Record<string, string>>;

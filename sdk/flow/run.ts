@@ -3,7 +3,8 @@
  *
  * No I/O. The functions change the {@link FlowRun} that they get, which the process keeps as the carry of its loop.
  */
-import { Failure, writeError, type WrittenError } from "../client/errors.js";
+import { Failure, writeError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
 import { noStep } from "./graph.js";
 import { bytesOf, type Answer, type MessageData, type StoredInput } from "./message.js";
 import type { FlowStatus } from "./status.js";

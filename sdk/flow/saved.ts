@@ -3,7 +3,7 @@
  *
  * The values are in `vars`, where every client can read them without a worker.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { object } from "../process/object.js";
 import { checkSteps, readSaved, readStep } from "./step.js";
 

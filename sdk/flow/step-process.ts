@@ -1,11 +1,11 @@
 /**
  * The process that runs one step of a flow: it calls the step's endpoint, within its limits.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Case, Fired } from "../client/cases.js";
 import { Failure } from "../client/errors.js";
 import { toPlainJson } from "../client/json.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import { activity } from "../process/activity.js";
 import type { ProcessContext, Settled, StepContext } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";

@@ -4,11 +4,13 @@
  * A value from outside has the form that the schema takes, and is replaced with its output. A value from code has that output's
  * form already, as the types say, and is only checked.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { checked, type Checked, type StandardSchema } from "../client/channel.js";
 import { Failure, isSlctError, type SlctError } from "../client/errors.js";
-import { inputOf, type Raw, type StoredInput } from "../client/input.js";
-import { checkPlain, copyOf, isDate, store, type Path } from "../client/json.js";
+import { inputOf } from "../client/input.js";
+import type { Raw, StoredInput } from "../../protocol/run.js";
+import { checkPlain, copyOf, isDate, store } from "../client/json.js";
+import type { Path } from "../../protocol/run.js";
 import { wrapping } from "./wrapping.js";
 
 /** What the caller of a handler gives. */

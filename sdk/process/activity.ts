@@ -4,14 +4,15 @@
  * Each task is a process that is named after its queue and runs one step. So it has what every process has: a state to
  * look at, a result, cancellation, retries and `startAt`.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { validateStored, type Checked, type StandardSchema } from "../client/channel.js";
 import { durationMs, isLimit, limitMs, type Duration } from "../client/duration.js";
 import { Failure } from "../client/errors.js";
 import { store } from "../client/json.js";
-import { checkProcessName, heartbeatChannel } from "../client/names.js";
+import { heartbeatChannel } from "../../protocol/names.js";
+import { checkProcessName } from "../client/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import { applyToInput, checkInput, checkResult } from "./accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";

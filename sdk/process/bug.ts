@@ -2,8 +2,9 @@
  * Tells an outcome of process code from a bug in it. An outcome ends the process. A bug pauses it, so that it continues
  * from its journal when the code is mended.
  */
-import { Failure, isSlctError, readError, SlctError, writeError, type WrittenError } from "../client/errors.js";
-import { bugReason } from "../client/process-data.js";
+import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
+import { bugReason } from "../../protocol/run.js";
 import { placeOf, userFrames } from "./guard.js";
 
 /** The most lines of a stack that are shown. */

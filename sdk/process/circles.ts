@@ -3,9 +3,9 @@
  *
  * An object counts as waiting if a select waits for nothing but the answer of its call. A call that nobody awaits holds up nobody.
  */
-import type { SelectBody } from "../../api/requests.js";
-import { resultChannel } from "../client/names.js";
-import type { WrittenError } from "../client/errors.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import { resultChannel } from "../../protocol/names.js";
+import type { WrittenError } from "../../protocol/run.js";
 import type { Effect } from "./records.js";
 
 export interface Circle {

@@ -4,11 +4,12 @@
  * When the process fails, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
  * Release 0.1.0 let the threads go on instead, and did not write the two marks. A replay repeats what happened.
  */
-import type { Json } from "../../api/answers.js";
-import { Failure, SlctError, writeError, type WrittenError } from "../client/errors.js";
+import type { Json } from "../../protocol/answers.js";
+import { Failure, SlctError, writeError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
 import { inputOf } from "../client/input.js";
 import { intercept } from "../client/intercept.js";
-import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../client/process-data.js";
+import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../../protocol/run.js";
 import { acceptInput } from "./accepts.js";
 import { bugOf, isOutcome } from "./bug.js";
 import type { Thread } from "./cancellation.js";

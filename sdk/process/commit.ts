@@ -1,9 +1,9 @@
 /**
  * The changes of a process that the worker stores when it puts the state back.
  */
-import type { SelectBody } from "../../api/requests.js";
+import type { SelectBody } from "../../protocol/requests.js";
 import { SlctError } from "../client/errors.js";
-import { layouts, marks, type DoneData, type JournalEntry, type RunningData } from "../client/process-data.js";
+import { layouts, marks, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { storedHeaders } from "../client/start.js";
 import { storedData } from "../client/stored.js";
 import { checkCalls, type Circle } from "./circles.js";

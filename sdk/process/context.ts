@@ -4,13 +4,14 @@
  * Receives, sends, timers and promises are cases. They do nothing until they are awaited, or given to `p.select`
  * together with others.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../client/cases.js";
 import type { Channel, ChannelLike, EndOf, StandardSchema } from "../client/channel.js";
 import type { Duration } from "../client/duration.js";
 import type { Failure } from "../client/errors.js";
 import type { Topic } from "../client/inboxes.js";
-import type { ProcessHeaders, ProcessRef } from "../client/process-data.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
+import type { ProcessRef } from "../client/reference.js";
 import type { RunOptions } from "../client/start.js";
 import type * as web from "../client/web.js";
 import type { Log } from "./log.js";

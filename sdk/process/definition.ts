@@ -1,10 +1,10 @@
 /**
  * Definition of a process: a name, a version, and an async function.
  */
-import type { Json } from "../../api/answers.js";
-import { checkProcessName } from "../client/names.js";
+import type { Json } from "../../protocol/answers.js";
+import { checkProcessName } from "../client/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";

@@ -2,17 +2,19 @@
  * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
  * take effect when the process is put back.
  */
-import type { ResultOut } from "../../api/answers.js";
+import type { ResultOut } from "../../protocol/answers.js";
 import * as cases from "../client/cases.js";
 import type { Case } from "../client/cases.js";
 import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../client/channel.js";
 import { durationMs } from "../client/duration.js";
 import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
-import { fingerprint } from "../client/fingerprint.js";
-import { restore, type Stored } from "../client/json.js";
-import { cancelChannel, ownChannels, processId, resultChannel } from "../client/names.js";
+import { fingerprint } from "../../protocol/fingerprint.js";
+import { restore } from "../client/json.js";
+import type { Stored } from "../../protocol/run.js";
+import { cancelChannel, ownChannels, resultChannel } from "../../protocol/names.js";
+import { processId } from "../client/ids.js";
 import { carriedBy, warningsAbout } from "../client/options.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import { newData, newSpawn, type MessageRef } from "../client/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Host } from "./host.js";

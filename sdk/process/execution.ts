@@ -4,12 +4,12 @@
  * To restore a process, its code runs from the top and gets the entries of its journal (code.ts). Then it continues with
  * new events. This file does no I/O: worker/activation.ts stores the result.
  */
-import type { ResultOut } from "../../api/answers.js";
-import type { WrittenError } from "../client/errors.js";
+import type { ResultOut } from "../../protocol/answers.js";
+import type { WrittenError } from "../../protocol/run.js";
 import { inputOf } from "../client/input.js";
-import { isInboxOf } from "../client/names.js";
-import { cancelSelect, prioritySelect, startSelect } from "../client/process-data.js";
-import type { JournalEntry, RunningData } from "../client/process-data.js";
+import { isInboxOf } from "../../protocol/names.js";
+import { cancelSelect, prioritySelect, startSelect } from "../../protocol/run.js";
+import type { JournalEntry, RunningData } from "../../protocol/run.js";
 import { Code } from "./code.js";
 import { composeCommit, type Commit } from "./commit.js";
 import type { ExecutionOptions } from "./settings.js";

@@ -4,8 +4,8 @@
  * The code runs without effects, and gets no answer where it had failed. What it still asks for did not depend on the failure,
  * and stays. So finished work of other threads is not done again.
  */
-import { resultChannel } from "../client/names.js";
-import { startSelect, type RunningData } from "../client/process-data.js";
+import { resultChannel } from "../../protocol/names.js";
+import { startSelect, type RunningData } from "../../protocol/run.js";
 import { Execution } from "./execution.js";
 import type { ExecutionOptions } from "./settings.js";
 

@@ -6,7 +6,7 @@
  * prevent that. The gate waits for its result instead, and checks from time to time that it has not been deleted.
  */
 import { otherwise, recv, type Case } from "../client/cases.js";
-import { resultChannel } from "../client/names.js";
+import { resultChannel } from "../../protocol/names.js";
 import type { ProcessContext } from "./context.js";
 import { process, type ProcessDefinition } from "./definition.js";
 import type { Rule } from "./limits.js";

@@ -1,7 +1,7 @@
 /**
  * Shared by every `p` of one process.
  */
-import type { RunningData } from "../client/process-data.js";
+import type { RunningData } from "../../protocol/run.js";
 import type { LoopContext } from "./context.js";
 import type { ProcessLog } from "./log.js";
 import type { Operations } from "./operations.js";

@@ -1,13 +1,14 @@
 /**
  * The functions of `p` for messages between processes. client/inboxes.ts has their format.
  */
-import type { ResultOut } from "../../api/answers.js";
+import type { ResultOut } from "../../protocol/answers.js";
 import { recv } from "../client/cases.js";
 import { validateStored } from "../client/channel.js";
 import { SlctError } from "../client/errors.js";
-import { delivery, hasEnded, lettersMax, topicName, type Letter } from "../client/inboxes.js";
+import { delivery, hasEnded, topicName } from "../client/inboxes.js";
+import { lettersMax, type Letter } from "../../protocol/run.js";
 import { restore } from "../client/json.js";
-import { inboxChannel } from "../client/names.js";
+import { inboxChannel } from "../../protocol/names.js";
 import { storedHeaders } from "../client/start.js";
 import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";

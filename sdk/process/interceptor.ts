@@ -2,7 +2,7 @@
  * Hooks around what a worker runs.
  */
 import type { ClientInterceptor, Hook } from "../client/intercept.js";
-import type { ProcessHeaders } from "../client/process-data.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
 import type { ProcessContext, StepContext } from "./context.js";
 
 /** What all hooks of a worker get. */

@@ -5,9 +5,9 @@
  * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
  * old iteration can be found by their names, and dropped.
  */
-import type { ResultOut } from "../../api/answers.js";
+import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../client/errors.js";
-import type { JournalEntry } from "../client/process-data.js";
+import type { JournalEntry } from "../../protocol/run.js";
 import type { Thread } from "./cancellation.js";
 
 /** A part of the code that numbers its own operations: the main function, a thread, or an iteration of a loop. */

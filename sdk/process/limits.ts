@@ -1,9 +1,9 @@
 /**
  * Limits of processes and activities that hold across all workers, as definitions declare them. gate.ts enforces them.
  */
-import type { Json } from "../../api/answers.js";
-import { parseDuration } from "../../src/duration.js";
-import { partOf } from "../client/names.js";
+import type { Json } from "../../protocol/answers.js";
+import { parseDuration } from "../../protocol/duration.js";
+import { partOf } from "../../protocol/names.js";
 import { carrying, problemsOf } from "../client/options.js";
 import { limitKinds } from "./options.js";
 

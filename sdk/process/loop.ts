@@ -2,7 +2,7 @@
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
 import { restore } from "../client/json.js";
-import type { FailedIteration, JournalEntry, LoopFrame } from "../client/process-data.js";
+import type { FailedIteration, JournalEntry, LoopFrame } from "../../protocol/run.js";
 import { readLoopError, writeLoopError } from "./bug.js";
 import type { LoopDone } from "./context.js";
 import type { Host } from "./host.js";

@@ -4,7 +4,7 @@
  * A transition is a plain function of the machine's data and the event. `Data` holds only the name of the state and one
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Case, Cases } from "../client/cases.js";
 import { Failure } from "../client/errors.js";
 import { carrying, warningsAbout } from "../client/options.js";

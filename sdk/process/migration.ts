@@ -4,10 +4,10 @@
  * An iteration of a loop that has recorded nothing begins again under the next number. The open selects of the old code
  * are withdrawn. What they have received already goes to the new code, so nothing is lost or received twice.
  */
-import type { CaseBody, SelectBody } from "../../api/requests.js";
-import type { CaseOut, ResultOut, SelectOut } from "../../api/answers.js";
+import type { CaseBody, SelectBody } from "../../protocol/requests.js";
+import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
 import type { SlctError } from "../client/errors.js";
-import type { RunningData } from "../client/process-data.js";
+import type { RunningData } from "../../protocol/run.js";
 import type { ExecutionOptions, Left, LeftSelect } from "./settings.js";
 
 /** The options for the next run of new code that did not fit. Undefined if the process cannot move. */

@@ -5,14 +5,17 @@
  * waits at the object, and then for the answer. So it can be started, called, delayed and deduplicated like every
  * process, and its key is the idempotency key.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { Failure, isSlctError, readError, SlctError } from "../client/errors.js";
-import { inputOf, storedInput, type Raw, type StoredInput } from "../client/input.js";
+import { inputOf, storedInput } from "../client/input.js";
+import type { Raw, StoredInput } from "../../protocol/run.js";
 import { intercept } from "../client/intercept.js";
 import { restore } from "../client/json.js";
-import { checkProcessName, inboxChannel, processId } from "../client/names.js";
+import { inboxChannel } from "../../protocol/names.js";
+import { checkProcessName, processId } from "../client/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
-import { startSelect, type ProcessHeaders, type ProcessRef } from "../client/process-data.js";
+import { startSelect, type ProcessHeaders } from "../../protocol/run.js";
+import type { ProcessRef } from "../client/reference.js";
 import { newData, storedHeaders, type Recipient } from "../client/start.js";
 import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
 import { isOutcome } from "./bug.js";

@@ -4,10 +4,11 @@
  * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
  * same as then. The first methods are called by the code, the others by the execution.
  */
-import type { SelectBody } from "../../api/requests.js";
-import type { Json } from "../../api/answers.js";
-import { Failure, readError, SlctError, type WrittenError } from "../client/errors.js";
-import type { JournalEntry, LoopFrame } from "../client/process-data.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import type { Json } from "../../protocol/answers.js";
+import { Failure, readError, SlctError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
+import type { JournalEntry, LoopFrame } from "../../protocol/run.js";
 import type { Cancellation, Thread } from "./cancellation.js";
 import type { StepOptions } from "./context.js";
 import { hasEnded, nextOp, type Scope } from "./journal.js";

@@ -2,8 +2,8 @@
  * The channels that the service deletes together with a process: its result, its cancellation, its promises, the buffers
  * that it made, its inboxes and streams, and the closed inbox of an object.
  */
-import type { PatchBody } from "../../api/requests.js";
-import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../client/names.js";
+import type { PatchBody } from "../../protocol/requests.js";
+import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
 import type { Commit } from "./commit.js";
 
 /** The service takes so many at once. Others stay until `client.collect`. */

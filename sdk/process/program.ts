@@ -3,16 +3,17 @@
  *
  * All methods must be called in a turn. Nothing here is stored; the records of the execution are.
  */
-import type { Json } from "../../api/answers.js";
-import type { SelectBody } from "../../api/requests.js";
-import { codeOf, type SlctError, type WrittenError } from "../client/errors.js";
-import type { Completion, ProcessHeaders } from "../client/process-data.js";
+import type { Json } from "../../protocol/answers.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import { codeOf, type SlctError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
+import type { Completion, ProcessHeaders } from "../../protocol/run.js";
 import type * as web from "../client/web.js";
 import { Cancellation } from "./cancellation.js";
 import type { Interceptor } from "./interceptor.js";
 import type { ExecutionOptions } from "./settings.js";
 import { Values } from "./values.js";
-import { ownerOf, resultChannel } from "../client/names.js";
+import { ownerOf, resultChannel } from "../../protocol/names.js";
 
 /** The end of a warning about something that will never be done. */
 export const endsWithout = "the process ends without it";

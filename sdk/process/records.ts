@@ -1,9 +1,9 @@
 /**
  * The stored records of a process, and the changes that the next put-back stores.
  */
-import type { CaseBody, CloseItem, MakeBody } from "../../api/requests.js";
-import type { JournalEntry, LoopFrame, RunningData, StepRetry } from "../client/process-data.js";
-import { layouts } from "../client/process-data.js";
+import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
+import type { JournalEntry, LoopFrame, RunningData, StepRetry } from "../../protocol/run.js";
+import { layouts } from "../../protocol/run.js";
 import type { Spawn } from "../client/start.js";
 import type { NextAttempt } from "./step.js";
 import { Journal, type JournalChange } from "./journal.js";

@@ -2,8 +2,9 @@
  * Whether a step is tried again, and when.
  */
 import { durationMs, limitMs } from "../client/duration.js";
-import { codeOf, Failure, writeError, type WrittenError } from "../client/errors.js";
-import type { JournalEntry, StepRetry } from "../client/process-data.js";
+import { codeOf, Failure, writeError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
+import type { JournalEntry, StepRetry } from "../../protocol/run.js";
 import type { RetryPolicy } from "./context.js";
 import { Random } from "./random.js";
 import type { Records } from "./records.js";

@@ -4,7 +4,7 @@
  * Each handler is a process called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
-import { checkProcessName } from "../client/names.js";
+import { checkProcessName } from "../client/ids.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { process, type ProcessDefinition, type ProcessOptions } from "./definition.js";

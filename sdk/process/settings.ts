@@ -1,9 +1,10 @@
 /**
  * What an execution needs: the code of a process, what is stored of it, and its surroundings.
  */
-import type { Json, SelectOut } from "../../api/answers.js";
-import type { SlctError, WrittenError } from "../client/errors.js";
-import type { RunningData } from "../client/process-data.js";
+import type { Json, SelectOut } from "../../protocol/answers.js";
+import type { SlctError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
+import type { RunningData } from "../../protocol/run.js";
 import type { AnyProcess } from "./definition.js";
 import type { Guard } from "./guard.js";
 import type { Interceptor } from "./interceptor.js";

@@ -1,10 +1,11 @@
 /**
  * A step of a process, between the code that asks for it and the worker that runs it.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "../client/errors.js";
-import { restore, type Stored } from "../client/json.js";
-import type { JournalEntry } from "../client/process-data.js";
+import { restore } from "../client/json.js";
+import type { Stored } from "../../protocol/run.js";
+import type { JournalEntry } from "../../protocol/run.js";
 import { readLoopError } from "./bug.js";
 import type { StepContext, StepOptions } from "./context.js";
 import { causedBy } from "./causes.js";

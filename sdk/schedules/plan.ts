@@ -3,10 +3,10 @@
  *
  * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
  */
-import { nearest } from "../../src/near.js";
+import { nearest } from "../../protocol/near.js";
 import { durationMs, isLimit } from "../client/duration.js";
 import { copyOfInput, storedInput } from "../client/input.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import type { MessageRef } from "../client/start.js";
 import type { Target } from "./runs.js";
 import type { Plan } from "./scheduler.js";

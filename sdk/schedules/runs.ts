@@ -2,7 +2,7 @@
  * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
  */
 import { otherwise, type Json } from "../client.js";
-import type { ProcessRef } from "../client/process-data.js";
+import type { ProcessRef } from "../client/reference.js";
 import type { RunOptions } from "../client/start.js";
 import type { ProcessContext } from "../process/context.js";
 import { process } from "../process/definition.js";

@@ -4,8 +4,9 @@
  */
 import type { Json } from "../client.js";
 import { Failure } from "../client/errors.js";
-import { inputOf, type StoredInput } from "../client/input.js";
-import type { ProcessHeaders } from "../client/process-data.js";
+import { inputOf } from "../client/input.js";
+import type { StoredInput } from "../../protocol/run.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
 import type { RunOptions } from "../client/start.js";
 import { unlessClosed } from "../process/effects.js";
 import type { OwnContext } from "../process/host.js";

@@ -14,7 +14,7 @@ import { dueOf, keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { AnswerOf } from "../../select/outcome.js";
 import type { Meta, Settings } from "../../select/types.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { newestVersion, versionOf } from "../../select/version.js";
 import { MapView } from "../../select/view.js";
 import { Sorted } from "./sorted.js";

@@ -1,7 +1,7 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isProcessData } from "../client/process-data.js";
+import { isProcessData } from "../../protocol/run.js";
 import type { ProcessContext } from "../process/context.js";
 import { extended } from "../process/host.js";
 import type { AnyProcess } from "../process/definition.js";

@@ -16,7 +16,7 @@ import { codecList, type Codec } from "../client/codec.js";
 import { SlctError } from "../client/errors.js";
 import { eitherOf } from "../client/signals.js";
 import { durationMs, type Duration } from "../client/duration.js";
-import { cancelSelect } from "../client/process-data.js";
+import { cancelSelect } from "../../protocol/run.js";
 import type { Fetch } from "../client/exchange.js";
 import { never } from "../process/step.js";
 import type { WorkerOptions } from "../worker/options.js";

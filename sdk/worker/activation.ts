@@ -4,12 +4,12 @@
  * Without a step that is one put-back. Before a step begins, everything before it is stored while the lock is kept (a
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
-import type { Json, ResultOut, StateOut } from "../../api/answers.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { decode, encode } from "../client/codec.js";
 import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
-import { prefixOf } from "../client/names.js";
-import type { Stored } from "../client/json.js";
-import { isProcessData, type JournalEntry, type StoredData } from "../client/process-data.js";
+import { prefixOf } from "../../protocol/names.js";
+import type { Stored } from "../../protocol/run.js";
+import { isProcessData, type JournalEntry, type StoredData } from "../../protocol/run.js";
 import { storedData } from "../client/stored.js";
 import { Execution } from "../process/execution.js";
 import { gate } from "../process/gate.js";

@@ -4,12 +4,13 @@
  * The select that starts the process is replaced by a send to the next gate. So the journal knows nothing of limits, and they
  * can change without a new version.
  */
-import type { Json, StateOut } from "../../api/answers.js";
+import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { encode } from "../client/codec.js";
 import { inputOf } from "../client/input.js";
-import { permitChannel, processId } from "../client/names.js";
-import { layouts, prioritySelect, startSelect, type StoredData } from "../client/process-data.js";
+import { permitChannel } from "../../protocol/names.js";
+import { processId } from "../client/ids.js";
+import { layouts, prioritySelect, startSelect, type StoredData } from "../../protocol/run.js";
 import { newData, newStates } from "../client/start.js";
 import { bugOf } from "../process/bug.js";
 import { secret } from "../process/effects.js";

@@ -1,12 +1,13 @@
 /**
  * Runs one attempt of a step.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { durationMs, isLimit, type Duration } from "../client/duration.js";
 import { Failure, SlctError } from "../client/errors.js";
 import { topicName } from "../client/inboxes.js";
 import { intercept } from "../client/intercept.js";
-import { checkPlain, lostKind, store, toPlainJson, type Stored } from "../client/json.js";
+import { checkPlain, lostKind, store, toPlainJson } from "../client/json.js";
+import type { Stored } from "../../protocol/run.js";
 import type { StepContext } from "../process/context.js";
 import type { Execution } from "../process/execution.js";
 import type { Log } from "../process/log.js";

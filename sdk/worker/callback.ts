@@ -2,8 +2,8 @@
  * A state that came with a callback. All changes are collected and sent back in the answer. Later results come with the
  * next call, and the lock lasts as long as the service waits for the answer.
  */
-import type { PutBody, SelectBody } from "../../api/requests.js";
-import type { StateOut } from "../../api/answers.js";
+import type { PutBody, SelectBody } from "../../protocol/requests.js";
+import type { StateOut } from "../../protocol/answers.js";
 import type { Holder, Patch } from "./holder.js";
 import { subjectOf, type Subject } from "./logger.js";
 

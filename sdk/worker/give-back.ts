@@ -5,7 +5,7 @@
 import type { Client } from "../client.js";
 import { isLasting, isSlctError, writeError } from "../client/errors.js";
 import { wellFormed } from "../client/excerpt.js";
-import { hashOf } from "../client/fingerprint.js";
+import { hashOf } from "../../protocol/fingerprint.js";
 import type { Lease } from "./lease.js";
 import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";

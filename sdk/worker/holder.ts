@@ -1,8 +1,8 @@
 /**
  * Access to a state that this program holds. A polling worker and a callback have different ones.
  */
-import type { PatchBody } from "../../api/requests.js";
-import type { Json, ResultOut, StateOut } from "../../api/answers.js";
+import type { PatchBody } from "../../protocol/requests.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Subject } from "./logger.js";
 import type { JournalAccess } from "./journals.js";

@@ -5,14 +5,14 @@
  * repeated request has no further effect, and the call is completed even if this program crashes. Authentication is not
  * part of it.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { checked } from "../client/channel.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../client/duration.js";
 import { Failure, isSlctError, SlctError } from "../client/errors.js";
-import { processId } from "../client/names.js";
-import type { ProcessRef } from "../client/process-data.js";
+import { processId } from "../client/ids.js";
+import type { ProcessRef } from "../client/reference.js";
 import { external, type MessageRef } from "../client/start.js";
 import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";

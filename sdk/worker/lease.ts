@@ -1,7 +1,7 @@
 /**
  * A state that a worker has locked: stores changes, extends the lock, and notices when it is lost.
  */
-import type { Json, ResultOut, StateOut } from "../../api/answers.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { sleep } from "../client/clock.js";
 import { isLasting, isSlctError } from "../client/errors.js";

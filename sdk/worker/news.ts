@@ -1,7 +1,7 @@
 /**
  * Looks for results that come to a state while its steps run.
  */
-import type { ResultOut, StateOut } from "../../api/answers.js";
+import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { sleep, type Clock } from "../client/clock.js";
 import { isSlctError } from "../client/errors.js";

@@ -1,12 +1,12 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../client/cases.js";
 import { encode } from "../client/codec.js";
 import { SlctError, unless } from "../client/errors.js";
-import { ownChannels, resultChannel } from "../client/names.js";
-import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../client/process-data.js";
+import { ownChannels, resultChannel } from "../../protocol/names.js";
+import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../client/start.js";
 import { rewritten, withJournal } from "../client/stored.js";
 import { Execution } from "../process/execution.js";

@@ -1,9 +1,9 @@
 /**
  * The request that stores what a process has changed.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import { encode, type Codecs } from "../client/codec.js";
-import { cancelChannel, resultChannel } from "../client/names.js";
+import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../client/start.js";
 import { storedData } from "../client/stored.js";
 import type { Commit } from "../process/commit.js";

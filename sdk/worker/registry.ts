@@ -1,11 +1,13 @@
 /**
  * The processes that a worker knows, by name and version.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../client/errors.js";
-import { copyOfInput, inputOf, storedInput, type StoredInput } from "../client/input.js";
-import { restore, store, type Stored } from "../client/json.js";
-import type { RunningData, StoredData } from "../client/process-data.js";
+import { copyOfInput, inputOf, storedInput } from "../client/input.js";
+import type { StoredInput } from "../../protocol/run.js";
+import { restore, store } from "../client/json.js";
+import type { Stored } from "../../protocol/run.js";
+import type { RunningData, StoredData } from "../../protocol/run.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";

@@ -4,12 +4,13 @@
  *
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { labelOfBodies } from "../client/cases.js";
 import { codecList, decode, type Codec, type Codecs } from "../client/codec.js";
-import { isSlctError, SlctError, type WrittenError } from "../client/errors.js";
+import { isSlctError, SlctError } from "../client/errors.js";
+import type { WrittenError } from "../../protocol/run.js";
 import type { WholeState } from "../client/journal.js";
-import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../client/process-data.js";
+import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { Execution } from "../process/execution.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { entryOf } from "../process/journal.js";

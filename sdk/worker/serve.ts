@@ -4,7 +4,7 @@
  * With endpoints, results are stored through the API, as a worker does, and the call is answered with 204. Without
  * endpoints, the new state is the answer. Steps are then stored only with the answer.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../client/duration.js";

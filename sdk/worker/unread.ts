@@ -1,10 +1,10 @@
 /**
  * Warns of signals that a run has not read when it ends.
  */
-import type { ResultOut } from "../../api/answers.js";
+import type { ResultOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
-import { inboxPrefix, isInboxOf } from "../client/names.js";
+import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
 import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";
 

@@ -4,13 +4,13 @@
  * A put-back waits a short time for the next result, so that a process that goes on soon needs no new poll. This file
  * decides when and how many processes run; activation.ts runs one.
  */
-import type { StateOut } from "../../api/answers.js";
+import type { StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { isSlctError, type SlctError } from "../client/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
 import type { CallOptions } from "../client/request.js";
 import type { PollOptions } from "../client/states.js";
-import { prefixOf } from "../client/names.js";
+import { prefixOf } from "../../protocol/names.js";
 import { activate } from "./activation.js";
 import { clientOf, uniqueName } from "./connection.js";
 import { Contact } from "./contact.js";

@@ -5,7 +5,7 @@ import type { Buffered } from "../chan.js";
 import { nameOf } from "../history.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
-import type { TrafficOut, ValuesOut, WaitersOut } from "./answers.js";
+import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
 import { waiterOf } from "./graph.js";
 import { usersOf } from "./partners.js";
 import type { Paging, Reader } from "./reader.js";

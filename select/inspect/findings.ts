@@ -4,7 +4,7 @@
 import { isEnded } from "../draft.js";
 import type { Steps } from "../txn.js";
 import type { Chan, State } from "../types.js";
-import type { FindingOut, GroupOut, WaitOut } from "./answers.js";
+import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
 import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";

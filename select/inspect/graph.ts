@@ -8,7 +8,7 @@ import { isEnded } from "../draft.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
 import type { Chan, Select, State, Waiter } from "../types.js";
-import type { FindingOut, LinkOut, WaitOut } from "./answers.js";
+import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
 import { isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
 

@@ -2,14 +2,14 @@
  * Finds who could serve a waiting case. The log does not know the code of a process, so each partner comes with its
  * evidence, and only the strongest kind of evidence counts.
  *
- * The names of the SDK's channels are part of the protocol: sdk/client/names.ts.
+ * The names of the SDK's channels are part of the protocol: protocol/names.ts.
  */
 import { dataOf } from "../data.js";
 import { entriesOf } from "../journal.js";
 import { keys } from "../keys.js";
-import { namespaceOf } from "../scope.js";
+import { namespaceOf } from "../../protocol/names.js";
 import type { State, Waiter } from "../types.js";
-import type { PartnerOut } from "./answers.js";
+import type { PartnerOut } from "../../protocol/inspection.js";
 import type { Reader } from "./reader.js";
 import { usersMax } from "./traffic.js";
 

@@ -8,7 +8,7 @@ import { changesOf, plainRequest, type Change } from "../history.js";
 import { keys } from "../keys.js";
 import type { Chan, State } from "../types.js";
 import type { View } from "../view.js";
-import type { PartyOut, WaitOut } from "./answers.js";
+import type { PartyOut, WaitOut } from "../../protocol/inspection.js";
 import { groupOf, type Side, type Traffic } from "./traffic.js";
 
 /** Work is counted in reads of a small record: for one step, for a page, and for a request. */

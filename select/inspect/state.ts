@@ -6,7 +6,7 @@ import type { Change } from "../history.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
 import type { State, Waiter } from "../types.js";
-import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "./answers.js";
+import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { circleOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 

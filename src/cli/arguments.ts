@@ -4,7 +4,7 @@
 import { isIPv6 } from "node:net";
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import type { Address } from "../../raft/types.js";
-import { parseDuration } from "../duration.js";
+import { parseDuration } from "../../protocol/duration.js";
 import { member } from "../option-kinds.js";
 import { UsageError } from "./errors.js";
 

@@ -2,7 +2,7 @@
  * The cases of a select as people type them: `recv jobs`, `send jobs {"a":1}`, `after 10s`, `at 2027-01-01T00:00Z` and
  * `default`. Names with spaces are in quotes.
  */
-import type { CaseBody } from "../../api/requests.js";
+import type { CaseBody } from "../../protocol/requests.js";
 import { after, at, otherwise } from "../../sdk/client/cases.js";
 import { UsageError } from "./errors.js";
 import { valueOf } from "./json.js";

@@ -2,7 +2,7 @@
  * JSON of users on its way through a command: `1.0` and long decimals stay as they were written.
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
-import type { Json } from "../../api/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { hideSecrets } from "../../sdk/client/secrets.js";
 import { UsageError } from "./errors.js";
 

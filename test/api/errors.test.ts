@@ -2,7 +2,7 @@
  * Errors as clients see them, and as the node counts and logs them.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { Client, expectProblem, statePath, unique } from "./behaviour/client.js";
 import { startLocalServer, tightOptions } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import type { BodyName } from "../../api/bodies.js";
 import { defaultLimits } from "../../api/rules.js";
 import { readBody } from "../../api/wire/checks.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 
 function read(name: BodyName, value: object): string {
   try {

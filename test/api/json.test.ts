@@ -7,7 +7,7 @@ import { joinChunks, listChunks } from "../../api/wire/json-writer.js";
 import { compactJson, parseBody } from "../../api/wire/json-reader.js";
 import type { Envelope, JsonLimits } from "../../api/wire/json-reader.js";
 import { defaultLimits } from "../../api/rules.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { fieldsOf } from "../../api/wire/fields.js";
 import type { BodyName } from "../../api/bodies.js";
 import { badTexts, badUtf8 } from "./rows/bad-json.js";

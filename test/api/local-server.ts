@@ -10,7 +10,7 @@ import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import type { ApiOptions } from "../../api/server.js";
 import type { Node } from "../../cluster/node.js";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { behindLine } from "./workers/loop.js";
 import { openLocalNode, type LocalNode } from "./local-node.js";
 

@@ -2,7 +2,7 @@
  * Requests that change the members, as far as the API decides about them. What they do: test/cluster/members/changes.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { Client, expectProblem } from "./behaviour/client.js";
 import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";

@@ -2,7 +2,7 @@
  * Which names count as misspelt.
  */
 import { describe, expect, test } from "vitest";
-import { nearest } from "../../src/near.js";
+import { nearest } from "../../protocol/near.js";
 
 const state = ["Data", "Vars", "Callback", "Selects", "ID", "Lock", "Hold", "Cancel", "Make", "Close", "Spawn"];
 const parts = [

@@ -1,12 +1,12 @@
 /** The types that are written out for the SDK say the same as the schemas. The compiler checks it. */
 import { expectTypeOf, test } from "vitest";
-import type * as answers from "../../api/answers.js";
+import type * as answers from "../../protocol/answers.js";
 import type { bodySchemas } from "../../api/bodies.js";
 import type { answerSchemas } from "../../api/contract.js";
-import type * as requests from "../../api/requests.js";
+import type * as requests from "../../protocol/requests.js";
 import type { Schema, Static } from "../../api/schema.js";
 import type { inspectionSchemas } from "../../api/openapi/inspection.js";
-import type * as inspection from "../../select/inspect/answers.js";
+import type * as inspection from "../../protocol/inspection.js";
 
 interface Bodies {
   Case: requests.CaseBody;

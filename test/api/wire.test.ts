@@ -10,7 +10,7 @@ import { defaultLimits } from "../../api/rules.js";
 import { readBody } from "../../api/wire/checks.js";
 import { parseCases } from "../../api/wire/parts.js";
 import { stateId } from "../../api/wire/values.js";
-import { SlctError, errorCodes } from "../../src/errors.js";
+import { SlctError, errorCodes } from "../../protocol/errors.js";
 import { outcome } from "./outcome.js";
 import { badCases } from "./rows/bad-requests.js";
 import type { PutCommand } from "../../select/command.js";

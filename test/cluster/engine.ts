@@ -2,7 +2,7 @@
  * The real select engine, with its records in a map. A test decides when each command is applied, and can drop
  * commands.
  */
-import { SlctError } from "../../src/errors.js";
+import { SlctError } from "../../protocol/errors.js";
 import { Machine } from "../../select/machine.js";
 import type { Command } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";

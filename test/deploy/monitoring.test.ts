@@ -3,7 +3,7 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { errorCodes } from "../../src/errors.js";
+import { errorCodes } from "../../protocol/errors.js";
 import { TestCluster } from "../e2e/harness.js";
 import { deployFile, run, scratch, shipped } from "./files.js";
 import { needs } from "../needs.js";

@@ -2,7 +2,7 @@
  * One cluster in memory for each test of a file, and a process to run on it.
  */
 import { afterEach, beforeEach } from "vitest";
-import type { RunningData } from "../../sdk/client/process-data.js";
+import type { RunningData } from "../../protocol/run.js";
 import { process, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
 import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../sdk/testing.js";
 

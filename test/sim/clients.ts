@@ -5,8 +5,8 @@
  * Requests refer to states and channels that exist in the model at that moment, so that they affect each other. The
  * oracle checks the answers.
  */
-import { SlctError } from "../../src/errors.js";
-import { invariant } from "../../src/invariant.js";
+import { SlctError } from "../../protocol/errors.js";
+import { invariant } from "../../protocol/invariant.js";
 import type { Command } from "../../select/command.js";
 import type { Committed, Waitable } from "../../cluster/node.js";
 import type { Replica } from "../../cluster/replica.js";

@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { ChannelOut, StateOut } from "../../../sdk/client.js";
-import type { CountsOut } from "../../../api/answers.js";
+import type { CountsOut } from "../../../protocol/answers.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { readJournal } from "../../../sdk/client/journal.js";
 import { statePath } from "../../../sdk/client/states.js";

@@ -5,7 +5,7 @@
  * dies meanwhile, or when the user repeats the command with the same `--request-id`.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { CaseBody } from "../../../api/requests.js";
+import type { CaseBody } from "../../../protocol/requests.js";
 import { isSlctError, SlctError, type Json, type ResultOut } from "../../../sdk/client.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { inLegs, randomHex } from "../../../sdk/client/request.js";

@@ -1,7 +1,7 @@
 /**
  * The answer of `slct why` in sentences.
  */
-import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../select/inspect/answers.js";
+import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { since } from "../describe.js";
 import { ageText, visible } from "../text.js";
 

@@ -4,7 +4,7 @@
 import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import { statePath } from "../../../sdk/client/states.js";
-import type * as out from "../../../select/inspect/answers.js";
+import type * as out from "../../../protocol/inspection.js";
 import { seconds, whole } from "../arguments.js";
 import { since } from "../describe.js";
 import type { Columns } from "../output.js";

@@ -2,7 +2,7 @@
  * Protocol §6, §7 and §8: freshness, the feed of changes, operations, limits.
  */
 import { describe, expect, test, vi } from "vitest";
-import { errorCodes } from "../../../src/errors.js";
+import { errorCodes } from "../../../protocol/errors.js";
 import { badBodies, stateIds } from "../rows/bad-requests.js";
 import { chanPath, expectProblem, http, parked, statePath, unique } from "./client.js";
 

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { callsMax, RpcConnection, type CallHandlers } from "../../../api/workers/rpc.js";
 import { MessageReader } from "../../../api/workers/message-reader.js";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { socketPair } from "./loop.js";
 
 type Echo = {

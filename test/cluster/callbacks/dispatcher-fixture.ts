@@ -4,7 +4,7 @@
 import type { Command } from "../../../select/command.js";
 import type { HandOut, Outcome } from "../../../select/outcome.js";
 import type { State } from "../../../select/types.js";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";
 import { Dispatcher, type DispatcherOptions } from "../../../cluster/callbacks/dispatcher.js";
 import type { CallbackConfig } from "../../../cluster/config.js";

@@ -1,7 +1,7 @@
 import { createHmac } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { afterEach, describe, expect, it } from "vitest";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import type { Command } from "../../../select/command.js";
 import type { Outcome } from "../../../select/outcome.js";
 import type { CallbackEnd } from "../../../cluster/callbacks/delivery.js";

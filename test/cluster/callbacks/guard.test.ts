@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { checkCallbackUrl, checkResolved, createCallbackCheck, parseAllow } from "../../../cluster/callbacks/guard.js";
 
 const nothing = parseAllow([]);

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { CallbackSlots } from "../../../cluster/callbacks/slots.js";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
 import type { Command } from "../../../select/command.js";
 import type { HandOut } from "../../../select/outcome.js";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import { addressOf, openMember, type LocalNode } from "../local-member.js";
 import { Network } from "../network.js";
 import type { MembershipRequest } from "../../../cluster/links.js";

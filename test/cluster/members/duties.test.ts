@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { LeaderDuties } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { dueOf } from "../../../select/keys.js";
 import type { Meta, Settings } from "../../../select/types.js";
 import { Engine, settings, settled } from "../engine.js";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Committed } from "../../../cluster/node.js";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import type { Command } from "../../../select/command.js";
 import type { Outcome } from "../../../select/outcome.js";
 import type { Raw, Ref } from "../../../select/types.js";

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Feed } from "../../../cluster/requests/feed.js";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import type { State } from "../../../select/types.js";
 import { settled } from "../engine.js";
 

@@ -1,6 +1,6 @@
 /** Proposals that are forwarded to the leader, with real Raft cores. */
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import { heldTicks } from "./intake-fixture.js";
 import { Mesh, timeoutMs } from "../mesh.js";
 

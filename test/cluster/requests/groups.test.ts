@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { groupMax, Groups } from "../../../cluster/requests/groups.js";
 import { Proposals } from "../../../cluster/requests/proposals.js";
 import { decodeEntry } from "../../../cluster/codec.js";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import { countOf, type Command } from "../../../select/command.js";
 
 const led = { leader: "n2", term: 1, hopeless: false };

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Proposals, type Leadership } from "../../../cluster/requests/proposals.js";
 import type { Committed } from "../../../cluster/node.js";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import { named, timeoutMs } from "../mesh.js";
 import type { Forward } from "../../../cluster/links.js";
 

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { Pulses, watchedMax } from "../../../cluster/requests/pulses.js";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";

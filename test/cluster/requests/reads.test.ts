@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { Reads } from "../../../cluster/requests/reads.js";
 import type { Leadership } from "../../../cluster/requests/proposals.js";
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import { settled } from "../engine.js";
 import { Mesh, timeoutMs } from "../mesh.js";
 

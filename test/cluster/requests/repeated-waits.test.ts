@@ -1,7 +1,7 @@
 /** A `PUT ?wait` with a Request-Id is handed its state, and its client is no longer at that node. */
 import { setImmediate as settled } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
 import type { Ref } from "../../../select/types.js";
 import { Engine } from "../engine.js";

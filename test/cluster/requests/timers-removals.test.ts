@@ -3,7 +3,7 @@
  * thousands of removals before a timer, but the timer must not wait for them.
  */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { keys } from "../../../select/keys.js";
 import type { Deadline } from "../../../select/timer.js";
 import { open, sleeper, startMs } from "./timers-fixture.js";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import { dueOf, keys } from "../../../select/keys.js";
 import type { Engine } from "../engine.js";
 import { open, sleeper, startMs } from "./timers-fixture.js";

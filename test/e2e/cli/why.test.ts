@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient, type Client, type ProcessRef } from "../../../sdk/client.js";
 import { object, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
-import type { WhyOut } from "../../../select/inspect/answers.js";
+import type { WhyOut } from "../../../protocol/inspection.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { slct as run } from "./command.js";
 

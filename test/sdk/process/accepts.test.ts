@@ -2,7 +2,8 @@
  * Handlers with a schema: callers in code are checked by the worker, requests by `ingress`.
  */
 import { expect, test } from "vitest";
-import type { ProcessRef, RunningData } from "../../../sdk/client/process-data.js";
+import type { RunningData } from "../../../protocol/run.js";
+import type { ProcessRef } from "../../../sdk/client/reference.js";
 import {
   accepts,
   activity,

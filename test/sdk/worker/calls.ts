@@ -2,8 +2,8 @@
  * Plays the part of the service that calls: hands a state out, signs the call as a node does, stores what is answered.
  */
 import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbacks/webhook.js";
-import type { PutBody } from "../../../api/requests.js";
-import type { StateOut } from "../../../api/answers.js";
+import type { PutBody } from "../../../protocol/requests.js";
+import type { StateOut } from "../../../protocol/answers.js";
 import type { Handler } from "../../../sdk/sdk.js";
 import type { TestCluster } from "../../../sdk/testing.js";
 

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import ts from "typescript";
-import { invariant } from "../../../src/invariant.js";
+import { invariant } from "../../../protocol/invariant.js";
 import type { Bug } from "./bug.js";
 
 const sources = ["raft", "src", "cluster", "test/sim", "test/random.ts", "test/cluster/store/crash-copy.ts"];

@@ -5,7 +5,7 @@
  * request must not be in the log, and no request may be in it twice. If a request ended without a clear answer, it may be
  * in the log or not. The idea is from openraft's oracle.rs.
  */
-import type { SlctError } from "../../../src/errors.js";
+import type { SlctError } from "../../../protocol/errors.js";
 import type { Origin } from "../../../cluster/codec.js";
 import type { Command } from "../../../select/command.js";
 import type { Effect, HandOut, Outcome } from "../../../select/outcome.js";

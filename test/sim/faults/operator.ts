@@ -2,7 +2,7 @@
  * An operator who changes the members with a script. The script repeats each request at random nodes until it succeeds
  * or fails permanently.
  */
-import { SlctError } from "../../../src/errors.js";
+import { SlctError } from "../../../protocol/errors.js";
 import type { Loop } from "../loop.js";
 import type { SimNode } from "../cluster/node.js";
 import { drawAt } from "../../random.js";

@@ -2,7 +2,7 @@
  * Refusals in the naive model. If there are several reasons to refuse a request and their order is not documented, each
  * of them is a right answer. So the result is a set.
  */
-import type { ErrorCode } from "../../../src/errors.js";
+import type { ErrorCode } from "../../../protocol/errors.js";
 import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../select/command.js";
 import type { Case, CaseSpec, SelectSpec } from "../../../select/types.js";
 import { keepsTooMany } from "./journals.js";

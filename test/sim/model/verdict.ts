@@ -2,7 +2,7 @@
  * What the naive model expects of a command, and how answers are compared.
  */
 import { keys } from "../../../select/keys.js";
-import type { ErrorCode } from "../../../src/errors.js";
+import type { ErrorCode } from "../../../protocol/errors.js";
 import type { Command } from "../../../select/command.js";
 import type { Answer } from "../../../select/outcome.js";
 import type { PutAnswer, Ref, Result } from "../../../select/types.js";

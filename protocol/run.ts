@@ -1,12 +1,7 @@
 /**
  * The format of a process' `Data`. It is a wire format: clients and workers of different versions read each other's.
  */
-import type { Json, ResultOut } from "../../api/answers.js";
-import type { StandardSchema } from "./channel.js";
-import type { Duration } from "./duration.js";
-import type { WrittenError } from "./errors.js";
-import type { Raw, StoredInput } from "./input.js";
-import type { Stored } from "./json.js";
+import type { Json, ResultOut } from "./answers.js";
 
 /**
  * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
@@ -25,6 +20,63 @@ export const repairSelect = "repair";
 
 /** Entries of the journal: the process has failed, and it begins to undo. */
 export const marks = { failed: "failed", undo: "undo" } as const;
+
+/** The names and positions that lead to a part of a value. */
+export type Path = readonly (string | number)[];
+
+/** A value as it is stored. JSON has no `undefined`: with `none`, the null in `value` stands for it. */
+export interface Stored {
+  readonly value: Json;
+  readonly none?: true | undefined;
+  /** The texts in `value` that were dates. SDKs up to 0.2 neither write nor read it: they leave them as text. */
+  readonly dates?: readonly Path[] | undefined;
+}
+
+export interface StoredInput {
+  readonly input: Json;
+  /** The input is `undefined`, for which JSON has null. */
+  readonly none?: true | undefined;
+  /** Where the input has dates. SDKs before 0.2 neither write nor read it: they leave them as text. */
+  readonly dates?: readonly Path[] | undefined;
+}
+
+/**
+ * What the schema of the handler has still to do with an input. Without it: nothing.
+ * - `true`: code gave it, in the form that the handler gets. The schema checks it.
+ * - `"outside"`: it has the form that the schema takes. The worker replaces it with the output of the schema. Workers of
+ *   0.2 read this as `true`.
+ */
+export type Raw = true | "outside";
+
+/** Fields of an error, as JSON. */
+export type Fields = { readonly [name: string]: Json };
+
+/** An error as it is stored in a journal or in the result of a process. */
+export type WrittenError = {
+  readonly message: string;
+  readonly code?: string;
+  readonly details?: Json;
+  /** Own fields of an error that is no {@link Failure}, in short. */
+  readonly fields?: Fields;
+  readonly cause?: WrittenError;
+  /** See {@link Failure.maybeDone}. */
+  readonly maybeDone?: true;
+  /** The body of a loop threw it, and it is no {@link Failure}: if nothing catches it, the process is paused. */
+  readonly bug?: true;
+};
+
+/** A message as its channel has it. */
+export interface Letter extends Omit<Stored, "none"> {
+  readonly headers?: ProcessHeaders;
+}
+
+/** The most unread messages of one inbox. */
+export const lettersMax = 10_000;
+
+export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[]])[];
+
+/** A batch begins at each multiple of this, so a reader can begin there. */
+export const batchMax = 100;
 
 /** Text that travels with a process to all that it starts, such as a tenant or a trace. */
 export type ProcessHeaders = Record<string, string>;
@@ -200,29 +252,6 @@ export interface DoneData {
 export type StoredData = Omit<RunningData, "journal"> & Partial<Pick<RunningData, "journal">>;
 
 export type ProcessData = StoredData | DoneData;
-
-/** Identifies a process to those who start or call it. `Input` and `Output` exist only as types. */
-export interface ProcessRef<Input, Output> {
-  readonly name: string;
-  readonly version: string;
-  /** Turns the caller's input into the one that the process gets. Default: the same. */
-  readonly wrap?: (input: Input) => Json;
-  /** Checks inputs that come from outside. */
-  readonly accepts?: StandardSchema;
-  /** Its callers give what the schema takes. Set by {@link external}. */
-  readonly isExternal?: true | undefined;
-  /** The process is cancelled if its caller ends first. */
-  readonly bound?: true;
-  /** It is a task, and `name` that of its queue. A process of the same name is something else. */
-  readonly task?: true;
-  /** How long a call waits for the result. Then the process is cancelled. */
-  readonly within?: Duration;
-  /** Defaults for the options of its start. */
-  readonly timeout?: Duration;
-  readonly priority?: number;
-  /** Never set. It carries the types. */
-  readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
-}
 
 export function isProcessData(data: unknown): data is ProcessData {
   if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;

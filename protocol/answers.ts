@@ -3,7 +3,7 @@
  *
  * They are written out because users of the SDK read them, and compile them. Times are unix milliseconds.
  */
-import type { ErrorCode } from "../src/errors.js";
+import type { ErrorCode } from "./errors.js";
 import type { CallbackBody } from "./requests.js";
 
 /** Any JSON value. */

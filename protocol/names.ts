@@ -3,29 +3,31 @@
  *
  * The process `order` with the key `17` is the state `order/17`. It ends by closing the channel `order/17/result`, and
  * is cancelled by closing `order/17/cancel`. A program in any language can use these names through the API.
+ *
+ * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. Only reads know these parts. For the engine a
+ * name is plain text.
  */
-import { SlctError } from "./errors.js";
 import { fingerprint, longFingerprint } from "./fingerprint.js";
-import type { RunningData } from "./process-data.js";
+import type { RunningData } from "./run.js";
 
 /** Leaves room for the names of the process' channels, which have at most 256 bytes. */
-const idBytesMax = 180;
+export const idBytesMax = 180;
 const encoder = new TextEncoder();
-const processName = /^[A-Za-z0-9_.-]+$/;
 
-/** With a `prefix`, as messages have, a long key is replaced by its fingerprint. @throws SlctError `bad_id` */
-export function processId(name: string, key: string, prefix = ""): string {
-  checkProcessName(name);
-  const id = `${name}/${prefix}${key}`;
-  if (key !== "" && encoder.encode(id).length <= idBytesMax) return id;
-  if (key !== "" && prefix !== "") return processId(name, longFingerprint(prefix + key));
-  const message = `the ID of a process has a key and at most ${idBytesMax} bytes: ${JSON.stringify(id)}`;
-  throw new SlctError("bad_id", message);
+/** Letters, digits, `_`, `-` and `.`. A slash separates the name from the key. */
+export function isProcessName(name: string): boolean {
+  return /^[A-Za-z0-9_.-]+$/.test(name);
 }
 
-/** Letters, digits, `_`, `-` and `.`. A slash separates the name from the key. @throws SlctError `bad_id` */
-export function checkProcessName(name: string): void {
-  if (!processName.test(name)) throw new SlctError("bad_id", `not a name of a process: ${JSON.stringify(name)}`);
+/**
+ * With a `prefix`, as messages have, a long key is replaced by its fingerprint.
+ * @returns undefined if the key is empty or too long
+ */
+export function runId(name: string, key: string, prefix = ""): string | undefined {
+  if (key === "") return undefined;
+  const id = `${name}/${prefix}${key}`;
+  if (encoder.encode(id).length <= idBytesMax) return id;
+  return prefix === "" ? undefined : runId(name, longFingerprint(prefix + key));
 }
 
 /** The prefix of the IDs of all processes with this name. */
@@ -92,4 +94,21 @@ export function isInboxOf(id: string, chan: string): boolean {
 
 export function isPromiseOf(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
+}
+
+const namespace = /^[\w.-]{1,40}:/;
+
+/** With its colon; empty if the name has none. */
+export function namespaceOf(name: string): string {
+  return name.includes(":") ? (namespace.exec(name)?.[0] ?? "") : "";
+}
+
+/** The prefixes of a name that have their own lists and counts, the widest first: all names, its namespace, its type. */
+export function scopesOf(name: string): string[] {
+  const scopes = [""];
+  const space = namespaceOf(name);
+  const slash = name.indexOf("/");
+  if (space !== "") scopes.push(space);
+  if (slash >= 0) scopes.push(name.slice(0, slash + 1));
+  return scopes;
 }

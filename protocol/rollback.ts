@@ -3,8 +3,8 @@
  *
  * Only the code knows what followed from a failure. So a worker removes that afterwards: process/gaps.ts.
  */
-import { SlctError, type WrittenError } from "./errors.js";
-import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData } from "./process-data.js";
+import type { WrittenError } from "./run.js";
+import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData } from "./run.js";
 
 interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
@@ -17,9 +17,9 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
 
 /**
  * @param from the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
- * @throws SlctError `bad_request` if the journal has no such name
+ * @returns undefined if the journal has no such name
  */
-export function rollBack(data: RunningData, error: WrittenError, from: string | true | undefined): Rollback {
+export function rollBack(data: RunningData, error: WrittenError, from: string | true | undefined): Rollback | undefined {
   const loops: Record<string, LoopFrame> = { ...data.loops };
   const { wentOn = [] } = (entryOf(data.journal, marks.undo) ?? {}) as { readonly wentOn?: readonly string[] };
   let entries = before(data.journal, marks.undo);
@@ -49,6 +49,7 @@ export function rollBack(data: RunningData, error: WrittenError, from: string | 
   };
   const isCause = ({ op }: JournalEntry) => (isLate ? op === cancelSelect : causes.includes(op));
   const at = from === undefined ? find(isCause) : first(entries, from);
+  if (at < 0) return undefined;
   const handled = () => handledIn(entries, wentOn).filter((entry) => !isCause(entry));
   // Loops of other threads may have failed after it.
   for (let n = at, kept = new Set(handled()); from === undefined && n < entries.length;)
@@ -78,8 +79,7 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
   const isIt = (entry: JournalEntry) =>
     from === true ? !("at" in entry) : entry.is === `step ${from}` || entry.is === `spawn ${from}`;
   const at = entries.findIndex(isIt);
-  if (at >= 0 || from === true) return Math.max(at, 0);
-  throw new SlctError("bad_request", `the journal has no step or call ${JSON.stringify(from)}`, { status: 400 });
+  return from === true ? Math.max(at, 0) : at;
 }
 
 function entryOf(entries: readonly JournalEntry[], op: string): object | undefined {

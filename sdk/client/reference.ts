@@ -1,0 +1,30 @@
+/**
+ * What callers know of a process: its name, its version, and the types of its input and result.
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { StandardSchema } from "./channel.js";
+import type { Duration } from "./duration.js";
+
+/** Identifies a process to those who start or call it. `Input` and `Output` exist only as types. */
+export interface ProcessRef<Input, Output> {
+  readonly name: string;
+  readonly version: string;
+  /** Turns the caller's input into the one that the process gets. Default: the same. */
+  readonly wrap?: (input: Input) => Json;
+  /** Checks inputs that come from outside. */
+  readonly accepts?: StandardSchema;
+  /** Its callers give what the schema takes. Set by {@link external}. */
+  readonly isExternal?: true | undefined;
+  /** The process is cancelled if its caller ends first. */
+  readonly bound?: true;
+  /** It is a task, and `name` that of its queue. A process of the same name is something else. */
+  readonly task?: true;
+  /** How long a call waits for the result. Then the process is cancelled. */
+  readonly within?: Duration;
+  /** Defaults for the options of its start. */
+  readonly timeout?: Duration;
+  readonly priority?: number;
+  /** Never set. It carries the types. */
+  readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
+}
+
