@@ -3,22 +3,22 @@
  */
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
-import { codecList, type Codec, type Codecs } from "./client/codec.js";
+import { codecList, type Codec, type Codecs } from "./values/codec.js";
 import { collectCalls, type CollectCalls } from "./client/collect.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
-import type { ClientInterceptor } from "./client/intercept.js";
+import type { ClientInterceptor } from "./values/intercept.js";
 import { Namespace } from "./client/namespace.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
-import { callable, listOf, record, type KindsOf } from "./client/options.js";
+import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
 import { withTarget } from "./client/target.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
 
-export { after, at, otherwise, recv, send } from "./client/cases.js";
-export type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "./client/cases.js";
-export { channel } from "./client/channel.js";
+export { after, at, otherwise, recv, send } from "./values/cases.js";
+export type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "./values/cases.js";
+export { channel } from "./values/channel.js";
 export type {
   Channel,
   ChannelLike,
@@ -28,17 +28,17 @@ export type {
   SchemaOutput,
   SchemaResult,
   StandardSchema,
-} from "./client/channel.js";
+} from "./values/channel.js";
 export type { AnyChannel, ListChannelsOptions, SelectOptions, WaitOptions } from "./client/channels.js";
 export { systemClock } from "./client/clock.js";
 export type { Clock } from "./client/clock.js";
-export { encrypted, packed } from "./client/codec.js";
-export type { Codec, Codecs } from "./client/codec.js";
+export { encrypted, packed } from "./values/codec.js";
+export type { Codec, Codecs } from "./values/codec.js";
 export type { CollectOptions } from "./client/collect.js";
-export { durationMs } from "./client/duration.js";
-export type { Duration } from "./client/duration.js";
-export { Failure, isSlctError, SlctError } from "./client/errors.js";
-export type { FailureOptions, SlctErrorCode } from "./client/errors.js";
+export { durationMs } from "./values/duration.js";
+export type { Duration } from "./values/duration.js";
+export { Failure, isSlctError, SlctError } from "./values/errors.js";
+export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
 export type { WrittenError } from "../protocol/run.js";
 export type { Stored } from "../protocol/run.js";
 export type { Fields } from "../protocol/run.js";
@@ -55,14 +55,15 @@ export type {
   StateOptions,
 } from "./client/states.js";
 export type { Completion, ProcessHeaders } from "../protocol/run.js";
-export type { ProcessRef } from "./client/reference.js";
+export type { ProcessRef } from "./values/reference.js";
 export type { FailedIteration, JournalEntry, LoopFrame } from "../protocol/run.js";
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
-export type { TellOptions, Topic } from "./client/inboxes.js";
-export type { ClientCall, ClientInterceptor, Hook } from "./client/intercept.js";
+export type { TellOptions } from "./client/inboxes.js";
+export type { Topic } from "./values/topics.js";
+export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
 export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
-export type { RunOptions } from "./client/start.js";
+export type { RunOptions } from "./values/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
 export type { Fetch } from "./client/exchange.js";

@@ -14,8 +14,8 @@ import {
   trace,
 } from "@opentelemetry/api";
 import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
-import { writeError } from "./client/errors.js";
-import type { Hook } from "./client/intercept.js";
+import { writeError } from "./values/errors.js";
+import type { Hook } from "./values/intercept.js";
 import type { ProcessHeaders } from "../protocol/run.js";
 import { isOutcome } from "./process/bug.js";
 import { unwatched } from "./process/guard.js";

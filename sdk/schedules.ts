@@ -4,15 +4,15 @@
  * This is the client's half. The worker's half is in schedules/scheduler.ts.
  */
 import type { Client } from "./client.js";
-import { codeOf, isSlctError, SlctError, unless } from "./client/errors.js";
-import { processId } from "./client/ids.js";
-import type { ProcessRef } from "./client/reference.js";
-import { planOf, type ScheduleOptions } from "./schedules/plan.js";
-import { holderName } from "./schedules/runs.js";
-import { messages, objectName, runKey, type Plan } from "./schedules/scheduler.js";
-import type { Timetable } from "./schedules/timetable.js";
+import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
+import { processId } from "./values/ids.js";
+import type { ProcessRef } from "./values/reference.js";
+import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
+import { holderName } from "./library/schedules/runs.js";
+import { messages, objectName, runKey, type Plan } from "./library/schedules/scheduler.js";
+import type { Timetable } from "./library/schedules/timetable.js";
 
-export { scheduler } from "./schedules/scheduler.js";
+export { scheduler } from "./library/schedules/scheduler.js";
 export type { ScheduleOptions, Timetable };
 
 /** A schedule, as {@link schedules} lists it. Times are RFC 3339. */

@@ -2,9 +2,9 @@
  * `slct/sdk`: durable processes, and the workers that run them.
  */
 export { after, at, channel, otherwise, recv, send } from "./client.js";
-export { encrypted, packed } from "./client/codec.js";
-export { Failure, isSlctError, SlctError } from "./client/errors.js";
-export { external } from "./client/start.js";
+export { encrypted, packed } from "./values/codec.js";
+export { Failure, isSlctError, SlctError } from "./values/errors.js";
+export { external } from "./values/start.js";
 export type { Channel, ChannelLike, Codec, Json, Selected, StandardSchema } from "./client.js";
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-process.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
@@ -19,8 +19,8 @@ export { flow, step, stepText } from "./flow/step.js";
 export type { Flow, FlowStep, FlowStepOptions } from "./flow/step.js";
 export { accepts } from "./process/accepts.js";
 export type { Accepting, HandlerInput, HandlerOutput } from "./process/accepts.js";
-export { activity, implement } from "./process/activity.js";
-export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./process/activity.js";
+export { activity, implement } from "./library/activity.js";
+export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
 export { process } from "./process/definition.js";
 export type { AnyProcess, MigrationValues, ProcessDefinition, ProcessOptions } from "./process/definition.js";
 export type {
@@ -46,7 +46,7 @@ export type {
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
 export type { Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";
-export { act, end, goto, machine, wait } from "./process/machine.js";
+export { act, end, goto, machine, wait } from "./library/machine.js";
 export type {
   Acting,
   Goto,
@@ -59,12 +59,12 @@ export type {
   StatesDefinition,
   TransitionContext,
   Waiting,
-} from "./process/machine.js";
-export { object } from "./process/object.js";
-export type { Messages, ObjectContext, ObjectDefinition, ObjectHandler, ObjectOptions } from "./process/object.js";
-export { service } from "./process/service.js";
-export type { ServiceDefinition, ServiceHandler } from "./process/service.js";
-export { collector } from "./worker/collector.js";
+} from "./library/machine.js";
+export { object } from "./library/object.js";
+export type { Messages, ObjectContext, ObjectDefinition, ObjectHandler, ObjectOptions } from "./library/object.js";
+export { service } from "./library/service.js";
+export type { ServiceDefinition, ServiceHandler } from "./library/service.js";
+export { collector } from "./library/collector.js";
 export { ingress } from "./worker/ingress.js";
 export type { Handlers, IngressOptions } from "./worker/ingress.js";
 export type { Logger } from "./worker/logger.js";

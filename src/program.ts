@@ -28,7 +28,7 @@ import { openLog, stopOn } from "./process.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { parseSettings } from "./settings-file.js";
 import { closeServer, drain, shutDown, type Listener } from "./shutdown.js";
-import { hideSecrets } from "../sdk/client/secrets.js";
+import { hideSecrets } from "../sdk/values/secrets.js";
 
 const exitConfig = 78;
 

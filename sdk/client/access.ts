@@ -3,8 +3,8 @@
  */
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
-import type { Codecs } from "./codec.js";
-import type { ClientInterceptor } from "./intercept.js";
+import type { Codecs } from "../values/codec.js";
+import type { ClientInterceptor } from "../values/intercept.js";
 import type { StateCalls } from "./states.js";
 
 export interface Access {

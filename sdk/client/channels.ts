@@ -2,12 +2,12 @@
  * Calls of `/channel` and `/select`: channels, and sends, receives and selects without a state.
  */
 import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
-import { readSelected, recv, send, type Case, type CaseOptions, type Cases } from "./cases.js";
-import type { Selected } from "./cases.js";
-import { nameOf, type ChannelLike, type EndOf } from "./channel.js";
-import type { Duration } from "./duration.js";
-import { toJson } from "./json.js";
-import { isSlctError, SlctError, unless } from "./errors.js";
+import { readSelected, recv, send, type Case, type CaseOptions, type Cases } from "../values/cases.js";
+import type { Selected } from "../values/cases.js";
+import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
+import type { Duration } from "../values/duration.js";
+import { toJson } from "../values/json.js";
+import { isSlctError, SlctError, unless } from "../values/errors.js";
 import { inLegs, pages } from "./request.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 

@@ -1,7 +1,7 @@
 /**
  * The clock of clients and workers, for deadlines, pauses and heartbeats. Tests replace it with virtual time.
  */
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Tells the time and calls back later. */
 export interface Clock {

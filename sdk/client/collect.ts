@@ -5,10 +5,10 @@
  * deletes them some time after it. Those of processes that ended in cluster version 1 stay until they are collected.
  */
 import type { ChannelCalls } from "./channels.js";
-import { unless } from "./errors.js";
+import { unless } from "../values/errors.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
 import type { StateCalls } from "./states.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Options of `client.collect`. */
 export interface CollectOptions {

@@ -3,7 +3,7 @@
  *
  * A refusal alone does not change that one: during an election all healthy nodes refuse, and the frozen leader would be left over.
  */
-import { SlctError } from "./errors.js";
+import { SlctError } from "../values/errors.js";
 
 export class Endpoints {
   #inOrder: readonly string[];

@@ -5,12 +5,12 @@
  */
 import type { EventOut, EventsOut, ProblemOut } from "../../protocol/answers.js";
 import { sleep } from "./clock.js";
-import { isSlctError, type SlctError } from "./errors.js";
-import type { Duration } from "./duration.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
+import type { Duration } from "../values/duration.js";
 import { legOf, type ReadOptions, type Requester } from "./request.js";
 import { eitherOf } from "./signals.js";
 import { problemError } from "./refusal.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Options of one page of events. */
 export interface ListEventsOptions extends ReadOptions {

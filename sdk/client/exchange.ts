@@ -1,7 +1,7 @@
 /**
  * One request and its whole answer, without retries.
  */
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** The part of the global `fetch` that a client needs. */
 export type Fetch = (input: string, init: web.RequestInit) => Promise<web.Response>;

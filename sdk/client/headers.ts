@@ -1,7 +1,7 @@
 /**
  * The headers of requests, and the warnings in those of answers.
  */
-import { SlctError } from "./errors.js";
+import { SlctError } from "../values/errors.js";
 import type { Head } from "./exchange.js";
 
 /** @param token default: the variable `SLCT_TOKEN`, where there are variables */

@@ -3,39 +3,24 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
-import { recv, send, type Cases } from "./cases.js";
-import { nameOf, validateStored, type Channel } from "./channel.js";
-import { encode } from "./codec.js";
-import { SlctError, unless } from "./errors.js";
+import { recv, send, type Cases } from "../values/cases.js";
+import { nameOf, validateStored, type Channel } from "../values/channel.js";
+import { encode } from "../values/codec.js";
+import { SlctError, unless } from "../values/errors.js";
 import { longFingerprint } from "../../protocol/fingerprint.js";
-import { intercept } from "./intercept.js";
-import { store } from "./json.js";
+import { intercept } from "../values/intercept.js";
+import { store } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { inboxChannel, resultChannel } from "../../protocol/names.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
 import type { MutationOptions } from "./request.js";
-import { storedHeaders } from "./start.js";
+import { storedHeaders } from "../values/start.js";
 import { lettersMax } from "../../protocol/run.js";
-
-/** The name of an inbox or a stream. `channel<T>(name, schema)` gives both sides its type. */
-export type Topic<In, Out = In> = Channel<In, Out> | string;
+import { delivery, hasEnded, topicName, type Topic } from "../values/topics.js";
 
 /** Options of `client.tell`. */
 export interface TellOptions extends MutationOptions {
   readonly headers?: Readonly<ProcessHeaders>;
-}
-
-export function topicName(topic: Topic<never, unknown>): string {
-  return nameOf(topic) ?? "";
-}
-
-/** The cases that send a message. `ended` is the first, so that a process that has ended gets none. */
-export function delivery(id: string, chan: string, letter: object) {
-  return { ended: recv(resultChannel(id)), sent: send(chan, letter) };
-}
-
-export function hasEnded(id: string): SlctError {
-  return new SlctError("ended", `process ${id} has ended`, { status: 409 });
 }
 
 export function inboxCalls({ calls, codecs, interceptors }: Access) {

@@ -2,7 +2,7 @@
  * Calls that tell why something waits. Their answers: docs/api/inspection.md.
  */
 import type * as out from "../../protocol/inspection.js";
-import type { Duration } from "./duration.js";
+import type { Duration } from "../values/duration.js";
 import { seconds, type CallOptions, type ReadOptions, type Requester } from "./request.js";
 
 export function inspectionCalls(requester: Requester) {

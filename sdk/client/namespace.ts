@@ -2,7 +2,7 @@
  * Namespaces. The state `order/17` of the namespace `shop` is `shop:order/17` in the service, and channels are named in
  * the same way. Requests get the prefix and answers lose it, so no other code of the SDK sees it.
  */
-import { SlctError } from "./errors.js";
+import { SlctError } from "../values/errors.js";
 
 const validName = /^[\w.-]{1,40}$/;
 /** Members with names of states or channels. The service ignores the letter case of members. */

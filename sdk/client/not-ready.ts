@@ -2,7 +2,7 @@
  * The error for a process that has not ended in time. It says what holds the process up.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import { SlctError } from "./errors.js";
+import { SlctError } from "../values/errors.js";
 import { ownerOf, resultChannel } from "../../protocol/names.js";
 import type { ReadOptions } from "./request.js";
 import type { StateCalls } from "./states.js";

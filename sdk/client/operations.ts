@@ -3,7 +3,7 @@
  */
 import type { ClusterOut, Json, LeasesOut } from "../../protocol/answers.js";
 import type { CallOptions, MutationOptions, Requester } from "./request.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Options of `listLeases`. */
 export interface ListLeasesOptions extends CallOptions {

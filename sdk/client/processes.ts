@@ -3,28 +3,29 @@
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
-import { decode } from "./codec.js";
-import { limitMs, type Duration } from "./duration.js";
-import { isSlctError, readError, SlctError, unless, writeError } from "./errors.js";
+import { decode } from "../values/codec.js";
+import { limitMs, type Duration } from "../values/duration.js";
+import { isSlctError, readError, SlctError, unless, writeError } from "../values/errors.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
-import { hasEnded, inboxCalls } from "./inboxes.js";
-import { intercept } from "./intercept.js";
-import { copyOfInput } from "./input.js";
-import { restore, store } from "./json.js";
+import { inboxCalls } from "./inboxes.js";
+import { hasEnded } from "../values/topics.js";
+import { intercept } from "../values/intercept.js";
+import { copyOfInput } from "../values/input.js";
+import { restore, store } from "../values/json.js";
 import { cancelChannel, heartbeatChannel } from "../../protocol/names.js";
-import { processId } from "./ids.js";
+import { processId } from "../values/ids.js";
 import { awaitedBy, notReady } from "./not-ready.js";
 import { bugReason, isProcessData } from "../../protocol/run.js";
 import type { Completion } from "../../protocol/run.js";
-import type { ProcessRef } from "./reference.js";
+import type { ProcessRef } from "../values/reference.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { forget, retryCalls } from "./retries.js";
 import { streamCalls } from "./streams.js";
-import { newData, newSpawn, newStates, type MessageRef, type RunOptions } from "./start.js";
+import { newData, newSpawn, newStates, type MessageRef, type RunOptions } from "../values/start.js";
 import type { StateCalls } from "./states.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Options of the start of a process. */
 export interface StartOptions extends RunOptions {

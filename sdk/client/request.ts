@@ -2,12 +2,12 @@
  * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
  */
 import { parseDuration } from "../../protocol/duration.js";
-import { durationMs, limitMs, type Duration } from "./duration.js";
-import type { SlctError } from "./errors.js";
+import { durationMs, limitMs, type Duration } from "../values/duration.js";
+import type { SlctError } from "../values/errors.js";
 import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
 import type { Call, Transport } from "./transport.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** Options of every call. */
 export interface CallOptions {

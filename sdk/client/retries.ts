@@ -3,17 +3,17 @@
  */
 import type { StateOut } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
-import { decode } from "./codec.js";
-import { SlctError, unless } from "./errors.js";
-import { intercept } from "./intercept.js";
+import { decode } from "../values/codec.js";
+import { SlctError, unless } from "../values/errors.js";
+import { intercept } from "../values/intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "../../protocol/names.js";
 import { splitId } from "./namespace.js";
 import { isProcessData, layouts, repairSelect, startSelect, type DoneData, type RunningData } from "../../protocol/run.js";
 import type { CallOptions } from "./request.js";
 import { rollBack } from "../../protocol/rollback.js";
-import { interruption, startNow } from "./start.js";
+import { interruption, startNow } from "../values/start.js";
 import type { StateFilter } from "./states.js";
-import { rewritten, withJournal } from "./stored.js";
+import { rewritten, withJournal } from "../values/stored.js";
 
 /** Options of `client.retry`. */
 export interface RetryRunOptions extends CallOptions {

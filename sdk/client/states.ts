@@ -6,8 +6,8 @@
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
 import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/answers.js";
-import type { Duration } from "./duration.js";
-import { isSlctError } from "./errors.js";
+import type { Duration } from "../values/duration.js";
+import { isSlctError } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
 import { readJournal, type JournalHead, type WholeState } from "./journal.js";
 import { inLegs, legOf, pages, seconds } from "./request.js";

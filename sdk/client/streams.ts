@@ -6,11 +6,11 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
-import { recv } from "./cases.js";
-import { validateStored } from "./channel.js";
-import { decode } from "./codec.js";
-import { unless } from "./errors.js";
-import { topicName, type Topic } from "./inboxes.js";
+import { recv } from "../values/cases.js";
+import { validateStored } from "../values/channel.js";
+import { decode } from "../values/codec.js";
+import { unless } from "../values/errors.js";
+import { topicName, type Topic } from "../values/topics.js";
 import type { Path } from "../../protocol/run.js";
 import { resultChannel, streamChannel } from "../../protocol/names.js";
 import type { CallOptions } from "./request.js";

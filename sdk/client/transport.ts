@@ -8,7 +8,7 @@ import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
-import { isSlctError, SlctError } from "./errors.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import {
   answerOf,
   exchangeBy,
@@ -20,13 +20,13 @@ import {
   type Sent,
 } from "./exchange.js";
 import { checkedHeaders, tokenHeader, warningsOf } from "./headers.js";
-import { ownRequest, type ClientInterceptor } from "./intercept.js";
+import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
-import { hideSecrets } from "./secrets.js";
+import { hideSecrets } from "../values/secrets.js";
 import type { Target } from "./target.js";
-import type * as web from "./web.js";
+import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
 export interface RetryOptions {

@@ -1,9 +1,9 @@
 /**
  * The process that changes a running flow: it sends a command to the flow and waits for the answer.
  */
-import { Failure } from "../client/errors.js";
+import { Failure } from "../values/errors.js";
 import { inboxChannel } from "../../protocol/names.js";
-import type { ProcessRef } from "../client/reference.js";
+import type { ProcessRef } from "../values/reference.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 import type { SentCommand } from "./flow-process.js";
 import type { Command } from "./commands.js";

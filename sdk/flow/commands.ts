@@ -1,7 +1,7 @@
 /**
  * The commands that change a flow while it runs.
  */
-import { Failure } from "../client/errors.js";
+import { Failure } from "../values/errors.js";
 import { checkGraph, dependants } from "./graph.js";
 import { readMessage, type MessageData } from "./message.js";
 import { find, isReplaced, succeed, type FlowRun, type StepRun } from "./run.js";

@@ -8,11 +8,11 @@
  * | `chan://name` | sends the input on the channel; the step succeeds when somebody has received it |
  * | `http://…`, `https://…` | posts the input; the response is the answer |
  */
-import type { Duration } from "../client/duration.js";
-import { Failure } from "../client/errors.js";
-import { checkProcessName } from "../client/ids.js";
-import type { ProcessRef } from "../client/reference.js";
-import { storedLimits, type Activity } from "../process/activity.js";
+import type { Duration } from "../values/duration.js";
+import { Failure } from "../values/errors.js";
+import { checkProcessName } from "../values/ids.js";
+import type { ProcessRef } from "../values/reference.js";
+import { storedLimits, type Activity } from "../library/activity.js";
 import type { RetryPolicy } from "../process/context.js";
 import type { StepInput } from "./message.js";
 

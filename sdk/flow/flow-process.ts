@@ -9,11 +9,11 @@
  * processes as version 1 did.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { Cases, Received } from "../client/cases.js";
-import { Failure } from "../client/errors.js";
+import type { Cases, Received } from "../values/cases.js";
+import { Failure } from "../values/errors.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { processId } from "../client/ids.js";
-import type { ProcessRef } from "../client/reference.js";
+import { processId } from "../values/ids.js";
+import type { ProcessRef } from "../values/reference.js";
 import type { LoopContext, Settled } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
 import { unlessClosed } from "../process/effects.js";

@@ -3,10 +3,10 @@
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import { durationMs, type Duration } from "../client/duration.js";
-import { Failure, isSlctError, SlctError } from "../client/errors.js";
+import { durationMs, type Duration } from "../values/duration.js";
+import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
-import { processId } from "../client/ids.js";
+import { processId } from "../values/ids.js";
 import { startSelect } from "../../protocol/run.js";
 import type { ResultOptions } from "../client/processes.js";
 import type { AnyProcess } from "../process/definition.js";

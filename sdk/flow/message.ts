@@ -5,8 +5,8 @@
  * change, not even the digits of `1.0` or the order of keys.
  */
 import type { Json } from "../../protocol/answers.js";
-import { validate, type StandardSchema } from "../client/channel.js";
-import { Failure } from "../client/errors.js";
+import { validate, type StandardSchema } from "../values/channel.js";
+import { Failure } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 
 /** Names and values that go along with a message, for example a trace ID. */

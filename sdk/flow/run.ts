@@ -3,7 +3,7 @@
  *
  * No I/O. The functions change the {@link FlowRun} that they get, which the process keeps as the carry of its loop.
  */
-import { Failure, writeError } from "../client/errors.js";
+import { Failure, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { noStep } from "./graph.js";
 import { bytesOf, type Answer, type MessageData, type StoredInput } from "./message.js";

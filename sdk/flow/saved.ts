@@ -4,7 +4,7 @@
  * The values are in `vars`, where every client can read them without a worker.
  */
 import type { Json } from "../../protocol/answers.js";
-import { object } from "../process/object.js";
+import { object } from "../library/object.js";
 import { checkSteps, readSaved, readStep } from "./step.js";
 
 /** The steps of a saved flow: steps, or IDs of registered ones. */

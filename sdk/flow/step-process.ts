@@ -2,11 +2,11 @@
  * The process that runs one step of a flow: it calls the step's endpoint, within its limits.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { Case, Fired } from "../client/cases.js";
-import { Failure } from "../client/errors.js";
-import { toPlainJson } from "../client/json.js";
-import type { ProcessRef } from "../client/reference.js";
-import { activity } from "../process/activity.js";
+import type { Case, Fired } from "../values/cases.js";
+import { Failure } from "../values/errors.js";
+import { toPlainJson } from "../values/json.js";
+import type { ProcessRef } from "../values/reference.js";
+import { activity } from "../library/activity.js";
 import type { ProcessContext, Settled, StepContext } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 import { unlessClosed } from "../process/effects.js";

@@ -5,11 +5,11 @@
  * form already, as the types say, and is only checked.
  */
 import type { Json } from "../../protocol/answers.js";
-import { checked, type Checked, type StandardSchema } from "../client/channel.js";
-import { Failure, isSlctError, type SlctError } from "../client/errors.js";
-import { inputOf } from "../client/input.js";
+import { checked, type Checked, type StandardSchema } from "../values/channel.js";
+import { Failure, isSlctError, type SlctError } from "../values/errors.js";
+import { inputOf } from "../values/input.js";
 import type { Raw, StoredInput } from "../../protocol/run.js";
-import { checkPlain, copyOf, isDate, store } from "../client/json.js";
+import { checkPlain, copyOf, isDate, store } from "../values/json.js";
 import type { Path } from "../../protocol/run.js";
 import { wrapping } from "./wrapping.js";
 

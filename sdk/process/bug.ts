@@ -2,7 +2,7 @@
  * Tells an outcome of process code from a bug in it. An outcome ends the process. A bug pauses it, so that it continues
  * from its journal when the code is mended.
  */
-import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { bugReason } from "../../protocol/run.js";
 import { placeOf, userFrames } from "./guard.js";

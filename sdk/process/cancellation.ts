@@ -3,7 +3,7 @@
  *
  * Each thread is told once: at its open wait, or else at its next wait or step. After that it can wait again, to clean up.
  */
-import type * as web from "../client/web.js";
+import type * as web from "../values/web.js";
 
 /** The main function of a process, or what `p.go` or `p.scope` has started. */
 export interface Thread {

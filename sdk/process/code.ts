@@ -5,10 +5,10 @@
  * Release 0.1.0 let the threads go on instead, and did not write the two marks. A replay repeats what happened.
  */
 import type { Json } from "../../protocol/answers.js";
-import { Failure, SlctError, writeError } from "../client/errors.js";
+import { Failure, SlctError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
-import { inputOf } from "../client/input.js";
-import { intercept } from "../client/intercept.js";
+import { inputOf } from "../values/input.js";
+import { intercept } from "../values/intercept.js";
 import { cancelSelect, marks, startSelect, type Completion, type JournalEntry } from "../../protocol/run.js";
 import { acceptInput } from "./accepts.js";
 import { bugOf, isOutcome } from "./bug.js";

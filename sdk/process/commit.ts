@@ -2,10 +2,10 @@
  * The changes of a process that the worker stores when it puts the state back.
  */
 import type { SelectBody } from "../../protocol/requests.js";
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import { layouts, marks, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
-import { storedHeaders } from "../client/start.js";
-import { storedData } from "../client/stored.js";
+import { storedHeaders } from "../values/start.js";
+import { storedData } from "../values/stored.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { isPlumbing, type AnyProcess } from "./definition.js";
 import type { JournalChange } from "./journal.js";

@@ -5,15 +5,15 @@
  * together with others.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../client/cases.js";
-import type { Channel, ChannelLike, EndOf, StandardSchema } from "../client/channel.js";
-import type { Duration } from "../client/duration.js";
-import type { Failure } from "../client/errors.js";
-import type { Topic } from "../client/inboxes.js";
+import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../values/cases.js";
+import type { Channel, ChannelLike, EndOf, StandardSchema } from "../values/channel.js";
+import type { Duration } from "../values/duration.js";
+import type { Failure } from "../values/errors.js";
+import type { Topic } from "../values/topics.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
-import type { ProcessRef } from "../client/reference.js";
-import type { RunOptions } from "../client/start.js";
-import type * as web from "../client/web.js";
+import type { ProcessRef } from "../values/reference.js";
+import type { RunOptions } from "../values/start.js";
+import type * as web from "../values/web.js";
 import type { Log } from "./log.js";
 
 /** What can be awaited like a promise. It does nothing before. */

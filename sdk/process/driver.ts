@@ -5,7 +5,7 @@
  * shows at once, and the driver waits for it for a limited time. Otherwise it shows when the code asks between two
  * turns, and then the process is broken.
  */
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import { callSite, placeOf, type Guard } from "./guard.js";
 import { microtasksDone, turn } from "./turn.js";
 

@@ -3,19 +3,19 @@
  * take effect when the process is put back.
  */
 import type { ResultOut } from "../../protocol/answers.js";
-import * as cases from "../client/cases.js";
-import type { Case } from "../client/cases.js";
-import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../client/channel.js";
-import { durationMs } from "../client/duration.js";
-import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import * as cases from "../values/cases.js";
+import type { Case } from "../values/cases.js";
+import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../values/channel.js";
+import { durationMs } from "../values/duration.js";
+import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
-import { restore } from "../client/json.js";
+import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { cancelChannel, ownChannels, resultChannel } from "../../protocol/names.js";
-import { processId } from "../client/ids.js";
-import { carriedBy, warningsAbout } from "../client/options.js";
-import type { ProcessRef } from "../client/reference.js";
-import { newData, newSpawn, type MessageRef } from "../client/start.js";
+import { processId } from "../values/ids.js";
+import { carriedBy, warningsAbout } from "../values/options.js";
+import type { ProcessRef } from "../values/reference.js";
+import { newData, newSpawn, type MessageRef } from "../values/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Host } from "./host.js";
 import { isInPart, newScope, spawnsOf, type Scope } from "./journal.js";

@@ -6,7 +6,7 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import type { WrittenError } from "../../protocol/run.js";
-import { inputOf } from "../client/input.js";
+import { inputOf } from "../values/input.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { cancelSelect, prioritySelect, startSelect } from "../../protocol/run.js";
 import type { JournalEntry, RunningData } from "../../protocol/run.js";

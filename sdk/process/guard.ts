@@ -6,7 +6,7 @@
  * (`node_modules`) are allowed, for example a logger that reads the clock, unless they make an ID for the process. Only
  * process code runs during a turn, see turn.ts.
  */
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 
 export interface Guard {
   /** `warn` reports each place once. `throw` fails the process. */

@@ -2,14 +2,14 @@
  * The functions of `p` for messages between processes. client/inboxes.ts has their format.
  */
 import type { ResultOut } from "../../protocol/answers.js";
-import { recv } from "../client/cases.js";
-import { validateStored } from "../client/channel.js";
-import { SlctError } from "../client/errors.js";
-import { delivery, hasEnded, topicName } from "../client/inboxes.js";
+import { recv } from "../values/cases.js";
+import { validateStored } from "../values/channel.js";
+import { SlctError } from "../values/errors.js";
+import { delivery, hasEnded, topicName } from "../values/topics.js";
 import { lettersMax, type Letter } from "../../protocol/run.js";
-import { restore } from "../client/json.js";
+import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { storedHeaders } from "../client/start.js";
+import { storedHeaders } from "../values/start.js";
 import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Host } from "./host.js";

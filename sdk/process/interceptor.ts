@@ -1,7 +1,7 @@
 /**
  * Hooks around what a worker runs.
  */
-import type { ClientInterceptor, Hook } from "../client/intercept.js";
+import type { ClientInterceptor, Hook } from "../values/intercept.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
 import type { ProcessContext, StepContext } from "./context.js";
 

@@ -6,7 +6,7 @@
  * old iteration can be found by their names, and dropped.
  */
 import type { ResultOut } from "../../protocol/answers.js";
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import type { JournalEntry } from "../../protocol/run.js";
 import type { Thread } from "./cancellation.js";
 

@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { partOf } from "../../protocol/names.js";
-import { carrying, problemsOf } from "../client/options.js";
+import { carrying, problemsOf } from "../values/options.js";
 import { limitKinds } from "./options.js";
 
 /** A limit that counts for each key. */

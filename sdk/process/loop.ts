@@ -1,7 +1,7 @@
 /**
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
-import { restore } from "../client/json.js";
+import { restore } from "../values/json.js";
 import type { FailedIteration, JournalEntry, LoopFrame } from "../../protocol/run.js";
 import { readLoopError, writeLoopError } from "./bug.js";
 import type { LoopDone } from "./context.js";

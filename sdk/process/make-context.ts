@@ -1,9 +1,9 @@
 /**
  * Makes the `p` of a scope: of the main function, a thread, or an iteration of a loop.
  */
-import { isLimit } from "../client/duration.js";
-import { Failure, SlctError } from "../client/errors.js";
-import { problemsOf, type Kinds } from "../client/options.js";
+import { isLimit } from "../values/duration.js";
+import { Failure, SlctError } from "../values/errors.js";
+import { problemsOf, type Kinds } from "../values/options.js";
 import type { Cancellation } from "./cancellation.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, processes } from "./effects.js";

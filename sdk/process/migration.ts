@@ -6,7 +6,7 @@
  */
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
-import type { SlctError } from "../client/errors.js";
+import type { SlctError } from "../values/errors.js";
 import type { RunningData } from "../../protocol/run.js";
 import type { ExecutionOptions, Left, LeftSelect } from "./settings.js";
 

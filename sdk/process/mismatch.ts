@@ -1,7 +1,7 @@
 /**
  * The errors for code that does not fit the journal. They name both sides and the line of the code.
  */
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import { cancelSelect, prioritySelect, startSelect } from "../../protocol/run.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Operations } from "./operations.js";

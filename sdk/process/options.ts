@@ -2,9 +2,9 @@
  * The kinds of the options that definitions and the code of a process give. client/options.ts checks them.
  */
 import { runKinds } from "../client/checks.js";
-import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../client/options.js";
-import { isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../client/options.js";
-import type { Kind, KindsOf } from "../client/options.js";
+import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
+import { isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
+import type { Kind, KindsOf } from "../values/options.js";
 import type { RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));

@@ -1,7 +1,7 @@
 /**
  * What steps have published and the service does not have yet. It is stored with the process, under its lock.
  */
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import type { Stored } from "../../protocol/run.js";
 import { streamChannel } from "../../protocol/names.js";
 import type { RunningData } from "../../protocol/run.js";

@@ -4,7 +4,7 @@
 import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, LoopFrame, RunningData, StepRetry } from "../../protocol/run.js";
 import { layouts } from "../../protocol/run.js";
-import type { Spawn } from "../client/start.js";
+import type { Spawn } from "../values/start.js";
 import type { NextAttempt } from "./step.js";
 import { Journal, type JournalChange } from "./journal.js";
 import { Takeover } from "./migration.js";

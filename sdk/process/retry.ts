@@ -1,8 +1,8 @@
 /**
  * Whether a step is tried again, and when.
  */
-import { durationMs, limitMs } from "../client/duration.js";
-import { codeOf, Failure, writeError } from "../client/errors.js";
+import { durationMs, limitMs } from "../values/duration.js";
+import { codeOf, Failure, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { JournalEntry, StepRetry } from "../../protocol/run.js";
 import type { RetryPolicy } from "./context.js";

@@ -2,7 +2,7 @@
  * What an execution needs: the code of a process, what is stored of it, and its surroundings.
  */
 import type { Json, SelectOut } from "../../protocol/answers.js";
-import type { SlctError } from "../client/errors.js";
+import type { SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { RunningData } from "../../protocol/run.js";
 import type { AnyProcess } from "./definition.js";

@@ -2,8 +2,8 @@
  * A step of a process, between the code that asks for it and the worker that runs it.
  */
 import type { Json } from "../../protocol/answers.js";
-import { SlctError } from "../client/errors.js";
-import { restore } from "../client/json.js";
+import { SlctError } from "../values/errors.js";
+import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import type { JournalEntry } from "../../protocol/run.js";
 import { readLoopError } from "./bug.js";

@@ -2,9 +2,9 @@
  * Checks the values that the code of one process gives to be stored, at the line that gives them.
  */
 import type { Json } from "../../protocol/answers.js";
-import { copyOfInput } from "../client/input.js";
+import { copyOfInput } from "../values/input.js";
 import type { Raw } from "../../protocol/run.js";
-import { checkPlain, eachConverted, isDate, store, toPlainJson } from "../client/json.js";
+import { checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { unwatched } from "./guard.js";
 import type { ExecutionOptions, Vars } from "./settings.js";

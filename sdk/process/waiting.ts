@@ -1,11 +1,11 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
-import * as cases from "../client/cases.js";
-import type { Case, Cases, Selected } from "../client/cases.js";
-import { nameOf } from "../client/channel.js";
-import { durationMs } from "../client/duration.js";
-import { Failure, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import * as cases from "../values/cases.js";
+import type { Case, Cases, Selected } from "../values/cases.js";
+import { nameOf } from "../values/channel.js";
+import { durationMs } from "../values/duration.js";
+import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { schemaMsMax } from "./accepts.js";
 import { isOutcome } from "./bug.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled, StepContext } from "./context.js";

@@ -5,9 +5,9 @@
  *
  * Every run has its own test cluster.
  */
-import type { Duration } from "../client/duration.js";
+import type { Duration } from "../values/duration.js";
 import type { WorkerOptions } from "../worker/options.js";
-import { queuesOf } from "../process/activity.js";
+import { queuesOf } from "../library/activity.js";
 import type { AnyProcess } from "../process/definition.js";
 import { endsWithout } from "../process/program.js";
 import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";

@@ -4,8 +4,8 @@
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
-import { labelOfBodies } from "../client/cases.js";
-import { nameOf, type ChannelLike } from "../client/channel.js";
+import { labelOfBodies } from "../values/cases.js";
+import { nameOf, type ChannelLike } from "../values/channel.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { cancelSelect, isProcessData } from "../../protocol/run.js";
 

@@ -5,14 +5,14 @@
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
-import { decode, encode } from "../client/codec.js";
-import { isLasting, isSlctError, readError, SlctError, writeError } from "../client/errors.js";
+import { decode, encode } from "../values/codec.js";
+import { isLasting, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
 import type { Stored } from "../../protocol/run.js";
 import { isProcessData, type JournalEntry, type StoredData } from "../../protocol/run.js";
-import { storedData } from "../client/stored.js";
+import { storedData } from "../values/stored.js";
 import { Execution } from "../process/execution.js";
-import { gate } from "../process/gate.js";
+import { gate } from "../library/gate.js";
 import { Outbox } from "../process/outbox.js";
 import type { Effect } from "../process/records.js";
 import type { Begun } from "../process/retry.js";

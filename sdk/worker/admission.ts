@@ -6,15 +6,15 @@
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import { encode } from "../client/codec.js";
-import { inputOf } from "../client/input.js";
+import { encode } from "../values/codec.js";
+import { inputOf } from "../values/input.js";
 import { permitChannel } from "../../protocol/names.js";
-import { processId } from "../client/ids.js";
+import { processId } from "../values/ids.js";
 import { layouts, prioritySelect, startSelect, type StoredData } from "../../protocol/run.js";
-import { newData, newStates } from "../client/start.js";
+import { newData, newStates } from "../values/start.js";
 import { bugOf } from "../process/bug.js";
 import { secret } from "../process/effects.js";
-import { gate, priorityChannel, queueChannel, type Ticket } from "../process/gate.js";
+import { gate, priorityChannel, queueChannel, type Ticket } from "../library/gate.js";
 import type { Patch } from "./holder.js";
 import type { Runtime } from "./runtime.js";
 

@@ -2,11 +2,11 @@
  * Runs one attempt of a step.
  */
 import type { Json } from "../../protocol/answers.js";
-import { durationMs, isLimit, type Duration } from "../client/duration.js";
-import { Failure, SlctError } from "../client/errors.js";
-import { topicName } from "../client/inboxes.js";
-import { intercept } from "../client/intercept.js";
-import { checkPlain, lostKind, store, toPlainJson } from "../client/json.js";
+import { durationMs, isLimit, type Duration } from "../values/duration.js";
+import { Failure, SlctError } from "../values/errors.js";
+import { topicName } from "../values/topics.js";
+import { intercept } from "../values/intercept.js";
+import { checkPlain, lostKind, store, toPlainJson } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import type { StepContext } from "../process/context.js";
 import type { Execution } from "../process/execution.js";

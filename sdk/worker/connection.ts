@@ -2,7 +2,7 @@
  * The client through which a worker or a handler reaches the service.
  */
 import { createClient, type Client, type ClientInterceptor, type ClientOptions } from "../client.js";
-import { ownRequest } from "../client/intercept.js";
+import { ownRequest } from "../values/intercept.js";
 import { randomHex, workerHeader } from "../client/request.js";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */

@@ -3,8 +3,8 @@
  * repairs it.
  */
 import type { Client } from "../client.js";
-import { isLasting, isSlctError, writeError } from "../client/errors.js";
-import { wellFormed } from "../client/excerpt.js";
+import { isLasting, isSlctError, writeError } from "../values/errors.js";
+import { wellFormed } from "../values/excerpt.js";
 import { hashOf } from "../../protocol/fingerprint.js";
 import type { Lease } from "./lease.js";
 import type { Subject } from "./logger.js";

@@ -7,13 +7,13 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import { checked } from "../client/channel.js";
+import { checked } from "../values/channel.js";
 import { systemClock } from "../client/clock.js";
-import { durationMs, type Duration } from "../client/duration.js";
-import { Failure, isSlctError, SlctError } from "../client/errors.js";
-import { processId } from "../client/ids.js";
-import type { ProcessRef } from "../client/reference.js";
-import { external, type MessageRef } from "../client/start.js";
+import { durationMs, type Duration } from "../values/duration.js";
+import { Failure, isSlctError, SlctError } from "../values/errors.js";
+import { processId } from "../values/ids.js";
+import type { ProcessRef } from "../values/reference.js";
+import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
 import type { Handler } from "./serve.js";
 

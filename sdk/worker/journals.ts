@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
-import { SlctError } from "../client/errors.js";
+import { SlctError } from "../values/errors.js";
 import type { JournalHead } from "../client/journal.js";
 
 /** How a holder of a state gets to its journal. */

@@ -4,7 +4,7 @@
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { sleep } from "../client/clock.js";
-import { isLasting, isSlctError } from "../client/errors.js";
+import { isLasting, isSlctError } from "../values/errors.js";
 import { eitherOf } from "../client/signals.js";
 import { isHandedOut, type PutOptions } from "../client/states.js";
 import { journalOf, type JournalAccess } from "./journals.js";

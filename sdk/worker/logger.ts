@@ -3,7 +3,7 @@
  *
  * A text never breaks the line, so what comes from outside cannot look like a line of its own.
  */
-import { Excerpt } from "../client/excerpt.js";
+import { Excerpt } from "../values/excerpt.js";
 import { unwatched } from "../process/guard.js";
 import type { Level } from "../process/log.js";
 

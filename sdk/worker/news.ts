@@ -4,7 +4,7 @@
 import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { sleep, type Clock } from "../client/clock.js";
-import { isSlctError } from "../client/errors.js";
+import { isSlctError } from "../values/errors.js";
 import type { Reports } from "./reports.js";
 import { unlessRefused } from "./waits.js";
 

@@ -2,13 +2,13 @@
  * Finds the code for a stored process, and restores the process from its journal.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import { labelOfBodies } from "../client/cases.js";
-import { encode } from "../client/codec.js";
-import { SlctError, unless } from "../client/errors.js";
+import { labelOfBodies } from "../values/cases.js";
+import { encode } from "../values/codec.js";
+import { SlctError, unless } from "../values/errors.js";
 import { ownChannels, resultChannel } from "../../protocol/names.js";
 import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../../protocol/run.js";
-import { startNow } from "../client/start.js";
-import { rewritten, withJournal } from "../client/stored.js";
+import { startNow } from "../values/start.js";
+import { rewritten, withJournal } from "../values/stored.js";
 import { Execution } from "../process/execution.js";
 import { closeGaps } from "../process/gaps.js";
 import type { ExecutionOptions } from "../process/settings.js";

@@ -3,9 +3,9 @@
  */
 import { codecKind, transportKinds } from "../client/checks.js";
 import { systemClock } from "../client/clock.js";
-import { durationMs, limitMs, type Duration } from "../client/duration.js";
-import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../client/options.js";
-import { oneOf, record, text, timeLimit, warningsAbout, type Kinds, type KindsOf } from "../client/options.js";
+import { durationMs, limitMs, type Duration } from "../values/duration.js";
+import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../values/options.js";
+import { oneOf, record, text, timeLimit, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
 import type { Connection } from "./connection.js";
 import { Reports } from "./reports.js";
 import type { RuntimeOptions } from "./runtime.js";

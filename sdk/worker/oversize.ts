@@ -2,7 +2,7 @@
  * What a worker says and does about a put-back that is too much for the service. Operators set these limits, so only
  * the service can tell.
  */
-import { isLasting, isSlctError, SlctError, writeError } from "../client/errors.js";
+import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import type { Commit } from "../process/commit.js";
 import type { Execution } from "../process/execution.js";
 import { bytesOf, describeSize, fullestPart, warningSize } from "../process/payload.js";

@@ -2,10 +2,10 @@
  * The request that stores what a process has changed.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import { encode, type Codecs } from "../client/codec.js";
+import { encode, type Codecs } from "../values/codec.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
-import { newStates } from "../client/start.js";
-import { storedData } from "../client/stored.js";
+import { newStates } from "../values/start.js";
+import { storedData } from "../values/stored.js";
 import type { Commit } from "../process/commit.js";
 import { ownership } from "../process/ownership.js";
 import type { Patch } from "./holder.js";

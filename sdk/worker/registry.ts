@@ -2,10 +2,10 @@
  * The processes that a worker knows, by name and version.
  */
 import type { Json } from "../../protocol/answers.js";
-import { Failure, SlctError } from "../client/errors.js";
-import { copyOfInput, inputOf, storedInput } from "../client/input.js";
+import { Failure, SlctError } from "../values/errors.js";
+import { copyOfInput, inputOf, storedInput } from "../values/input.js";
 import type { StoredInput } from "../../protocol/run.js";
-import { restore, store } from "../client/json.js";
+import { restore, store } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import type { RunningData, StoredData } from "../../protocol/run.js";
 import { acceptInput } from "../process/accepts.js";

@@ -5,9 +5,9 @@
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
 import type { Json } from "../../protocol/answers.js";
-import { labelOfBodies } from "../client/cases.js";
-import { codecList, decode, type Codec, type Codecs } from "../client/codec.js";
-import { isSlctError, SlctError } from "../client/errors.js";
+import { labelOfBodies } from "../values/cases.js";
+import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
+import { isSlctError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { WholeState } from "../client/journal.js";
 import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
@@ -15,7 +15,7 @@ import { Execution } from "../process/execution.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { entryOf } from "../process/journal.js";
 import { ProcessLog } from "../process/log.js";
-import { withJournal } from "../client/stored.js";
+import { withJournal } from "../values/stored.js";
 import { Registry, type Runnable } from "./registry.js";
 
 /** Options of a replay. */

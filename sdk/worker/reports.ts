@@ -2,7 +2,7 @@
  * What a worker tells its operators: a line for each failure, and metrics.
  */
 import type { Clock } from "../client/clock.js";
-import { codeOf, writeError } from "../client/errors.js";
+import { codeOf, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { Program } from "../process/program.js";
 import { ProcessLog, type Level } from "../process/log.js";

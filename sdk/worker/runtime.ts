@@ -2,12 +2,12 @@
  * Shared by all runs of processes in one worker: the definitions, the codecs, and the processes kept in memory.
  */
 import { systemClock, type Clock } from "../client/clock.js";
-import { codecList, type Codec, type Codecs } from "../client/codec.js";
-import type { SlctError } from "../client/errors.js";
-import { carriedBy } from "../client/options.js";
-import { queuesOf, type Implementation } from "../process/activity.js";
+import { codecList, type Codec, type Codecs } from "../values/codec.js";
+import type { SlctError } from "../values/errors.js";
+import { carriedBy } from "../values/options.js";
+import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Execution } from "../process/execution.js";
-import { gate } from "../process/gate.js";
+import { gate } from "../library/gate.js";
 import type { Guard } from "../process/guard.js";
 import type { Interceptor } from "../process/interceptor.js";
 import type { Logger } from "./logger.js";

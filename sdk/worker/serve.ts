@@ -7,10 +7,10 @@
 import type { StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
-import { durationMs, type Duration } from "../client/duration.js";
-import { isLasting, isSlctError, SlctError } from "../client/errors.js";
+import { durationMs, type Duration } from "../values/duration.js";
+import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { Namespace } from "../client/namespace.js";
-import { callable, duration, flag, listOf, text, type KindsOf } from "../client/options.js";
+import { callable, duration, flag, listOf, text, type KindsOf } from "../values/options.js";
 import { activate } from "./activation.js";
 import { Callback } from "./callback.js";
 import { clientOf, type Connection } from "./connection.js";
@@ -19,7 +19,7 @@ import { Lease, type PutBack } from "./lease.js";
 import { runtimeKinds, warnOfOptions } from "./options.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 import { verifier } from "./webhook.js";
-import type * as web from "../client/web.js";
+import type * as web from "../values/web.js";
 
 /** What to run for calls of the service, and which calls to accept. */
 export interface ServeOptions extends RuntimeOptions, Connection {

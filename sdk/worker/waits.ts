@@ -2,7 +2,7 @@
  * Requests of a worker that wait. A token may allow fewer of them than the worker has, and its own polls hold the
  * places, so a retry would be refused again. The worker goes on without the wait.
  */
-import { isSlctError, type SlctError } from "../client/errors.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
 import type { Reports } from "./reports.js";
 
 /**

@@ -6,7 +6,7 @@
  */
 import type { StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import { isSlctError, type SlctError } from "../client/errors.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
 import { sleep, systemClock } from "../client/clock.js";
 import type { CallOptions } from "../client/request.js";
 import type { PollOptions } from "../client/states.js";

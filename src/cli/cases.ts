@@ -3,7 +3,7 @@
  * `default`. Names with spaces are in quotes.
  */
 import type { CaseBody } from "../../protocol/requests.js";
-import { after, at, otherwise } from "../../sdk/client/cases.js";
+import { after, at, otherwise } from "../../sdk/values/cases.js";
 import { UsageError } from "./errors.js";
 import { valueOf } from "./json.js";
 

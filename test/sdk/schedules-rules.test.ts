@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { Failure, process, type Interceptor, type WorkerOptions } from "../../sdk/sdk.js";
 import { schedules, scheduler, type ScheduleOptions } from "../../sdk/schedules.js";
-import { timesOf, withRanges } from "../../sdk/schedules/timetable.js";
+import { timesOf, withRanges } from "../../sdk/library/schedules/timetable.js";
 import { cluster, listOf, useTestCluster } from "./cluster-fixture.js";
 
 useTestCluster();

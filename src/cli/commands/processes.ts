@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import type { EventOut } from "../../../sdk/client.js";
-import { external } from "../../../sdk/client/start.js";
+import { external } from "../../../sdk/values/start.js";
 import { key, time, whole } from "../arguments.js";
 import { inputOf, writeJson } from "../json.js";
 import { each } from "../many.js";

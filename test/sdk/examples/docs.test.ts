@@ -28,7 +28,7 @@ test("each block of code is part of an example", () => {
 });
 
 test("each code of the SDK is explained", () => {
-  const errors = read("sdk/client/errors.ts");
+  const errors = read("sdk/values/errors.ts");
   const union = errors.slice(errors.indexOf("export type SlctErrorCode"), errors.indexOf("export class SlctError"));
   const codes = [...union.matchAll(/\| "(\w+)"/g)].map(([, code = ""]) => code);
   expect(codes).toContain("not_durable");

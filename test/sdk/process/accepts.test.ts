@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import type { RunningData } from "../../../protocol/run.js";
-import type { ProcessRef } from "../../../sdk/client/reference.js";
+import type { ProcessRef } from "../../../sdk/values/reference.js";
 import {
   accepts,
   activity,

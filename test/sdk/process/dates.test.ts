@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import type * as sdk from "../../../sdk/sdk.js";
 import type { createClient } from "../../../sdk/client.js";
-import type { StandardSchema } from "../../../sdk/client/channel.js";
+import type { StandardSchema } from "../../../sdk/values/channel.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import {
   accepts,

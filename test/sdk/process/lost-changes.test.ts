@@ -4,7 +4,7 @@
 import { Linter } from "eslint";
 import { parser } from "typescript-eslint";
 import { describe, expect, test } from "vitest";
-import type { StandardSchema } from "../../../sdk/client/channel.js";
+import type { StandardSchema } from "../../../sdk/values/channel.js";
 import { recommended } from "../../../sdk/eslint.js";
 import { accepts, object, process, service, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";

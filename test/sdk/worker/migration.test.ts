@@ -2,7 +2,7 @@
  * New code for processes that wait: one more case in an endless loop, and keyed objects.
  */
 import { describe, expect, test } from "vitest";
-import { newData } from "../../../sdk/client/start.js";
+import { newData } from "../../../sdk/values/start.js";
 import { Registry } from "../../../sdk/worker/registry.js";
 import {
   object,

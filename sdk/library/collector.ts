@@ -2,7 +2,7 @@
  * A process that deletes, once a day, the channels that ended processes have left behind.
  */
 import type { Client } from "../client.js";
-import type { Duration } from "../client/duration.js";
+import type { Duration } from "../values/duration.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 
 /**

@@ -4,11 +4,11 @@
  * Each handler is a process called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
-import { checkProcessName } from "../client/ids.js";
-import type { Accepting, HandlerInput, HandlerOutput } from "./accepts.js";
-import type { ProcessContext } from "./context.js";
-import { process, type ProcessDefinition, type ProcessOptions } from "./definition.js";
-import { wrapping } from "./wrapping.js";
+import { checkProcessName } from "../values/ids.js";
+import type { Accepting, HandlerInput, HandlerOutput } from "../process/accepts.js";
+import type { ProcessContext } from "../process/context.js";
+import { process, type ProcessDefinition, type ProcessOptions } from "../process/definition.js";
+import { wrapping } from "../process/wrapping.js";
 
 /** A function of a service. */
 export type ServiceHandler = ((p: ProcessContext, input: never) => unknown) & Accepting;

@@ -5,12 +5,12 @@
  * value, however long the machine runs. Internally a machine is a loop with the carry `{ state, data }`.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { Case, Cases } from "../client/cases.js";
-import { Failure } from "../client/errors.js";
-import { carrying, warningsAbout } from "../client/options.js";
-import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "./context.js";
-import { process, type ProcessDefinition, type ProcessOptions } from "./definition.js";
-import { machineKinds } from "./options.js";
+import type { Case, Cases } from "../values/cases.js";
+import { Failure } from "../values/errors.js";
+import { carrying, warningsAbout } from "../values/options.js";
+import type { LoopContext, ProcessContext, Running, Settled, StepContext, StepOptions } from "../process/context.js";
+import { process, type ProcessDefinition, type ProcessOptions } from "../process/definition.js";
+import { machineKinds } from "../process/options.js";
 
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<

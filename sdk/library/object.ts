@@ -6,25 +6,25 @@
  * process, and its key is the idempotency key.
  */
 import type { Json } from "../../protocol/answers.js";
-import { Failure, isSlctError, readError, SlctError } from "../client/errors.js";
-import { inputOf, storedInput } from "../client/input.js";
+import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
+import { inputOf, storedInput } from "../values/input.js";
 import type { Raw, StoredInput } from "../../protocol/run.js";
-import { intercept } from "../client/intercept.js";
-import { restore } from "../client/json.js";
+import { intercept } from "../values/intercept.js";
+import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
-import { checkProcessName, processId } from "../client/ids.js";
-import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
+import { checkProcessName, processId } from "../values/ids.js";
+import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { startSelect, type ProcessHeaders } from "../../protocol/run.js";
-import type { ProcessRef } from "../client/reference.js";
-import { newData, storedHeaders, type Recipient } from "../client/start.js";
-import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "./accepts.js";
-import { isOutcome } from "./bug.js";
-import type { LoopContext, ProcessContext } from "./context.js";
-import { process, type MigrationValues, type ProcessDefinition } from "./definition.js";
-import { promiseId, secret, unlessClosed } from "./effects.js";
-import { extended, type OwnContext } from "./host.js";
-import { objectKinds } from "./options.js";
-import { wrapping } from "./wrapping.js";
+import type { ProcessRef } from "../values/reference.js";
+import { newData, storedHeaders, type Recipient } from "../values/start.js";
+import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
+import { isOutcome } from "../process/bug.js";
+import type { LoopContext, ProcessContext } from "../process/context.js";
+import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
+import { promiseId, secret, unlessClosed } from "../process/effects.js";
+import { extended, type OwnContext } from "../process/host.js";
+import { objectKinds } from "../process/options.js";
+import { wrapping } from "../process/wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends ProcessContext {

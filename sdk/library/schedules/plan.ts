@@ -3,11 +3,11 @@
  *
  * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
  */
-import { nearest } from "../../protocol/near.js";
-import { durationMs, isLimit } from "../client/duration.js";
-import { copyOfInput, storedInput } from "../client/input.js";
-import type { ProcessRef } from "../client/reference.js";
-import type { MessageRef } from "../client/start.js";
+import { nearest } from "../../../protocol/near.js";
+import { durationMs, isLimit } from "../../values/duration.js";
+import { copyOfInput, storedInput } from "../../values/input.js";
+import type { ProcessRef } from "../../values/reference.js";
+import type { MessageRef } from "../../values/start.js";
 import type { Target } from "./runs.js";
 import type { Plan } from "./scheduler.js";
 import { timesOf, withRanges, type Timetable } from "./timetable.js";

@@ -4,7 +4,7 @@
  * Pure: every function gets the time from which it counts.
  */
 import { Cron } from "croner";
-import { durationMs, type Duration } from "../client/duration.js";
+import { durationMs, type Duration } from "../../values/duration.js";
 
 /** When a schedule starts its process, and what happens if that is not possible. */
 export interface Timetable {

@@ -5,11 +5,11 @@
  * the queue, and a run that is cancelled or deleted leaves it. A run does not release its place, because a crash could
  * prevent that. The gate waits for its result instead, and checks from time to time that it has not been deleted.
  */
-import { otherwise, recv, type Case } from "../client/cases.js";
+import { otherwise, recv, type Case } from "../values/cases.js";
 import { resultChannel } from "../../protocol/names.js";
-import type { ProcessContext } from "./context.js";
-import { process, type ProcessDefinition } from "./definition.js";
-import type { Rule } from "./limits.js";
+import type { ProcessContext } from "../process/context.js";
+import { process, type ProcessDefinition } from "../process/definition.js";
+import type { Rule } from "../process/limits.js";
 
 /** What a run sends to pass. Its rule counts from then on. */
 export interface Ticket extends Rule {

@@ -5,19 +5,19 @@
  * look at, a result, cancellation, retries and `startAt`.
  */
 import type { Json } from "../../protocol/answers.js";
-import { validateStored, type Checked, type StandardSchema } from "../client/channel.js";
-import { durationMs, isLimit, limitMs, type Duration } from "../client/duration.js";
-import { Failure } from "../client/errors.js";
-import { store } from "../client/json.js";
+import { validateStored, type Checked, type StandardSchema } from "../values/channel.js";
+import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.js";
+import { Failure } from "../values/errors.js";
+import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { checkProcessName } from "../client/ids.js";
-import { carrying, warningsAbout, type KindsOf } from "../client/options.js";
-import type { ProcessRef } from "../client/reference.js";
-import { applyToInput, checkInput, checkResult } from "./accepts.js";
-import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "./context.js";
-import { process, type ProcessDefinition } from "./definition.js";
-import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
-import { activityKinds } from "./options.js";
+import { checkProcessName } from "../values/ids.js";
+import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import type { ProcessRef } from "../values/reference.js";
+import { applyToInput, checkInput, checkResult } from "../process/accepts.js";
+import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../process/context.js";
+import { process, type ProcessDefinition } from "../process/definition.js";
+import { limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
+import { activityKinds } from "../process/options.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {

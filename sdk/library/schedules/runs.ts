@@ -1,12 +1,12 @@
 /**
  * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
  */
-import { otherwise, type Json } from "../client.js";
-import type { ProcessRef } from "../client/reference.js";
-import type { RunOptions } from "../client/start.js";
-import type { ProcessContext } from "../process/context.js";
-import { process } from "../process/definition.js";
-import type { OwnContext } from "../process/host.js";
+import { otherwise, type Json } from "../../client.js";
+import type { ProcessRef } from "../../values/reference.js";
+import type { RunOptions } from "../../values/start.js";
+import type { ProcessContext } from "../../process/context.js";
+import { process } from "../../process/definition.js";
+import type { OwnContext } from "../../process/host.js";
 import { isAlive, type Run, type Seen } from "./overlap.js";
 
 /** The process to start, as JSON. */

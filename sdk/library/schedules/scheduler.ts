@@ -2,15 +2,15 @@
  * A schedule is a keyed object that sends itself a message for its next time. So it needs a worker only when something is
  * due, and cannot start a run twice.
  */
-import type { Json } from "../client.js";
-import { Failure } from "../client/errors.js";
-import { inputOf } from "../client/input.js";
-import type { StoredInput } from "../../protocol/run.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
-import type { RunOptions } from "../client/start.js";
-import { unlessClosed } from "../process/effects.js";
-import type { OwnContext } from "../process/host.js";
-import { object, type ObjectContext, type ObjectDefinition } from "../process/object.js";
+import type { Json } from "../../client.js";
+import { Failure } from "../../values/errors.js";
+import { inputOf } from "../../values/input.js";
+import type { StoredInput } from "../../../protocol/run.js";
+import type { ProcessHeaders } from "../../../protocol/run.js";
+import type { RunOptions } from "../../values/start.js";
+import { unlessClosed } from "../../process/effects.js";
+import type { OwnContext } from "../../process/host.js";
+import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
 import { holder, holderName, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
 import { countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";

@@ -1,0 +1,24 @@
+/**
+ * Names of inboxes and streams, and the select that delivers a message, as clients and processes use them.
+ */
+import { resultChannel } from "../../protocol/names.js";
+import { recv, send } from "./cases.js";
+import { nameOf, type Channel } from "./channel.js";
+import { SlctError } from "./errors.js";
+
+/** The name of an inbox or a stream. `channel<T>(name, schema)` gives both sides its type. */
+export type Topic<In, Out = In> = Channel<In, Out> | string;
+
+export function topicName(topic: Topic<never, unknown>): string {
+  return nameOf(topic) ?? "";
+}
+
+/** The cases that send a message. `ended` is the first, so that a process that has ended gets none. */
+export function delivery(id: string, chan: string, letter: object) {
+  return { ended: recv(resultChannel(id)), sent: send(chan, letter) };
+}
+
+export function hasEnded(id: string): SlctError {
+  return new SlctError("ended", `process ${id} has ended`, { status: 409 });
+}
+
