@@ -4,7 +4,10 @@ import { globOf, tiers } from "./test/tiers.js";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
-  alias: [{ find: /^slct\/(client|sdk|otel|schedules|testing)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` }],
+  alias: [
+    { find: /^slct\/(client|sdk|otel|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
+    { find: "slct/testing", replacement: `${import.meta.dirname}/testkit/testing.ts` },
+  ],
 };
 
 // A node refuses SLCT_* variables that it does not know, so the processes of the tests must not inherit this one.

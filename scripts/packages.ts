@@ -12,10 +12,6 @@ interface Manifest extends Readonly<Record<string, unknown>> {
   readonly typesVersions: { readonly "*": Readonly<Record<string, unknown>> };
 }
 
-/** Of each build, `dist` and `commonjs`. The files `answers` and `requests` have the types of what travels over HTTP. */
-const parts =
-  /^(sdk(\/(client|flow|process|worker)(\/.*)?|\/(client|sdk|otel|eslint)\..*)?|src(\/(duration|errors|near)\..*|\/select(\/inspect(\/answers\.d\.ts)?)?)?|api(\/(answers|requests)\..*)?)?$/;
-
 const readme = `# slct-sdk
 
 The client and the SDK of \`slct\` for applications: no dependencies, no service.
@@ -34,12 +30,8 @@ const application = join(packages, "slct-sdk");
 
 rmSync(packages, { recursive: true, force: true });
 mkdirSync(application, { recursive: true });
-for (const build of ["dist", "commonjs"]) {
-  const from = join(projectDir, build);
-  const isPart = (path: string) => parts.test(relative(from, path));
-  for (const folder of ["api", "sdk", "src"])
-    cpSync(join(from, folder), join(application, build, folder), { recursive: true, filter: isPart });
-}
+for (const folder of ["dist/protocol", "dist/sdk", "commonjs/protocol", "commonjs/sdk"])
+  cpSync(join(projectDir, folder), join(application, folder), { recursive: true, filter: needsNoPackage });
 for (const file of ["LICENSE", "commonjs/package.json"]) cpSync(join(projectDir, file), join(application, file));
 writeFileSync(join(application, "README.md"), readme);
 const whole = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8")) as Manifest;
@@ -48,6 +40,11 @@ writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole),
 // `prepare` would build again.
 const options = ["--ignore-scripts", "--silent", "--pack-destination", packages];
 execFileSync("npm", ["pack", projectDir, application, ...options], { stdio: "inherit" });
+
+/** Schedules need `croner`. */
+function needsNoPackage(path: string): boolean {
+  return !relative(projectDir, path).includes("schedules");
+}
 
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
   const modules = ["client", "sdk", "otel", "eslint"];

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { systemTime } from "../../cluster/environment.js";
-import { MemoryNode } from "../../sdk/testing/memory-node.js";
+import { MemoryNode } from "../../testkit/memory-node.js";
 import { keys } from "../../select/keys.js";
 import type { Meta } from "../../select/types.js";
 import { startLocalServer } from "./local-server.js";

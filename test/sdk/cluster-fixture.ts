@@ -4,7 +4,7 @@
 import { afterEach, beforeEach } from "vitest";
 import type { RunningData } from "../../protocol/run.js";
 import { process, type Failure, type ProcessContext, type WorkerOptions } from "../../sdk/sdk.js";
-import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../sdk/testing.js";
+import { createTestCluster, type TestCluster, type TestClusterOptions } from "../../testkit/testing.js";
 
 /** The cluster of the current test, in files that call {@link useTestCluster}. */
 export let cluster: TestCluster;

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { process } from "../../sdk/sdk.js";
 import { schedules, scheduler } from "../../sdk/schedules.js";
-import { explore } from "../../sdk/testing.js";
+import { explore } from "../../testkit/testing.js";
 
 test("a crash at any write starts each run once", { timeout: 120_000 }, async () => {
   const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));

@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { backupsMax } from "../../../cluster/snapshots/backups.js";
 import type { Waitable } from "../../../cluster/node.js";
-import type { MemoryNode } from "../../../sdk/testing/memory-node.js";
+import type { MemoryNode } from "../../../testkit/memory-node.js";
 import type { Ref } from "../../../select/types.js";
 import { openLocalNode } from "../local-node.js";
 import { behindLine, type Loop } from "./loop.js";

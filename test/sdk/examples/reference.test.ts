@@ -36,7 +36,7 @@ function programOf(files: readonly string[]): ts.Program {
 }
 
 test("every exported name has a docstring", () => {
-  const entries = ["sdk/client.ts", "sdk/sdk.ts", "sdk/testing.ts"];
+  const entries = ["sdk/client.ts", "sdk/sdk.ts", "testkit/testing.ts"];
   const program = programOf([...entries, "sdk/client/operations.ts"]);
   expect(entries.flatMap((entry) => undocumented(program, entry))).toEqual([]);
   expect(undocumented(program, "sdk/client/operations.ts"), "a file that is not public").toContain(

@@ -1,7 +1,7 @@
 /** Limits, priorities and scopes while workers die. */
 import { expect, test } from "vitest";
 import { activity, implement, process } from "../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../sdk/testing.js";
+import { explore, type TestCluster } from "../../../testkit/testing.js";
 import { failureOf } from "../cluster-fixture.js";
 import { jobWith } from "./job.js";
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, implement, process, type ProcessContext, type StepContext } from "../../../sdk/sdk.js";
-import { chanceOf } from "../../../sdk/testing/plan.js";
+import { chanceOf } from "../../../testkit/plan.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: "app", attemptsMax: 100 });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { activity, Failure, flow, flows, flowProcesses, implement, step } from "../../../sdk/sdk.js";
 import type { Json, StepInput } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 import { failureOf } from "../cluster-fixture.js";
 
 test("whoever dies meanwhile: what has taken effect is undone", async () => {

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { process } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../sdk/testing.js";
+import { createTestCluster } from "../../../testkit/testing.js";
 
 const iterations = 10_000;
 /** A pause after this many. */

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { act, after, channel, end, goto, machine, recv, wait, type States } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 import { cluster, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { encrypted, type JournalEntry, type PatchBody } from "../../../sdk/client.js";
 import { process, replay } from "../../../sdk/sdk.js";
-import type { SentRequest } from "../../../sdk/testing.js";
+import type { SentRequest } from "../../../testkit/testing.js";
 import { cluster, dataOf, start, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();

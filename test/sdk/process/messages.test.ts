@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { object, process, type ObjectContext } from "../../../sdk/sdk.js";
-import { explore, type TestCluster } from "../../../sdk/testing.js";
+import { explore, type TestCluster } from "../../../testkit/testing.js";
 
 const handlers = {
   add: (o: ObjectContext<string[]>, text: string) => o.state.push(text),

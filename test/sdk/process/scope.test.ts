@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { process, type Failure, type ProcessContext } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 import { cluster, failureOf, start, startAndSettle, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();

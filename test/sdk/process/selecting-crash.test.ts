@@ -1,7 +1,7 @@
 /** A step and a message race in a select while workers die. */
 import { expect, expectTypeOf, test } from "vitest";
 import { process } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 
 test("a step that ends, or a message that comes at the same moment: one wins, and the message is not lost", async () => {
   const winners = new Set<string>();

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { Failure, process } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 import { cluster, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();

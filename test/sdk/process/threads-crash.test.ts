@@ -1,7 +1,7 @@
 /** The branches of a run that fails or is cancelled stop before its compensations, also while workers die. */
 import { expect, test } from "vitest";
 import { Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
-import { explore } from "../../../sdk/testing.js";
+import { explore } from "../../../testkit/testing.js";
 import { failureOf } from "../cluster-fixture.js";
 
 /** What happened outside of the processes, in order. A worker that dies can repeat the last step. */

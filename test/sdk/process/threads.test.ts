@@ -5,7 +5,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { createClient } from "../../../sdk/client.js";
 import type * as sdk from "../../../sdk/sdk.js";
 import { activity, Failure, implement, process, type ProcessContext } from "../../../sdk/sdk.js";
-import { createTestCluster } from "../../../sdk/testing.js";
+import { createTestCluster } from "../../../testkit/testing.js";
 import { failureOf, until } from "../cluster-fixture.js";
 
 const path = new URL("../../released/0.1.0/build/sdk.js", import.meta.url).href;

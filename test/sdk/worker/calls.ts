@@ -5,7 +5,7 @@ import { parseSecret, webhookHeaders, webhookId } from "../../../cluster/callbac
 import type { PutBody } from "../../../protocol/requests.js";
 import type { StateOut } from "../../../protocol/answers.js";
 import type { Handler } from "../../../sdk/sdk.js";
-import type { TestCluster } from "../../../sdk/testing.js";
+import type { TestCluster } from "../../../testkit/testing.js";
 
 export const secret = `whsec_${Buffer.alloc(32, "s").toString("base64")}`;
 export const otherSecret = `whsec_${Buffer.alloc(32, "o").toString("base64")}`;

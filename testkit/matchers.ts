@@ -3,11 +3,11 @@
  *
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
-import type { Json, StateOut } from "../../protocol/answers.js";
-import { labelOfBodies } from "../values/cases.js";
-import { nameOf, type ChannelLike } from "../values/channel.js";
-import type { WrittenError } from "../../protocol/run.js";
-import { cancelSelect, isProcessData } from "../../protocol/run.js";
+import type { Json, StateOut } from "../protocol/answers.js";
+import { labelOfBodies } from "../sdk/values/cases.js";
+import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
+import type { WrittenError } from "../protocol/run.js";
+import { cancelSelect, isProcessData } from "../protocol/run.js";
 
 /** Cases of a select in which a process waits. */
 export interface Blocked {

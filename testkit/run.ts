@@ -1,10 +1,10 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isProcessData } from "../../protocol/run.js";
-import type { ProcessContext } from "../process/context.js";
-import { extended } from "../process/host.js";
-import type { AnyProcess } from "../process/definition.js";
+import { isProcessData } from "../protocol/run.js";
+import type { ProcessContext } from "../sdk/process/context.js";
+import { extended } from "../sdk/process/host.js";
+import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";
 import { nextTurn } from "./turns.js";

@@ -6,7 +6,7 @@
  */
 import { Agent, request, type IncomingMessage, type Server } from "node:http";
 import { duplexPair, Readable, type Duplex } from "node:stream";
-import type { Fetch } from "../client/exchange.js";
+import type { Fetch } from "../sdk/client/exchange.js";
 
 export interface MemoryFetch {
   readonly fetch: Fetch;

@@ -2,8 +2,8 @@
  * Time that stands still until a test moves it. All timers of the engine, requests, clients and workers are in one
  * queue.
  */
-import type { Time } from "../../cluster/environment.js";
-import type { Clock } from "../client/clock.js";
+import type { Time } from "../cluster/environment.js";
+import type { Clock } from "../sdk/client/clock.js";
 import { Sorted } from "./sorted.js";
 import { soon } from "./turns.js";
 

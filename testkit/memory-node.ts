@@ -4,19 +4,19 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
-import { Feed } from "../../cluster/requests/feed.js";
-import * as queries from "../../cluster/requests/queries.js";
-import type { Time } from "../../cluster/environment.js";
-import type { Committed, Freshness, MemberStatus, Node, Reading } from "../../cluster/node.js";
-import { Waits } from "../../cluster/requests/waits.js";
-import type { Command } from "../../select/command.js";
-import { dueOf, keys } from "../../select/keys.js";
-import { Machine } from "../../select/machine.js";
-import type { AnswerOf } from "../../select/outcome.js";
-import type { Meta, Settings } from "../../select/types.js";
-import { SlctError } from "../../protocol/errors.js";
-import { newestVersion, versionOf } from "../../select/version.js";
-import { MapView } from "../../select/view.js";
+import { Feed } from "../cluster/requests/feed.js";
+import * as queries from "../cluster/requests/queries.js";
+import type { Time } from "../cluster/environment.js";
+import type { Committed, Freshness, MemberStatus, Node, Reading } from "../cluster/node.js";
+import { Waits } from "../cluster/requests/waits.js";
+import type { Command } from "../select/command.js";
+import { dueOf, keys } from "../select/keys.js";
+import { Machine } from "../select/machine.js";
+import type { AnswerOf } from "../select/outcome.js";
+import type { Meta, Settings } from "../select/types.js";
+import { SlctError } from "../protocol/errors.js";
+import { newestVersion, versionOf } from "../select/version.js";
+import { MapView } from "../select/view.js";
 import { Sorted } from "./sorted.js";
 
 export interface MemoryNodeOptions {

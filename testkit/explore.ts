@@ -5,11 +5,11 @@
  *
  * Every run has its own test cluster.
  */
-import type { Duration } from "../values/duration.js";
-import type { WorkerOptions } from "../worker/options.js";
-import { queuesOf } from "../library/activity.js";
-import type { AnyProcess } from "../process/definition.js";
-import { endsWithout } from "../process/program.js";
+import type { Duration } from "../sdk/values/duration.js";
+import type { WorkerOptions } from "../sdk/worker/options.js";
+import { queuesOf } from "../sdk/library/activity.js";
+import type { AnyProcess } from "../sdk/process/definition.js";
+import { endsWithout } from "../sdk/process/program.js";
 import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";
 import { Run } from "./run.js";
 import { createTestCluster, type TestCluster } from "./test-cluster.js";

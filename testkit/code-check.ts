@@ -4,9 +4,9 @@
 import { parse } from "acorn";
 import { analyze } from "eslint-scope";
 import type { Program } from "estree";
-import { lostChanges } from "../process/lost-changes.js";
-import { unwrapped } from "../process/wrapping.js";
-import type { Runnable } from "../worker/registry.js";
+import { lostChanges } from "../sdk/process/lost-changes.js";
+import { unwrapped } from "../sdk/process/wrapping.js";
+import type { Runnable } from "../sdk/worker/registry.js";
 
 /** `explore` starts hundreds of workers with the same code. */
 const found = new WeakMap<object, readonly string[]>();
