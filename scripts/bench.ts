@@ -13,24 +13,24 @@ import {
   type Figure,
   type Found,
   type Kind,
-} from "../test/bench/figures.js";
-import { parseOptions, usage, type BenchOptions, type Mode } from "../test/bench/options.js";
-import { comparePeer } from "../test/bench/peers/pairs.js";
-import { budget } from "../test/bench/runs/budget.js";
-import { deployments } from "../test/bench/runs/deployments.js";
-import { failover } from "../test/bench/runs/failover.js";
-import { guard } from "../test/bench/runs/guard.js";
-import { large } from "../test/bench/runs/large.js";
-import { longProcess } from "../test/bench/runs/long-process.js";
-import { profileText } from "../test/bench/runs/profile.js";
-import { scale } from "../test/bench/runs/scale.js";
-import { security } from "../test/bench/runs/security.js";
-import { steps } from "../test/bench/runs/steps.js";
-import { soak } from "../test/bench/runs/soak.js";
-import { suite } from "../test/bench/runs/suite.js";
-import { ingress } from "../test/bench/runs/ingress.js";
-import { SlctCluster, type SlctOptions } from "../test/bench/slct.js";
-import { targetRows, updateRows } from "../test/bench/targets.js";
+} from "../tools/bench/figures.js";
+import { parseOptions, usage, type BenchOptions, type Mode } from "../tools/bench/options.js";
+import { comparePeer } from "../tools/bench/peers/pairs.js";
+import { budget } from "../tools/bench/runs/budget.js";
+import { deployments } from "../tools/bench/runs/deployments.js";
+import { failover } from "../tools/bench/runs/failover.js";
+import { guard } from "../tools/bench/runs/guard.js";
+import { large } from "../tools/bench/runs/large.js";
+import { longProcess } from "../tools/bench/runs/long-process.js";
+import { profileText } from "../tools/bench/runs/profile.js";
+import { scale } from "../tools/bench/runs/scale.js";
+import { security } from "../tools/bench/runs/security.js";
+import { steps } from "../tools/bench/runs/steps.js";
+import { soak } from "../tools/bench/runs/soak.js";
+import { suite } from "../tools/bench/runs/suite.js";
+import { ingress } from "../tools/bench/runs/ingress.js";
+import { SlctCluster, type SlctOptions } from "../tools/bench/slct.js";
+import { targetRows, updateRows } from "../tools/bench/targets.js";
 import { projectDir } from "../src/cli/local/project.js";
 
 const hottestCount = 12;

@@ -5,10 +5,10 @@
  */
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { faults, workloads } from "../test/chaos/catalogue.js";
-import { table } from "../test/chaos/checks/figures.js";
-import { isInside, runInside } from "../test/chaos/network/namespaces.js";
-import { isClean, runChaos, type NetworkKind } from "../test/chaos/run.js";
+import { faults, workloads } from "../tools/chaos/catalogue.js";
+import { table } from "../tools/chaos/checks/figures.js";
+import { isInside, runInside } from "../tools/chaos/network/namespaces.js";
+import { isClean, runChaos, type NetworkKind } from "../tools/chaos/run.js";
 import { numberFlag, parseFlags } from "./flags.js";
 
 const usage = `usage: npm run chaos -- [--minutes M] [--seed S] [--nodes N] [--network proxies|namespaces|both]

@@ -6,15 +6,15 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { runBatch, shrinkApart } from "../test/sim/batch.js";
-import { bugs } from "../test/sim/bugs/catalogue.js";
-import { hunt, type Hunt } from "../test/sim/bugs/hunt.js";
-import { buildMutant } from "../test/sim/bugs/mutant.js";
-import { drawConfig, storeKinds } from "../test/sim/config.js";
-import { bugTable, figuresOf, textOf } from "../test/sim/report.js";
-import { replay, type Case } from "../test/sim/shrink.js";
-import { simulate, type Result } from "../test/sim/simulation.js";
-import type { Summary } from "../test/sim/summary.js";
+import { runBatch, shrinkApart } from "../tools/sim/batch.js";
+import { bugs } from "../tools/sim/bugs/catalogue.js";
+import { hunt, type Hunt } from "../tools/sim/bugs/hunt.js";
+import { buildMutant } from "../tools/sim/bugs/mutant.js";
+import { drawConfig, storeKinds } from "../tools/sim/config.js";
+import { bugTable, figuresOf, textOf } from "../tools/sim/report.js";
+import { replay, type Case } from "../tools/sim/shrink.js";
+import { simulate, type Result } from "../tools/sim/simulation.js";
+import type { Summary } from "../tools/sim/summary.js";
 import { choiceFlag, numberFlag, parseFlags } from "./flags.js";
 
 const usage = `usage: npm run sim -- [flags]

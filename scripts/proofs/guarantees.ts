@@ -4,7 +4,7 @@
  * Exit code 1 if a promise has no test, or one of its tests failed or was skipped.
  */
 import { readFileSync } from "node:fs";
-import type { Report } from "../../test/chaos/checks/figures.js";
+import type { Report } from "../../tools/chaos/checks/figures.js";
 import { parseFlags } from "../flags.js";
 import { runTests } from "./test-run.js";
 

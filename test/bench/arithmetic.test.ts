@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { longestGap, median, percentile, summarize } from "./load/statistics.js";
-import { bucketsOf, longest } from "./load/histograms.js";
-import { spent } from "./measure.js";
-import { parseOptions } from "./options.js";
-import { sizesOf } from "./runs/scale-scenarios.js";
-import { workerFigures } from "./load/sdk.js";
-import { deviations } from "./slct.js";
-import { metric } from "./load/usage.js";
-import { compare } from "./turns.js";
-import { contains } from "./load/workload.js";
+import { longestGap, median, percentile, summarize } from "../../tools/bench/load/statistics.js";
+import { bucketsOf, longest } from "../../tools/bench/load/histograms.js";
+import { spent } from "../../tools/bench/measure.js";
+import { parseOptions } from "../../tools/bench/options.js";
+import { sizesOf } from "../../tools/bench/runs/scale-scenarios.js";
+import { workerFigures } from "../../tools/bench/load/sdk.js";
+import { deviations } from "../../tools/bench/slct.js";
+import { metric } from "../../tools/bench/load/usage.js";
+import { compare } from "../../tools/bench/turns.js";
+import { contains } from "../../tools/bench/load/workload.js";
 
 describe("times", () => {
   const hundred = Array.from({ length: 100 }, (_, n) => 100 - n);

@@ -3,8 +3,8 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createServer2, type Http2Server, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { Connection } from "./load/connection.js";
-import { GrpcConnection } from "./peers/grpc.js";
+import { Connection } from "../../tools/bench/load/connection.js";
+import { GrpcConnection } from "../../tools/bench/peers/grpc.js";
 
 const loopback = "127.0.0.1";
 const toClose: (() => void)[] = [];

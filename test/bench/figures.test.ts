@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { mergeFigures, tables, type Figure } from "./figures.js";
-import { targetRows, updateRows } from "./targets.js";
+import { mergeFigures, tables, type Figure } from "../../tools/bench/figures.js";
+import { targetRows, updateRows } from "../../tools/bench/targets.js";
 
 const of = (kind: Figure["kind"], name: string, values: Figure["values"]): Figure => ({
   kind,

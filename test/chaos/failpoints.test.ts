@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
-import { strikeAt } from "./arming.js";
+import { strikeAt } from "../../tools/chaos/arming.js";
 import { armFailpoints, failpoint, sites } from "../../cluster/failpoint.js";
 import { listFiles, root } from "../tidy/sources.js";
 

@@ -1,15 +1,15 @@
 /** The linearizability checker, with known histories, random small ones and large ones. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { checkLinearizable } from "./checks/linearizability.js";
-import { Random } from "../random.js";
+import { checkLinearizable } from "../../tools/chaos/checks/linearizability.js";
+import { Random } from "../../tools/random.js";
 import {
   registerModel,
   type Register,
   type RegisterCall,
   type RegisterInput,
   type RegisterOutput,
-} from "./checks/register.js";
+} from "../../tools/chaos/checks/register.js";
 
 const initial = { version: 1, value: "" };
 const check = (calls: readonly RegisterCall[], stepsMax?: number) =>

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { Proxy, type LinkRule } from "./network/proxy.js";
-import { Random } from "../random.js";
+import { Proxy, type LinkRule } from "../../tools/chaos/network/proxy.js";
+import { Random } from "../../tools/random.js";
 
 const host = "127.0.0.1";
 const closers: (() => unknown)[] = [];

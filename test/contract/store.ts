@@ -7,8 +7,8 @@ import { writeArchive } from "../../cluster/snapshots/archive.js";
 import type { ReadView, Store } from "../../cluster/storage.js";
 import { decodeRecord } from "../../cluster/store/record.js";
 import { compareKeys } from "../../select/keys.js";
-import { Random } from "../random.js";
-import { namesOfPeople } from "../names.js";
+import { Random } from "../../tools/random.js";
+import { namesOfPeople } from "../../tools/names.js";
 import { viewContract } from "./view.js";
 
 export interface StoreUnderTest {

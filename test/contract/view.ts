@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { View } from "../../select/view.js";
-import { namesOfPeople } from "../names.js";
+import { namesOfPeople } from "../../tools/names.js";
 
 export interface ViewUnderTest {
   /** May be another one after each {@link settle}. */

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { childrenOf } from "../bench/load/usage.js";
+import { childrenOf } from "../../tools/bench/load/usage.js";
 import { isAlive, waitFor } from "./harness.js";
 
 const script = join(import.meta.dirname, "../../dist/scripts/bench.js");

@@ -3,10 +3,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { ChaosCluster } from "../chaos/cluster.js";
-import { removeNode, addNode } from "../chaos/operator.js";
-import { ProxyNetwork } from "../chaos/network/proxy-network.js";
-import { Random } from "../random.js";
+import { ChaosCluster } from "../../tools/chaos/cluster.js";
+import { removeNode, addNode } from "../../tools/chaos/operator.js";
+import { ProxyNetwork } from "../../tools/chaos/network/proxy-network.js";
+import { Random } from "../../tools/random.js";
 import { waitFor } from "./harness.js";
 
 async function openCluster(): Promise<ChaosCluster> {

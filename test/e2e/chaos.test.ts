@@ -4,7 +4,7 @@
  * no privileges. For longer runs with all faults there is `npm run chaos`: docs/chaos.md.
  */
 import { expect, test } from "vitest";
-import { runChaos } from "../chaos/run.js";
+import { runChaos } from "../../tools/chaos/run.js";
 import { needs } from "../needs.js";
 
 /** Faults of all groups that need no privileges. Doing each of them once takes more than a minute. */

@@ -10,7 +10,7 @@
 import { readFileSync, writeSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { strikeAt } from "../chaos/arming.js";
+import { strikeAt } from "../../tools/chaos/arming.js";
 import { armFailpoints, type Site } from "../../cluster/failpoint.js";
 import type { Command } from "../../select/command.js";
 import type { SelectSpec, State } from "../../select/types.js";

@@ -5,7 +5,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { tokenHeader } from "../../src/cli/local/cluster-status.js";
-import { nameOf } from "../names.js";
+import { nameOf } from "../../tools/names.js";
 import type { TestCluster } from "./harness.js";
 
 export interface Written {

@@ -3,8 +3,8 @@
  */
 import { MemoryLog } from "../../raft/memory-log.js";
 import type { Index, Message, Ready } from "../../raft/types.js";
-import { RaftChecks } from "../sim/checks/raft-checks.js";
-import type { Watched } from "../sim/checks/watched.js";
+import { RaftChecks } from "../../tools/sim/checks/raft-checks.js";
+import type { Watched } from "../../tools/sim/checks/watched.js";
 import type { TestNode } from "./node.js";
 
 export class Invariants {

@@ -17,7 +17,7 @@ import type {
   Term,
 } from "../../raft/types.js";
 import { decodeConfiguration, votersOf } from "../../raft/configuration.js";
-import { Random } from "../random.js";
+import { Random } from "../../tools/random.js";
 import { configurationOf, entriesOf } from "./messages.js";
 
 export interface NodeSetup extends Partial<RaftOptions> {

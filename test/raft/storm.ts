@@ -3,8 +3,8 @@
  * crash and lose unwritten data, members and leaders change, logs are compacted and snapshots installed. Afterwards the
  * faults stop, and all nodes must agree.
  *
- * The simulator (test/sim) does the same with whole nodes. This test finds bugs of the core sooner: each planted one
- * (test/sim/bugs) within seconds.
+ * The simulator (tools/sim) does the same with whole nodes. This test finds bugs of the core sooner: each planted one
+ * (tools/sim/bugs) within seconds.
  */
 
 import type { NodeId } from "../../raft/types.js";

@@ -3,7 +3,7 @@
  */
 import type { Command, CloseSpec, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
 import type { Callback, Settings } from "../../select/types.js";
-import { digestOf, optional } from "../sim/model/spelling.js";
+import { digestOf, optional } from "../../tools/sim/model/spelling.js";
 import type { Names, Options } from "./language.js";
 import { parseDuration, parseOptions, parseSelects, toRaw, Words } from "./language.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { PendingStates } from "../../select/pending.js";
-import { Random } from "../random.js";
+import { Random } from "../../tools/random.js";
 
 test("finds the oldest state under any prefix, as a scan would", () => {
   const random = new Random(1);

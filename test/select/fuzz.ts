@@ -8,8 +8,8 @@ import { decodeEntry, encodeEntry, stampEntry } from "../../cluster/codec.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Extras } from "../../select/command.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../select/types.js";
-import { Random } from "../random.js";
-import { settings } from "../sim/model/steps.js";
+import { Random } from "../../tools/random.js";
+import { settings } from "../../tools/sim/model/steps.js";
 import { MapView } from "../../select/view.js";
 
 const commandsPerRun = 100;

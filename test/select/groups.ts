@@ -6,7 +6,7 @@ import { Machine } from "../../select/machine.js";
 import type { Applied } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";
 import { MapView } from "../../select/view.js";
-import { Random } from "../random.js";
+import { Random } from "../../tools/random.js";
 import { logOf, stepsOf } from "./run.js";
 
 /** Refuses a record that is called new and is not. */

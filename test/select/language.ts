@@ -8,7 +8,7 @@
  * the position in the command, counted from 1. `keep` sends a parked select again as it was written, `echo` as it is
  * answered (times absolute), `carry` with its `Result` still on it.
  */
-import { respell } from "../sim/model/spelling.js";
+import { respell } from "../../tools/sim/model/spelling.js";
 import type { CaseSpec, ChanId, Choice, Raw, Ref, Select, SelectSpec } from "../../select/types.js";
 
 /** What a line refers to by name. */

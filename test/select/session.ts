@@ -12,7 +12,7 @@ import type { Command } from "../../select/command.js";
 import type { Applied } from "../../select/outcome.js";
 import type { Raw, Ref, Select, State } from "../../select/types.js";
 import { parseCommand } from "./command.js";
-import { checkInvariants, readRecords, type Records } from "../sim/model/invariants.js";
+import { checkInvariants, readRecords, type Records } from "../../tools/sim/model/invariants.js";
 import { parseDuration, type Names } from "./language.js";
 import {
   fromRaw,

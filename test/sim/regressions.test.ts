@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { replay, type Case } from "./shrink.js";
+import { replay, type Case } from "../../tools/sim/shrink.js";
 
 const directory = "test/sim/regressions";
 

@@ -1,7 +1,7 @@
 /** The first seeds of the simulator. seeds.test.ts has more. */
 import { expect, test } from "vitest";
-import { drawConfig } from "./config.js";
-import { simulate } from "./simulation.js";
+import { drawConfig } from "../../tools/sim/config.js";
+import { simulate } from "../../tools/sim/simulation.js";
 
 test.for([1, 2])("seed %i breaks no invariant", async (seed) => {
   const { violation } = await simulate(drawConfig(seed));

@@ -2,8 +2,8 @@
  * The seeds that run.test.ts leaves break no invariant, and each run can be repeated exactly.
  */
 import { expect, test } from "vitest";
-import { drawConfig } from "./config.js";
-import { simulate } from "./simulation.js";
+import { drawConfig } from "../../tools/sim/config.js";
+import { simulate } from "../../tools/sim/simulation.js";
 
 const firstSeed = 3;
 const seeds = 10;

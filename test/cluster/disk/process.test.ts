@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { run, transpile, type Ended } from "./child.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { needs } from "../../needs.js";
 
 let outDir: string;

@@ -14,7 +14,7 @@ import {
   runScript,
   type Model,
 } from "./log-script.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { crashesAt } from "./tearing.js";
 
 interface Image {

@@ -9,7 +9,7 @@ import { StorageError } from "../../../cluster/disk/storage-error.js";
 import { pageBytes, recordHeaderBytes } from "../../../cluster/log/format.js";
 import { MemoryFiles } from "./memory-files.js";
 import { applied, emptyModel, identity, matches, openLog, runScript, type Model } from "./log-script.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 
 interface Written {
   readonly files: MemoryFiles;

@@ -6,7 +6,7 @@ import type { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { entriesOf } from "../../contract/log-reader.js";
 import { expectWritable, openLog, segmentBytes } from "./log-script.js";
 import { MemoryFiles } from "./memory-files.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { crashesAt } from "./tearing.js";
 
 const vote = { currentTerm: 7, votedFor: "n3", commitIndex: 12 };

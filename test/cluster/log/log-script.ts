@@ -7,7 +7,7 @@ import { expect } from "vitest";
 import type { Entry, HardState } from "../../../raft/types.js";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import type { Files } from "../../../cluster/log/files.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 
 export const identity = { dir: "/data/log", clusterId: "c1", nodeId: "n1" };
 export const segmentBytes = 64 * 1024;

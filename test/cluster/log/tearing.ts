@@ -3,7 +3,7 @@
  * write are missing.
  */
 import type { MemoryFiles, Step } from "./memory-files.js";
-import type { Random } from "../../random.js";
+import type { Random } from "../../../tools/random.js";
 
 const sectorBytes = 512;
 

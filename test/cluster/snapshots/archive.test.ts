@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { ArchiveError, type ArchivePart } from "../../../cluster/snapshots/archive-format.js";
 import { readArchive, writeArchive } from "../../../cluster/snapshots/archive.js";
 import { encodeRecord } from "../../../cluster/store/record.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { readViewOf } from "./read-view.js";
 import type { ReadView } from "../../../cluster/storage.js";
 import { compareKeys } from "../../../select/keys.js";

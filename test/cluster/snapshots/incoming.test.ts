@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { LevelIncoming } from "../../../cluster/snapshots/incoming.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { compareKeys } from "../../../select/keys.js";
 import type { StoredPair } from "../../../cluster/store/record.js";
 

@@ -13,7 +13,7 @@ import { installSteps, intendedInstall, intendInstall } from "../../../cluster/s
 import { StorageError } from "../../../cluster/disk/storage-error.js";
 import { openStore, reportDamage } from "../../../cluster/snapshots/open-store.js";
 import { encodeRecord, StateHash } from "../../../cluster/store/record.js";
-import { copyAsCrashed } from "../store/crash-copy.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
 import { entriesOf } from "../../contract/log-reader.js";
 
 let root: string;

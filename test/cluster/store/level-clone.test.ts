@@ -10,7 +10,7 @@ import { cloneLevel } from "../../../cluster/store/level-clone.js";
 import { Manifest } from "../../../cluster/store/level-manifest.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { decodeRecord } from "../../../cluster/store/record.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 import { needs } from "../../needs.js";
 
 const memory = "/dev/shm";

@@ -8,7 +8,7 @@ import { Level } from "level";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { checkLevelFiles } from "../../../cluster/store/level-check.js";
 import { Manifest } from "../../../cluster/store/level-manifest.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 
 let dir: string;
 beforeEach(async () => {

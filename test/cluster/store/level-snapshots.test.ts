@@ -10,7 +10,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { LevelRecords } from "../../../cluster/store/level-records.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { encodeRecord } from "../../../cluster/store/record.js";
-import { Random } from "../../random.js";
+import { Random } from "../../../tools/random.js";
 
 let root: string;
 beforeEach(async () => {

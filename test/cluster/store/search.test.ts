@@ -11,8 +11,8 @@ import { searchFull } from "../../../cluster/requests/search.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { compareKeys, keys } from "../../../select/keys.js";
 import { statuses, type State } from "../../../select/types.js";
-import { Random } from "../../random.js";
-import { copyAsCrashed } from "./crash-copy.js";
+import { Random } from "../../../tools/random.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
 
 const prefixes = ["", "a", "a/", "a/1", "shop:", "shop:a/", "订单 😀/"];
 const allLabels = ["k=1", "名=甲 乙", "x="];

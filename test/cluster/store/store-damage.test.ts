@@ -7,8 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { LevelStore } from "../../../cluster/store/level-store.js";
-import { copyAsCrashed } from "./crash-copy.js";
-import { Random } from "../../random.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
+import { Random } from "../../../tools/random.js";
 
 type Model = ReadonlyMap<string, Buffer>;
 

@@ -8,9 +8,9 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { storeContract } from "../../contract/store.js";
 import { viewContract } from "../../contract/view.js";
-import { Random } from "../../random.js";
-import { SimStore, type StoreHost } from "../../sim/cluster/store.js";
-import { StoredRecords } from "../../sim/cluster/stored-records.js";
+import { Random } from "../../../tools/random.js";
+import { SimStore, type StoreHost } from "../../../tools/sim/cluster/store.js";
+import { StoredRecords } from "../../../tools/sim/cluster/stored-records.js";
 import { compareKeys } from "../../../select/keys.js";
 import { MapView } from "../../../select/view.js";
 

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { readErrorOf, storageErrorOf } from "../../../cluster/disk/storage-error.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import { valueFileName, ValueReader } from "../../../cluster/store/value-reader.js";
-import { copyAsCrashed } from "./crash-copy.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
 import { needs } from "../../needs.js";
 
 let root: string;

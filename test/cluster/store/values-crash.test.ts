@@ -10,8 +10,8 @@ import { armFailpoints, type Site } from "../../../cluster/failpoint.js";
 import { LevelRecords } from "../../../cluster/store/level-records.js";
 import { appliedKey, encodeRecord, StateHash } from "../../../cluster/store/record.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
-import { copyAsCrashed } from "./crash-copy.js";
-import { Random } from "../../random.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
+import { Random } from "../../../tools/random.js";
 
 const MiB = 1024 * 1024;
 

@@ -10,8 +10,8 @@ import { decodeRecord, encodeBytesHead, encodeRecord, largeBytes, StateHash } fr
 import { LevelStore } from "../../../cluster/store/level-store.js";
 import type { StorageError } from "../../../cluster/disk/storage-error.js";
 import { frameBytes, frameHead } from "../../../cluster/store/value-reader.js";
-import { copyAsCrashed } from "./crash-copy.js";
-import { Random } from "../../random.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
+import { Random } from "../../../tools/random.js";
 
 const fileBytes = 32 * 1024;
 

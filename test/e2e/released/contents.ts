@@ -5,7 +5,7 @@
  * the data can be opened at any time before.
  */
 import { invariant } from "../../../protocol/invariant.js";
-import { namesOfPeople } from "../../names.js";
+import { namesOfPeople } from "../../../tools/names.js";
 import type { TestCluster } from "../harness.js";
 
 export const farAhead = "2100-01-01T00:00:00Z";

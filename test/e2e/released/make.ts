@@ -11,7 +11,7 @@ import { gzipSync } from "node:zlib";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { projectDir } from "../../../src/cli/local/project.js";
-import { copyAsCrashed } from "../../cluster/store/crash-copy.js";
+import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
 import { TestCluster } from "../harness.js";
 import { writeOthers, writeStates } from "./contents.js";
 

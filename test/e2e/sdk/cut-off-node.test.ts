@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
-import { ChaosCluster } from "../../chaos/cluster.js";
-import { ProxyNetwork } from "../../chaos/network/proxy-network.js";
-import { Random } from "../../random.js";
+import { ChaosCluster } from "../../../tools/chaos/cluster.js";
+import { ProxyNetwork } from "../../../tools/chaos/network/proxy-network.js";
+import { Random } from "../../../tools/random.js";
 import { waitFor } from "../harness.js";
 
 const network = new ProxyNetwork(new Random(1));

@@ -18,8 +18,8 @@ import {
 import { Random } from "../../../sdk/process/random.js";
 import { flows } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";
-import { Outside } from "../outside.js";
-import * as storm from "./storm-processes.js";
+import { Outside } from "../../../tools/outside.js";
+import * as storm from "../../../tools/chaos/storm-processes.js";
 
 const program = join(import.meta.dirname, "../../../dist/test/e2e/sdk/storm-worker.js");
 const seed = "5709".padStart(32, "0");

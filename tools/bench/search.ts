@@ -1,5 +1,5 @@
 /**
- * Measures searches in one store of growing size, without HTTP and Raft: `node dist/test/bench/search.js 10000 1000000`.
+ * Measures searches in one store of growing size, without HTTP and Raft: `node dist/tools/bench/search.js 10000 1000000`.
  * Each size adds 100 failed states with a label, spread among waiting ones.
  */
 import { mkdtempSync, rmSync } from "node:fs";

@@ -8,7 +8,7 @@ import ts from "typescript";
 import { invariant } from "../../../protocol/invariant.js";
 import type { Bug } from "./bug.js";
 
-const sources = ["raft", "src", "cluster", "test/sim", "test/random.ts", "test/cluster/store/crash-copy.ts"];
+const sources = ["raft", "src", "cluster", "tools/sim", "tools/random.ts", "tools/sim/crash-copy.ts"];
 const compilerOptions: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2023,
   module: ts.ModuleKind.ES2022,
@@ -44,7 +44,7 @@ export function buildMutant(root: string, bug: Bug): Mutant {
     writeFileSync(target, compile(text));
   }
   return {
-    worker: join(directory, "test/sim/worker.js"),
+    worker: join(directory, "tools/sim/worker.js"),
     remove: () => rmSync(directory, { recursive: true, force: true }),
   };
 }

@@ -38,7 +38,7 @@ interface ChaosNode {
   isGone: boolean;
 }
 
-const entry = builtFile("test/chaos/node.js");
+const entry = builtFile("tools/chaos/node.js");
 const stepMs = 50;
 const revivalsMax = 3;
 const repairsMax = 20;

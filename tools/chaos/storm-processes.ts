@@ -19,7 +19,7 @@ import {
   wait,
   type StepContext,
   type StepInput,
-} from "../../../sdk/sdk.js";
+} from "../../sdk/sdk.js";
 
 export interface Order {
   /** Of the service outside (outside.ts). */

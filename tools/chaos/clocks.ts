@@ -14,7 +14,7 @@ export interface Clocks {
   shift(id: string, byMs: number): void;
 }
 
-const source = join(projectDir, "test/chaos/clock.c");
+const source = join(projectDir, "tools/chaos/clock.c");
 const libraries = "/usr/lib";
 
 /**

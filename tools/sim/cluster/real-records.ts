@@ -18,7 +18,7 @@ import { openStore } from "../../../cluster/snapshots/open-store.js";
 import type { LogStore } from "../../../cluster/storage.js";
 import type { LevelStore } from "../../../cluster/store/level-store.js";
 import type { Configuration, Index, NodeId } from "../../../raft/types.js";
-import { copyAsCrashed } from "../../cluster/store/crash-copy.js";
+import { copyAsCrashed } from "../crash-copy.js";
 import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.js";
 import { incomingOf, RealStore } from "./real-store.js";
 import { workOf } from "./real-work.js";
