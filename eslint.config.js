@@ -18,7 +18,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ["raft/**/*.ts", "select/**/*.ts"],
+    files: ["{protocol,raft,select}/**/*.ts", "sdk/{interpreter,session}/**/*.ts"],
     rules: {
       "no-restricted-globals": [
         "error",

@@ -19,7 +19,11 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
  * @param from the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
  * @returns undefined if the journal has no such name
  */
-export function rollBack(data: RunningData, error: WrittenError, from: string | true | undefined): Rollback | undefined {
+export function rollBack(
+  data: RunningData,
+  error: WrittenError,
+  from: string | true | undefined,
+): Rollback | undefined {
   const loops: Record<string, LoopFrame> = { ...data.loops };
   const { wentOn = [] } = (entryOf(data.journal, marks.undo) ?? {}) as { readonly wentOn?: readonly string[] };
   let entries = before(data.journal, marks.undo);

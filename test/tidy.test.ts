@@ -25,8 +25,10 @@ function check(rule: (source: Source) => string[], offender: { path: string; tex
 describe("imports", () => {
   test("follow the matrix", () => {
     check(violations, { path: "raft/x.ts", text: `import { a } from "../protocol/errors.js";` });
-    check(violations, { path: "select/x.ts", text: `import type { a } from "../../raft/types.js";` });
+    check(violations, { path: "select/x.ts", text: `import type { a } from "../raft/types.js";` });
     check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.js";` });
+    check(violations, { path: "protocol/x.ts", text: `import { a } from "ajv";` });
+    check(violations, { path: "sdk/session/x.ts", text: `import type { a } from "../client/clock.js";` });
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
   });
 
@@ -95,7 +97,7 @@ describe("purity", () => {
     const banned =
       /^(Date|performance|process|Promise|fetch|set(Timeout|Interval|Immediate)|queueMicrotask|console|crypto)$/;
     const rule = ({ path, tree }: Source) => {
-      if (!/^(raft|src\/select)\//.test(path)) return [];
+      if (!/^(protocol|raft|select|sdk\/(interpreter|session))\//.test(path)) return [];
       const isImpure = (node: ts.Node) =>
         (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node)) ||
         (ts.isPropertyAccessExpression(node) && node.getText(tree) === "Math.random") ||
@@ -110,8 +112,7 @@ describe("purity", () => {
 
   test("tests do not sleep", () => {
     const rule = ({ path, tree }: Source) => {
-      const isTool = /^test\/(chaos|bench)\//.test(path) && !path.endsWith(".test.ts");
-      if (!path.startsWith("test/") || isTool || mayPause.has(path)) return [];
+      if (!path.startsWith("test/") || mayPause.has(path)) return [];
       const sleeps = [...nodesOf(tree)].filter((node) => ts.isCallExpression(node) && isSleep(node, tree));
       return sleeps.map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
     };

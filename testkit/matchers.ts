@@ -6,8 +6,7 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { labelOfBodies } from "../sdk/values/cases.js";
 import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
-import type { WrittenError } from "../protocol/run.js";
-import { cancelSelect, isProcessData } from "../protocol/run.js";
+import { cancelSelect, isProcessData, type WrittenError } from "../protocol/run.js";
 
 /** Cases of a select in which a process waits. */
 export interface Blocked {

@@ -4,14 +4,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import { nameOf, plainRequest } from "../../select/history.js";
-import type {
-  FindingOut,
-  FindingsOut,
-  GroupOut,
-  GroupsOut,
-  TimerOut,
-  TimersOut,
-} from "../../protocol/inspection.js";
+import type { FindingOut, FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups, findInChan, findInState } from "../../select/inspect/findings.js";
 import { Reader } from "../../select/inspect/reader.js";

@@ -4,16 +4,27 @@
 import type { ListChannelsOptions } from "./channels.js";
 import type { EventsOptions, ListEventsOptions } from "./events.js";
 import type { TellOptions } from "./inboxes.js";
-import { anyText, anything, atLeast, callable, carriedBy, count, duration, either, flag, group } from "../values/options.js";
+import {
+  anyText,
+  anything,
+  atLeast,
+  callable,
+  carriedBy,
+  count,
+  duration,
+  either,
+  flag,
+  group,
+} from "../values/options.js";
 import { filterProblems, isRecord, kind, listOf, oneOf, problemsOf, record, refuse, shown } from "../values/options.js";
 import { text, texts, time, timeLimit, warningsAbout, whole, wrong } from "../values/options.js";
 import type { Kinds, KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
-import type { RunOptions } from "../values/start.js";
 import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
 import type { SubscribeOptions } from "./streams.js";
 import type { RetryOptions, TransportOptions } from "./transport.js";
+import { runKinds } from "../values/start.js";
 
 const patience: KindsOf<RetryOptions> = {
   timeoutMs: atLeast(1),
@@ -37,14 +48,6 @@ export const transportKinds: KindsOf<TransportOptions> = {
 };
 
 export const codecKind = either(record, listOf("codecs", record));
-
-export const runKinds: KindsOf<RunOptions> = {
-  startAt: time,
-  timeout: timeLimit,
-  labels: texts,
-  priority: whole,
-  headers: texts,
-};
 
 const call: KindsOf<CallOptions> = {
   signal: record,

@@ -3,19 +3,17 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
-import { recv, send, type Cases } from "../values/cases.js";
-import { nameOf, validateStored, type Channel } from "../values/channel.js";
+import type { Cases } from "../values/cases.js";
+import { validateStored } from "../values/channel.js";
 import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { longFingerprint } from "../../protocol/fingerprint.js";
 import { intercept } from "../values/intercept.js";
 import { store } from "../values/json.js";
-import type { Stored } from "../../protocol/run.js";
-import { inboxChannel, resultChannel } from "../../protocol/names.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
+import { inboxChannel } from "../../protocol/names.js";
+import { lettersMax, type ProcessHeaders } from "../../protocol/run.js";
 import type { MutationOptions } from "./request.js";
 import { storedHeaders } from "../values/start.js";
-import { lettersMax } from "../../protocol/run.js";
 import { delivery, hasEnded, topicName, type Topic } from "../values/topics.js";
 
 /** Options of `client.tell`. */

@@ -8,7 +8,14 @@ import { SlctError, unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "../../protocol/names.js";
 import { splitId } from "./namespace.js";
-import { isProcessData, layouts, repairSelect, startSelect, type DoneData, type RunningData } from "../../protocol/run.js";
+import {
+  isProcessData,
+  layouts,
+  repairSelect,
+  startSelect,
+  type DoneData,
+  type RunningData,
+} from "../../protocol/run.js";
 import type { CallOptions } from "./request.js";
 import { rollBack } from "../../protocol/rollback.js";
 import { interruption, startNow } from "../values/start.js";

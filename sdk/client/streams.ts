@@ -11,7 +11,6 @@ import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
 import { unless } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
-import type { Path } from "../../protocol/run.js";
 import { resultChannel, streamChannel } from "../../protocol/names.js";
 import type { CallOptions } from "./request.js";
 import { type Batch, batchMax } from "../../protocol/run.js";

@@ -8,13 +8,12 @@
 import type { Json } from "../../protocol/answers.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput } from "../values/input.js";
-import type { Raw, StoredInput } from "../../protocol/run.js";
+import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../protocol/run.js";
 import { intercept } from "../values/intercept.js";
 import { restore } from "../values/json.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { checkProcessName, processId } from "../values/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import { startSelect, type ProcessHeaders } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";

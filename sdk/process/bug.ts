@@ -3,8 +3,7 @@
  * from its journal when the code is mended.
  */
 import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import { bugReason } from "../../protocol/run.js";
+import { bugReason, type WrittenError } from "../../protocol/run.js";
 import { placeOf, userFrames } from "./guard.js";
 
 /** The most lines of a stack that are shown. */

@@ -1,5 +1,5 @@
 /**
- * The functions of `p` for messages between processes. client/inboxes.ts has their format.
+ * The functions of `p` for messages between processes. values/topics.ts has their format.
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { recv } from "../values/cases.js";

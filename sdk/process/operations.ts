@@ -7,8 +7,7 @@
 import type { SelectBody } from "../../protocol/requests.js";
 import type { Json } from "../../protocol/answers.js";
 import { Failure, readError, SlctError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import type { JournalEntry, LoopFrame } from "../../protocol/run.js";
+import type { WrittenError, JournalEntry, LoopFrame } from "../../protocol/run.js";
 import type { Cancellation, Thread } from "./cancellation.js";
 import type { StepOptions } from "./context.js";
 import { hasEnded, nextOp, type Scope } from "./journal.js";

@@ -1,7 +1,7 @@
 /**
- * The kinds of the options that definitions and the code of a process give. client/options.ts checks them.
+ * The kinds of the options that definitions and the code of a process give. values/options.ts checks them.
  */
-import { runKinds } from "../client/checks.js";
+import { runKinds } from "../values/start.js";
 import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
 import { isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
 import type { Kind, KindsOf } from "../values/options.js";

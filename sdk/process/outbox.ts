@@ -2,10 +2,8 @@
  * What steps have published and the service does not have yet. It is stored with the process, under its lock.
  */
 import { SlctError } from "../values/errors.js";
-import type { Stored } from "../../protocol/run.js";
+import { batchMax, type Stored, type RunningData, type Batch } from "../../protocol/run.js";
 import { streamChannel } from "../../protocol/names.js";
-import type { RunningData } from "../../protocol/run.js";
-import { batchMax, type Batch } from "../../protocol/run.js";
 
 /** For one put-back: the batches by their channels, and the lengths of the streams with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {

@@ -6,8 +6,7 @@
 import type { Json } from "../../protocol/answers.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { codeOf, type SlctError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import type { Completion, ProcessHeaders } from "../../protocol/run.js";
+import type { WrittenError, Completion, ProcessHeaders } from "../../protocol/run.js";
 import type * as web from "../values/web.js";
 import { Cancellation } from "./cancellation.js";
 import type { Interceptor } from "./interceptor.js";

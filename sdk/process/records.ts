@@ -2,8 +2,7 @@
  * The stored records of a process, and the changes that the next put-back stores.
  */
 import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
-import type { JournalEntry, LoopFrame, RunningData, StepRetry } from "../../protocol/run.js";
-import { layouts } from "../../protocol/run.js";
+import { layouts, type JournalEntry, type LoopFrame, type RunningData, type StepRetry } from "../../protocol/run.js";
 import type { Spawn } from "../values/start.js";
 import type { NextAttempt } from "./step.js";
 import { Journal, type JournalChange } from "./journal.js";

@@ -3,8 +3,7 @@
  */
 import { durationMs, limitMs } from "../values/duration.js";
 import { codeOf, Failure, writeError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import type { JournalEntry, StepRetry } from "../../protocol/run.js";
+import type { WrittenError, JournalEntry, StepRetry } from "../../protocol/run.js";
 import type { RetryPolicy } from "./context.js";
 import { Random } from "./random.js";
 import type { Records } from "./records.js";

@@ -3,8 +3,7 @@
  */
 import type { Json, SelectOut } from "../../protocol/answers.js";
 import type { SlctError } from "../values/errors.js";
-import type { WrittenError } from "../../protocol/run.js";
-import type { RunningData } from "../../protocol/run.js";
+import type { WrittenError, RunningData } from "../../protocol/run.js";
 import type { AnyProcess } from "./definition.js";
 import type { Guard } from "./guard.js";
 import type { Interceptor } from "./interceptor.js";

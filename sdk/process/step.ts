@@ -4,8 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
-import type { Stored } from "../../protocol/run.js";
-import type { JournalEntry } from "../../protocol/run.js";
+import type { Stored, JournalEntry } from "../../protocol/run.js";
 import { readLoopError } from "./bug.js";
 import type { StepContext, StepOptions } from "./context.js";
 import { causedBy } from "./causes.js";

@@ -3,9 +3,8 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { copyOfInput } from "../values/input.js";
-import type { Raw } from "../../protocol/run.js";
+import type { Raw, Stored } from "../../protocol/run.js";
 import { checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
-import type { Stored } from "../../protocol/run.js";
 import { unwatched } from "./guard.js";
 import type { ExecutionOptions, Vars } from "./settings.js";
 

@@ -7,9 +7,8 @@
 import type { Json, ProblemOut } from "../../protocol/answers.js";
 import { joinCopies } from "./copies.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
-import type { Fields } from "../../protocol/run.js";
+import type { Fields, WrittenError } from "../../protocol/run.js";
 import { hideSecrets } from "./secrets.js";
-import { type WrittenError } from "../../protocol/run.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =

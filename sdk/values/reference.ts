@@ -27,4 +27,3 @@ export interface ProcessRef<Input, Output> {
   /** Never set. It carries the types. */
   readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
 }
-

@@ -8,9 +8,9 @@ import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { storedInput } from "./input.js";
 import { cancelChannel, ownChannels } from "../../protocol/names.js";
-import { cancelSelect, layouts, startSelect } from "../../protocol/run.js";
-import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
+import { cancelSelect, layouts, startSelect, type ProcessHeaders, type RunningData } from "../../protocol/run.js";
 import type { ProcessRef } from "./reference.js";
+import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {
@@ -25,6 +25,14 @@ export interface RunOptions {
   /** They travel to the steps of the process and to all that it starts. At most 8,192 characters. */
   readonly headers?: Readonly<ProcessHeaders>;
 }
+
+export const runKinds: KindsOf<RunOptions> = {
+  startAt: time,
+  timeout: timeLimit,
+  labels: texts,
+  priority: whole,
+  headers: texts,
+};
 
 /** A process to start. */
 export interface Spawn extends Pick<RunOptions, "labels" | "priority"> {

@@ -21,4 +21,3 @@ export function delivery(id: string, chan: string, letter: object) {
 export function hasEnded(id: string): SlctError {
   return new SlctError("ended", `process ${id} has ended`, { status: 409 });
 }
-

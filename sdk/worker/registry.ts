@@ -4,10 +4,8 @@
 import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput } from "../values/input.js";
-import type { StoredInput } from "../../protocol/run.js";
+import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
 import { restore, store } from "../values/json.js";
-import type { Stored } from "../../protocol/run.js";
-import type { RunningData, StoredData } from "../../protocol/run.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";

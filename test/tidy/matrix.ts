@@ -1,5 +1,5 @@
 /**
- * Who may import whom: one row per folder, the first matching row counts.
+ * Who may import whom: one row per folder, the first matching row counts. Everybody may import protocol/.
  */
 import type { Import, Source } from "./sources.js";
 
@@ -9,16 +9,18 @@ interface Row {
   readonly may: readonly RegExp[];
   /** For types only. */
   readonly mayTypes?: readonly RegExp[];
+  /** Of protocol/, only what the row names. */
+  readonly isClosed?: true;
 }
 
 const anything = /^/;
 const builtin = /^node:/;
-const errors = /^src\/(errors|invariant)\.ts$/;
-/** Reads what people write. The service and the SDK share it. */
-const spelling = /^src\/(duration|near)\.ts$/;
 const syntax = /^(estree|eslint-scope)$/;
-/** What travels over HTTP. */
-const wire = /^(api\/(answers|requests)|src\/select\/inspect\/answers)\.ts$/;
+const outside = /^(?!(api|cluster|console|examples|raft|scripts|sdk|select|src|test|testkit|tools)\/)/;
+const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
+const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
+const client = /^sdk\/client(\/|\.ts$)/;
+
 /** What the parts of a node promise each other, each with a production and a simulated side. */
 const seams = /^cluster\/(node|host|links|storage|environment|config|failpoint)\.ts$/;
 
@@ -35,9 +37,8 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   snapshots: ["disk", "log", "store", "peers", "members"],
 };
 const outsideOfCluster = [
-  /^raft\//,
-  /^src\/select\//,
-  /^src\/(errors|codec|invariant)\.ts$/,
+  within("raft", "select"),
+  /^cluster\/codec\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
 ];
@@ -48,106 +49,66 @@ const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({
   mayTypes: clusterTypes,
 }));
 
+const library = [sdk("library", "process", "values"), client];
+
 export const matrix: readonly Row[] = [
-  { from: /^src\/select\//, may: [/^src\/select\//, /^src\/invariant\.ts$/], mayTypes: [/^src\/errors\.ts$/] },
-  { from: /^raft\//, may: [/^raft\//, /^src\/invariant\.ts$/], mayTypes: [/^src\/errors\.ts$/] },
+  { from: within("protocol"), may: [] },
+  { from: within("raft"), may: [within("raft"), /^protocol\/invariant\.ts$/], isClosed: true },
+  { from: within("select"), may: [within("select")] },
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
-  { from: /^cluster\/[^/]+$/, may: [/^cluster\//, ...outsideOfCluster], mayTypes: clusterTypes },
-  // The API in processes of its own: it talks to a node over a stream, and knows no handler.
+  { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
   {
-    from: /^api\/workers\//,
-    may: [/^api\/workers\//, /^src\/codec\.ts$/, errors, builtin, /^prom-client$/],
-    mayTypes: [seams, /^src\/select\/(types|command|outcome)\.ts$/, /^pino$/],
-  },
-  {
-    from: /^api\//,
-    may: [
-      /^api\/(?!workers\/)/,
-      /^src\/select\/(types|command|outcome)\.ts$/,
-      errors,
-      spelling,
-      builtin,
-      /^(express|ajv|prom-client)(\/|$)/,
-    ],
+    from: within("api"),
+    may: [within("api"), /^select\/(types|command|outcome)\.ts$/, builtin, /^(express|ajv|prom-client)(\/|$)/],
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },
-  {
-    from: /^src\/(main|program|signals|worker|process|pipe-log|text-log|joined-changes|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts$/,
-    may: [anything],
-  },
-  { from: errors, may: [] },
-  { from: spelling, may: [] },
-  { from: /^src\/codec\.ts$/, may: [errors, /^msgpackr$/], mayTypes: [/^src\/select\/(types|command|outcome)\.ts$/] },
-  // The harness runs the engine and the API in the process of a test; everything else of the SDK knows the wire only.
-  {
-    from: /^sdk\/testing(\/|\.ts$)/,
-    may: [
-      /^sdk\//,
-      /^src\/select\//,
-      /^src\/errors\.ts$/,
-      /^api\/(server|rules|access\/(tokens|token-list))\.ts$/,
-      /^cluster\/requests\/(waits|feed|queries)\.ts$/,
-      builtin,
-      /^(pino|prom-client|acorn|eslint-scope)$/,
-    ],
-    mayTypes: [seams, wire, syntax],
-  },
+  { from: sdk("values"), may: [sdk("values")] },
+  { from: sdk("interpreter"), may: [sdk("interpreter", "values")] },
+  { from: sdk("session"), may: [sdk("session", "interpreter", "values")] },
+  { from: client, may: [client, sdk("values")] },
   { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
-  { from: /^sdk\/otel\.ts$/, may: [/^sdk\/(?!testing)/, /^@opentelemetry\/api$/] },
-  { from: /^sdk\/schedules\/timetable\.ts$/, may: [/^sdk\/(?!testing)/, /^croner$/] },
-  { from: /^sdk\//, may: [/^sdk\/(?!testing)/, spelling], mayTypes: [wire] },
-  // As users of the package write them.
+  { from: sdk("process"), may: [sdk("process", "interpreter", "values")] },
+  { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
+  { from: sdk("library"), may: library },
+  { from: sdk("flow"), may: [sdk("flow"), ...library] },
+  { from: sdk("worker"), may: [sdk("worker", "session", "interpreter"), ...library] },
+  { from: /^sdk\/otel\.ts$/, may: [within("sdk"), /^@opentelemetry\/api$/] },
+  { from: /^sdk\/[^/]+$/, may: [within("sdk")] },
+  // It runs in a browser, and is bundled with its libraries.
+  { from: within("console"), may: [within("console", "sdk"), /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
+  {
+    from: within("testkit"),
+    may: [within("testkit", "sdk", "api", "cluster", "select"), builtin, /^(pino|prom-client|acorn|eslint-scope)$/],
+    mayTypes: [syntax],
+  },
   // What users have at hand: the package, and the libraries that it can write to.
   {
-    from: /^examples\//,
+    from: within("examples"),
     may: [
-      /^examples\//,
+      within("examples"),
       builtin,
       /^slct\/(client|sdk|otel|schedules|testing)$/,
       /^(vitest|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
     ],
+    isClosed: true,
   },
-  // It runs in a browser, and is bundled with its libraries.
-  {
-    from: /^console\//,
-    may: [/^console\//, /^sdk\/(?!testing)/, spelling, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/],
-    mayTypes: [wire],
-  },
-  // The command is a client. What it does to files and processes of this machine, it shares with the node.
-  { from: /^cli\//, may: [anything] },
-  { from: /^(scripts|test)\//, may: [anything] },
+  { from: within("src"), may: [within("src", "sdk", "api", "cluster", "select", "raft"), outside] },
+  { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
+  { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },
-];
-
-/** Nobody depends on the edges: programs, configuration, scripts, tests. */
-const edges: readonly { readonly target: RegExp; readonly from: RegExp }[] = [
-  // The chaos tool runs a node with failpoints.
-  { target: /^src\/main\.ts$/, from: /^test\/chaos\/node\.ts$/ },
-  {
-    target:
-      /^src\/(program|signals|process|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts$/,
-    from: /^(src\/(main|program|worker|config|command-line|options|http-options|option-kinds|credentials|acceptors|shutdown|files|settings-file|follow-files|help|create-api)\.ts|(cli|scripts|test)\/)/,
-  },
-  { target: /^(src\/worker\.ts$|api\/workers\/)/, from: /^(api\/workers\/|src\/(program|worker)\.ts$|test\/)/ },
-  { target: /^scripts\//, from: /^(scripts|test)\// },
-  { target: /^cli\//, from: /^(cli|scripts|test)\/|^src\/main\.ts$/ },
-  // Commands run the simulator and the chaos tool, and count the rows of the catalogues.
-  { target: /^test\//, from: /^(test|scripts)\/|^vitest\.config\.ts$/ },
 ];
 
 export function violations(source: Pick<Source, "path" | "imports">): string[] {
   const row = matrix.find(({ from }) => from.test(source.path));
   if (row === undefined) return [`${source.path} is in a folder that the import matrix does not know`];
   return source.imports
-    .filter(
-      (one) =>
-        !allowed(row, one) || !edges.every(({ target, from }) => !target.test(one.target) || from.test(source.path)),
-    )
+    .filter((one) => !allowed(row, one))
     .map(({ target, typeOnly, line }) => `${source.path}:${line} imports ${typeOnly ? "types of " : ""}${target}`);
 }
 
 function allowed(row: Row, { target, typeOnly }: Import): boolean {
+  if (!row.isClosed && target.startsWith("protocol/")) return true;
   const rules = typeOnly ? [...row.may, ...(row.mayTypes ?? [])] : row.may;
   return rules.some((rule) => rule.test(target));
 }

@@ -5,8 +5,7 @@
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/input.js";
-import type { StoredInput } from "../../../protocol/run.js";
-import type { ProcessHeaders } from "../../../protocol/run.js";
+import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
 import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../process/effects.js";
 import type { OwnContext } from "../../process/host.js";

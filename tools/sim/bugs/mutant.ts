@@ -8,7 +8,7 @@ import ts from "typescript";
 import { invariant } from "../../../protocol/invariant.js";
 import type { Bug } from "./bug.js";
 
-const sources = ["raft", "src", "cluster", "tools/sim", "tools/random.ts", "tools/sim/crash-copy.ts"];
+const sources = ["protocol", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];
 const compilerOptions: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2023,
   module: ts.ModuleKind.ES2022,
