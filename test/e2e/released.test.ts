@@ -1,6 +1,6 @@
 /** Opens data of released versions with the current build: a data directory after a crash, and a backup. */
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -22,7 +22,7 @@ interface State {
 }
 
 const released = join(import.meta.dirname, "../released");
-const versions = readdirSync(released, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+const versions = readdirSync(released).filter((name) => existsSync(join(released, name, "data.tar.gz")));
 const run = promisify(execFile);
 
 /** Unpacks the data directory. Its node gets ports that are free here. */
@@ -44,7 +44,7 @@ async function restore(folder: string, root: string): Promise<number> {
   return port;
 }
 
-const cases = versions.flatMap(({ name: version }) => [
+const cases = versions.flatMap((version) => [
   { version, kind: "data directory", open: unpack },
   { version, kind: "backup", open: restore },
 ]);

@@ -6,7 +6,7 @@ import * as sdk from "../../sdk/sdk.js";
 import { cluster, listOf, quietWorker, useTestCluster } from "./cluster-fixture.js";
 
 type Released = Pick<typeof sdk, "process" | "worker"> & typeof today & { readonly createClient: typeof createClient };
-const released = (await import(new URL("../released/0.2.0/build/schedules.js", import.meta.url).href)) as Released;
+const released = (await import(new URL("../released/0.2.0/build/sdk.js", import.meta.url).href)) as Released;
 
 useTestCluster({ namespace: undefined });
 
