@@ -4,7 +4,6 @@
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
-import { collectCalls, type CollectCalls } from "./client/collect.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
 import type { ClientInterceptor } from "./values/intercept.js";
 import { Namespace } from "./client/namespace.js";
@@ -39,24 +38,22 @@ export { durationMs } from "./values/duration.js";
 export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
-export type { WrittenError } from "../protocol/run.js";
-export type { Stored } from "../protocol/run.js";
-export type { Fields } from "../protocol/run.js";
+export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../protocol/run.js";
+export type { ProcessHeaders, Stored, WrittenError } from "../protocol/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
-export type { JournalHead, WholeState } from "./client/journal.js";
 export { isHandedOut } from "./client/states.js";
 export type {
   GetOptions,
+  JournalHead,
   ListStatesOptions,
   PollOptions,
   PutOptions,
   ResumeFilter,
   StateFilter,
   StateOptions,
+  WholeState,
 } from "./client/states.js";
-export type { Completion, ProcessHeaders } from "../protocol/run.js";
 export type { ProcessRef } from "./values/reference.js";
-export type { FailedIteration, JournalEntry, LoopFrame } from "../protocol/run.js";
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
 export type { TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
@@ -154,7 +151,7 @@ const clientKinds: KindsOf<ClientOptions> = {
  * Every call of the service. A call that changes something carries a `Request-Id`, so a retry does not do it twice.
  * @throws SlctError from every call: the code of the service's answer, or `unreachable` or `bad_answer`
  */
-export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, CollectCalls {
+export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
   readonly namespace: string | undefined;
@@ -180,7 +177,6 @@ export function createClient(options: ClientOptions | string): Client {
     : (name: string) => callsBy(new Requester(transport, new Namespace(name)));
   const all = {
     ...calls,
-    ...collectCalls(calls),
     ...eventCalls(requester),
     ...operationCalls(requester),
     ...processCalls({ calls, callsIn, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),

@@ -49,7 +49,6 @@ export type GivenState = StateOut | Promise<StateOut>;
 export const matchers = {
   async toBeBlockedOn(given: GivenState, { recv, send, time }: Blocked): Promise<Matched> {
     const { ID, Selects } = await given;
-    const open = Selects.filter((one) => one.Result === undefined && one.ID !== cancelSelect);
     const wanted = [
       ...(recv === undefined ? [] : [{ Op: 1, Chan: nameOf(recv) ?? undefined }]),
       ...(send === undefined ? [] : [{ Op: 2, Chan: nameOf(send) ?? undefined }]),
@@ -57,8 +56,8 @@ export const matchers = {
     ];
     const isLike = (one: object) => (other: object) =>
       Object.entries(one).every(([key, value]) => key in other && other[key as never] === value);
-    const pass = open.some(({ Cases }) => wanted.every((one) => Cases.some(isLike(one))));
-    const seen = open.map(({ Cases }) => labelOfBodies(Cases)).join(", ");
+    const pass = openOf(Selects).some(({ Cases }) => wanted.every((one) => Cases.some(isLike(one))));
+    const seen = waitsText(Selects);
     return { pass, message: () => `${ID} waits on ${seen === "" ? "nothing" : seen}`, actual: seen, expected: wanted };
   },
 
@@ -80,6 +79,17 @@ export const matchers = {
     return { pass, message: () => `${ID} is ${Status} ${PausedReason}`, actual: PausedReason, expected: reason };
   },
 };
+
+/** The selects in which the code of a process waits. */
+function openOf(selects: StateOut["Selects"]) {
+  return selects.filter(({ ID, Result }) => ID !== cancelSelect && Result === undefined);
+}
+
+/** What a process waits for. It is only shown: matchers compare the cases themselves. */
+export function waitsText(selects: StateOut["Selects"]): string {
+  const labels = openOf(selects).map(({ Cases }) => labelOfBodies(Cases));
+  return labels.join(", ");
+}
 
 function endOf({ ID, Status, Data }: StateOut) {
   const data: unknown = Data;

@@ -7,12 +7,12 @@ import { extended } from "../sdk/process/host.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";
-import { nextTurn } from "./turns.js";
+import { nextTurn } from "./virtual-time.js";
 
 /** The longest delay of a request, in turns of the event loop. */
 const heldTurnsMax = 4;
 
-export interface RunOptions {
+interface RunOptions {
   /** Starts another worker. */
   readonly begin: () => void;
   readonly cancel: (id: string) => Promise<unknown>;

@@ -10,24 +10,21 @@ import { TokenList } from "../api/access/token-list.js";
 import { hashOf, parseTokens } from "../api/access/tokens.js";
 import { defaultLimits } from "../api/rules.js";
 import { createServer } from "../api/server.js";
-import { createClient, type Client, type ClientOptions, type StateOut } from "../sdk/client.js";
-import { labelOfBodies } from "../sdk/values/cases.js";
+import { createClient, type Client, type ClientOptions } from "../sdk/client.js";
 import { codecList, type Codec } from "../sdk/values/codec.js";
 import { SlctError } from "../sdk/values/errors.js";
-import { eitherOf } from "../sdk/client/signals.js";
 import { durationMs, type Duration } from "../sdk/values/duration.js";
-import { cancelSelect } from "../protocol/run.js";
 import type { Fetch } from "../sdk/client/exchange.js";
 import { never } from "../sdk/process/step.js";
 import type { WorkerOptions } from "../sdk/worker/options.js";
 import { Reports } from "../sdk/worker/reports.js";
 import { worker, type Worker } from "../sdk/worker/worker.js";
 import { codeWarnings } from "./code-check.js";
-import { memoryFetch } from "./memory-fetch.js";
+import { waitsText } from "./matchers.js";
+import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
-import { nextTurn, realMs } from "./turns.js";
-import { VirtualTime } from "./virtual-time.js";
+import { nextTurn, realMs, VirtualTime } from "./virtual-time.js";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {
@@ -84,7 +81,7 @@ export class TestCluster {
   /** Called before each request is sent. It can delay the request, and return a fault. */
   onRequest: (request: SentRequest) => Fault | Promise<Fault> = () => undefined;
   readonly #node: MemoryNode;
-  readonly #memory: ReturnType<typeof memoryFetch>;
+  readonly #memory: MemoryFetch;
   readonly #workers = new Set<TestWorker>();
   readonly #options: TestClusterOptions;
   /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
@@ -271,14 +268,14 @@ export class TestCluster {
     for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
       const why = PausedReason ?? (Status === "pending" && (LastError ?? `no worker runs ${ID.split("/")[0]}`));
       if (Status !== "done" && Status !== "failed")
-        lines.push(`${ID} is ${Status}${why ? `: ${why}` : waitsOf(Selects)}`);
+        lines.push(`${ID} is ${Status}${why ? `: ${why}` : ` on ${waitsText(Selects)}`}`);
     }
     return lines.join("; ") || "no process is there";
   }
 
   /** Sends a request of a worker. If the worker is killed, the request is aborted and never settles. */
   async #whileAlive(life: AbortSignal, worker: () => TestWorker, input: string, init: RequestInit): Promise<Response> {
-    const signal = init.signal ? eitherOf(init.signal, life) : life;
+    const signal = init.signal ? AbortSignal.any([init.signal, life]) : life;
     const sending = life.aborted ? never<Response>() : this.#send(input, { ...init, signal }, worker());
     await sending.catch(() => undefined);
     return life.aborted ? never() : sending;
@@ -296,9 +293,4 @@ export class TestCluster {
  */
 export function createTestCluster(options: TestClusterOptions = {}): TestCluster {
   return new TestCluster(options);
-}
-
-function waitsOf(selects: StateOut["Selects"]): string {
-  const own = selects.filter(({ ID, Result }) => ID !== cancelSelect && Result === undefined);
-  return ` on ${own.map(({ Cases }) => labelOfBodies(Cases)).join(", ")}`;
 }

@@ -1,11 +1,15 @@
 /**
  * Time that stands still until a test moves it. All timers of the engine, requests, clients and workers are in one
- * queue.
+ * queue. The real timers of the machine are here too.
  */
 import type { Time } from "../cluster/environment.js";
 import type { Clock } from "../sdk/client/clock.js";
 import { Sorted } from "./sorted.js";
-import { soon } from "./turns.js";
+
+// The real timers are taken before a test can replace the global ones by faked ones.
+const { setImmediate: soon } = globalThis;
+export const realMs = performance.now.bind(performance);
+export const nextTurn = () => new Promise<void>((resolve) => void soon(resolve));
 
 interface Timer {
   readonly atMs: number;

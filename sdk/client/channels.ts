@@ -2,13 +2,12 @@
  * Calls of `/channel` and `/select`: channels, and sends, receives and selects without a state.
  */
 import type { ChannelOut, ChannelsDeletedOut, ChannelsOut, Json, ResultOut } from "../../protocol/answers.js";
-import { readSelected, recv, send, type Case, type CaseOptions, type Cases } from "../values/cases.js";
-import type { Selected } from "../values/cases.js";
+import { readSelected, recv, send, type Case, type CaseOptions, type Cases, type Selected } from "../values/cases.js";
 import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
 import { isSlctError, SlctError, unless } from "../values/errors.js";
-import { inLegs, pages } from "./request.js";
+import { inLegs, pageMax, pages } from "./request.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 
 /** Options of a send or receive. */
@@ -146,7 +145,9 @@ function channelRecords(requester: Requester) {
     /** Deletes the channels whose name begins with `prefix`, except those with values or waiters. Returns how many. */
     async deleteChannels(prefix: string, options: CallOptions = {}): Promise<number> {
       const drop = ({ cursor }: Page) =>
-        requester.call<ChannelsDeletedOut>("DELETE", "/channel", options, { query: { prefix, cursor, limit: 1000 } });
+        requester.call<ChannelsDeletedOut>("DELETE", "/channel", options, {
+          query: { prefix, cursor, limit: pageMax },
+        });
       let deleted = 0;
       for await (const { Deleted } of pages(drop, {})) deleted += Deleted;
       return deleted;

@@ -4,23 +4,13 @@
 import type { ListChannelsOptions } from "./channels.js";
 import type { EventsOptions, ListEventsOptions } from "./events.js";
 import type { TellOptions } from "./inboxes.js";
-import {
-  anyText,
-  anything,
-  atLeast,
-  callable,
-  carriedBy,
-  count,
-  duration,
-  either,
-  flag,
-  group,
-} from "../values/options.js";
-import { filterProblems, isRecord, kind, listOf, oneOf, problemsOf, record, refuse, shown } from "../values/options.js";
-import { text, texts, time, timeLimit, warningsAbout, whole, wrong } from "../values/options.js";
-import type { Kinds, KindsOf } from "../values/options.js";
+import { SlctError } from "../values/errors.js";
+import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
+import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
+import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
+import type { RetryRunOptions } from "./retries.js";
 import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
 import type { SubscribeOptions } from "./streams.js";
 import type { RetryOptions, TransportOptions } from "./transport.js";
@@ -78,46 +68,43 @@ const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count
 const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
 const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
 const inspection = { ...page, older: duration };
-const retry = { from: text, ...call };
+const retry: KindsOf<RetryRunOptions> = { from: text, ...call };
+const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
+const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
+const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), ...call };
+const deletion = { lock: anyText, force: flag, ifVersion: whole, requestId: text, ...call };
 
 interface Check {
   /** The position of the options among the arguments. */
   readonly at: number;
   readonly kinds: Kinds;
-  /** Options without which the call would change more. A problem with one of them is refused. */
-  readonly narrowing?: readonly string[];
+  /** An option without which the call would change more. A problem with it is refused. */
+  readonly narrowing?: string;
   /** Checks the first argument, and gives what the call gets for it. @throws SlctError `bad_request` */
   readonly first?: (where: string, given: unknown, options: unknown) => unknown;
-  readonly isGenerator?: true;
 }
 
+const generators = ["subscribe", "states", "channels", "events"];
 const checks: Readonly<Record<string, Check>> = {
   start: { at: 2, kinds: start },
   result: { at: 1, kinds: result, first: idOf },
   vars: { at: 1, kinds: { until: callable, ...result }, first: idOf },
-  cancel: { at: 2, kinds: { ahead: flag, ...call } satisfies KindsOf<CancelOptions & CallOptions>, first: idOf },
-  tell: { at: 3, kinds: { headers: texts, requestId: text, ...call } satisfies KindsOf<TellOptions>, first: idOf },
-  subscribe: {
-    ...{ at: 2, first: idOf, isGenerator: true },
-    kinds: { from: atLeast(0), ...call } satisfies KindsOf<SubscribeOptions>,
-  },
+  cancel: { at: 2, kinds: cancel, first: idOf },
+  tell: { at: 3, kinds: tell, first: idOf },
+  subscribe: { at: 2, kinds: subscribe, first: idOf },
   retry: { at: 1, kinds: retry, first: runsOf },
   resumeStates: { at: 1, kinds: call, first: pausedOf },
   deleteChannels: { at: 1, kinds: call, first: prefixOf },
-  deleteState: {
-    at: 1,
-    kinds: { lock: anyText, force: flag, ifVersion: whole, requestId: text, ...call },
-    narrowing: ["ifVersion"],
-  },
-  poll: { at: 0, kinds: poll, narrowing: ["prefix"] },
+  deleteState: { at: 1, kinds: deletion, narrowing: "ifVersion" },
+  poll: { at: 0, kinds: poll, narrowing: "prefix" },
   getState: { at: 1, kinds: get },
   listStates: { at: 0, kinds: states },
-  states: { at: 0, kinds: states, isGenerator: true },
+  states: { at: 0, kinds: states },
   countStates: { at: 0, kinds: states },
   listChannels: { at: 0, kinds: page },
-  channels: { at: 0, kinds: page, isGenerator: true },
+  channels: { at: 0, kinds: page },
   listEvents: { at: 0, kinds: eventPage },
-  events: { at: 0, kinds: { ...events, ...read }, isGenerator: true },
+  events: { at: 0, kinds: { ...events, ...read } },
   listFindings: { at: 0, kinds: inspection },
   listWaits: { at: 0, kinds: inspection },
   listTimers: { at: 0, kinds: inspection },
@@ -125,19 +112,20 @@ const checks: Readonly<Record<string, Check>> = {
 
 /** The same calls. They report problems to `warn`, or reject with the SlctError `bad_request`. */
 export function checked<Calls extends object>(calls: Calls, warn: (warning: string) => void): Calls {
-  const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first, isGenerator }]) => {
+  const wrapped = Object.entries(checks).map(([name, { at, kinds, narrowing, first }]) => {
     const run = (calls as Record<string, (...args: unknown[]) => unknown>)[name];
     const where = `client.${name}`;
     const one = (...args: unknown[]) => {
       try {
         if (first) args[0] = first(where, args[0], args[at]);
         for (const problem of problemsOf(args[at], kinds)) {
-          if (narrowing && ["", ...narrowing].includes(problem.name)) refuse(where, [problem]);
+          if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
           warn(`${where}: ${problem.text}`);
         }
         if (name === "start") for (const warning of carriedBy(args[0])) warn(warning);
       } catch (error) {
-        if (isGenerator) throw error;
+        // Nobody awaits a generator, so a rejection would go unseen.
+        if (generators.includes(name)) throw error;
         return Promise.reject(error as Error);
       }
       return run?.(...args);
@@ -167,48 +155,65 @@ export function warnerOf(options: TransportOptions, kinds: Kinds): (warning: str
   return warn;
 }
 
-function idOf(where: string, given: unknown): unknown {
+function idOf(where: string, given: unknown): string {
   const id = isRecord(given) && "id" in given ? given["id"] : given;
-  if (typeof id !== "string")
-    refuse(where, [{ text: `needs the ID of a run, or what \`start\` has returned, not ${shown(id)}` }]);
-  return id;
+  if (typeof id === "string") return id;
+  throw refusal(where, `needs the ID of a run, or what \`start\` has returned, not ${shown(id)}`);
 }
 
 const someLabels = kind(
   "an object with at least one label, whose values are texts",
   (value) => texts.fits(value) && Object.keys(value as object).length > 0,
 );
-const narrowRuns = { ...filter, prefix: text, labels: someLabels, chan: text };
+const anyRuns = { ...filter, chan: text };
+const someRuns = { ...anyRuns, prefix: text, labels: someLabels };
+/** A program may use one filter to list the failed runs and to retry them. */
+const listing = { all: flag, status: oneOf("failed"), order, signal: record };
 
 function runsOf(where: string, given: unknown, options: unknown): unknown {
-  if (isRecord(given) && typeof given["id"] === "string") return runsOf(where, given["id"], options);
-  if (text.fits(given)) return given;
+  const which = isRecord(given) && typeof given["id"] === "string" ? given["id"] : given;
+  if (text.fits(which)) return which;
   const advice = "needs the ID of a run, what `start` has returned, a filter, or `{ all: true }`";
-  if (!isRecord(given) || given instanceof Promise) refuse(where, [{ text: `${advice}, not ${shown(given)}` }]);
-  const own: Record<string, unknown> = { ...(given as object) };
+  if (!isFilter(which)) throw refusal(where, `${advice}, not ${shown(which)}`);
+  const own = { ...which };
   const isAll = own["all"] === true;
-  // A program may use one filter to list the failed runs and to retry them.
-  const others = { all: flag, status: oneOf("failed"), order, signal: record };
-  const problems = isAll
-    ? problemsOf(own, { ...filter, chan: text, ...others })
-    : filterProblems(own, narrowRuns, others);
-  const isEmpty = !isAll && !Object.keys(narrowRuns).some((name) => name in own);
-  refuse(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
+  const problems = problemsOf(own, { ...(isAll ? anyRuns : withValues(someRuns, own)), ...listing });
+  const isEmpty = !isAll && !Object.keys(someRuns).some((name) => name in own);
+  refuseAny(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
   return own;
 }
 
-const narrowPaused: KindsOf<Omit<ResumeFilter, "callback">> = { prefix: text, uri: text, error: text, reason: text };
+const somePaused = { prefix: text, uri: text, error: text, reason: text };
 
 function pausedOf(where: string, given: unknown = {}, options: unknown): unknown {
-  if (!isRecord(given) || given instanceof Promise)
-    refuse(where, [{ text: `needs a filter, not ${shown(given)}; \`resumeState\` takes an ID` }]);
-  const problems = filterProblems(given as object, narrowPaused, { callback: either(record, oneOf(null)) });
-  refuse(where, [...problems, ...problemsOf(options, call)]);
+  if (!isFilter(given)) throw refusal(where, `needs a filter, not ${shown(given)}; \`resumeState\` takes an ID`);
+  const callback = either(record, oneOf(null));
+  const kinds: KindsOf<ResumeFilter> = { ...withValues(somePaused, given), callback };
+  refuseAny(where, [...problemsOf(given, kinds), ...problemsOf(options, call)]);
   return given;
 }
 
 /** In a namespace, the service would get the prefix of the namespace in place of an empty one. */
-function prefixOf(where: string, given: unknown): unknown {
-  if (!text.fits(given)) refuse(where, [wrong("prefix", given, text)]);
-  return given;
+function prefixOf(where: string, prefix: unknown): unknown {
+  refuseAny(where, problemsOf({ prefix }, { prefix: required(text) }));
+  return prefix;
+}
+
+/** A promise has no members, so it would select everything. */
+function isFilter(given: unknown): given is Readonly<Record<string, unknown>> {
+  return isRecord(given) && !(given instanceof Promise);
+}
+
+/** Each member that `filter` has must have a value, because a variable that is not set would select more. */
+function withValues<K extends Kinds>(kinds: K, filter: object): K {
+  const given = Object.entries(kinds).map(([name, one]) => [name, name in filter ? required(one) : one]);
+  return Object.fromEntries(given) as K;
+}
+
+function refuseAny(where: string, problems: readonly { readonly text: string }[]): void {
+  if (problems.length > 0) throw refusal(where, problems.map(({ text }) => text).join("; "));
+}
+
+function refusal(where: string, why: string): SlctError {
+  return new SlctError("bad_request", `${where}: ${why}`);
 }

@@ -4,10 +4,10 @@
  * A result, a cancellation and a settled promise are each a closed channel. They belong to the process, and the service
  * deletes them some time after it. Those of processes that ended in cluster version 1 stay until they are collected.
  */
-import type { ChannelCalls } from "./channels.js";
+import type { Access } from "./access.js";
 import { unless } from "../values/errors.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
-import type { StateCalls } from "./states.js";
+import { pageMax } from "./request.js";
 import type * as web from "../values/web.js";
 
 /** Options of `client.collect`. */
@@ -17,11 +17,7 @@ export interface CollectOptions {
   readonly onProgress?: (looked: number) => void;
 }
 
-const pageMax = 1000;
-
-export type CollectCalls = ReturnType<typeof collectCalls>;
-
-export function collectCalls(calls: StateCalls & ChannelCalls) {
+export function collectCalls({ calls }: Access) {
   return {
     /**
      * Deletes unused channels of processes called `name` that have ended and whose state is deleted, which happens
@@ -31,11 +27,8 @@ export function collectCalls(calls: StateCalls & ChannelCalls) {
     async collect(name: string, { signal, onProgress }: CollectOptions = {}): Promise<number> {
       const options = signal === undefined ? {} : { signal };
       let [owner, isGone, looked, deleted] = ["", false, 0, 0];
-      for await (const { Chan, Senders, Receivers, Values } of calls.channels({
-        prefix: prefixOf(name),
-        limit: pageMax,
-        ...options,
-      })) {
+      const channels = calls.channels({ prefix: prefixOf(name), limit: pageMax, ...options });
+      for await (const { Chan, Senders, Receivers, Values } of channels) {
         looked += 1;
         if (looked % pageMax === 0) onProgress?.(looked);
         const id = ownerOf(Chan);

@@ -5,10 +5,9 @@
  */
 import type { EventOut, EventsOut, ProblemOut } from "../../protocol/answers.js";
 import { sleep } from "./clock.js";
-import { isSlctError, type SlctError } from "../values/errors.js";
+import { isSlctError } from "../values/errors.js";
 import type { Duration } from "../values/duration.js";
 import { legOf, type ReadOptions, type Requester } from "./request.js";
-import { eitherOf } from "./signals.js";
 import { problemError } from "./refusal.js";
 import type * as web from "../values/web.js";
 
@@ -94,14 +93,14 @@ async function* connection(
 ): AsyncGenerator<{ readonly index: number; readonly events: readonly EventOut[] }> {
   const { prefix } = options;
   const over = new AbortController();
-  const signal = options.signal ? eitherOf(options.signal, over.signal) : over.signal;
+  const signal = options.signal ? AbortSignal.any([options.signal, over.signal]) : over.signal;
   const headers = { accept: "text/event-stream", "last-event-id": String(last) };
   try {
     const call = { method: "GET", path: "/events", query: { prefix }, headers, signal, endless: true } as const;
     const response = await transport.open(call);
     let events: EventOut[] = [];
     for await (const { event, data, id } of parts(response)) {
-      if (event === "error") throw endOf(JSON.parse(data ?? "") as ProblemOut);
+      if (event === "error") throw problemError(JSON.parse(data ?? "") as ProblemOut);
       if (data !== undefined) events.push(transport.namespace.local(JSON.parse(data) as EventOut));
       // Only the last event of a log index has an ID, and so has a heartbeat.
       if (id !== undefined) yield { index: Number(id), events };
@@ -110,10 +109,6 @@ async function* connection(
   } finally {
     over.abort();
   }
-}
-
-function endOf(problem: ProblemOut): SlctError {
-  return problemError(problem, { status: problem.status });
 }
 
 interface Part {

@@ -3,6 +3,7 @@
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Access } from "./access.js";
+import { collectCalls } from "./collect.js";
 import { decode } from "../values/codec.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { isSlctError, readError, SlctError, unless, writeError } from "../values/errors.js";
@@ -12,10 +13,9 @@ import { hasEnded } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput } from "../values/input.js";
 import { restore, store } from "../values/json.js";
-import { cancelChannel, heartbeatChannel } from "../../protocol/names.js";
+import { cancelChannel, heartbeatChannel, ownerOf, resultChannel } from "../../protocol/names.js";
 import { processId } from "../values/ids.js";
-import { awaitedBy, notReady } from "./not-ready.js";
-import { bugReason, isProcessData, type Completion } from "../../protocol/run.js";
+import { bugReason, isProcessData } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { forget, retryCalls } from "./retries.js";
@@ -76,12 +76,16 @@ const heartbeatWait = "10s";
 /** How long the wait for a result looks only for the end of the process, ms. It doubles up to the longest. */
 const firstLookMs = 1000;
 const lookMaxMs = 32_000;
+/** The most awaited processes that one error looks up. */
+const lookupsMax = 3;
+/** Timeout of each lookup. It is short, because it delays a caller whose wait is over. */
+const lookupMs = 1000;
 
 export type ProcessCalls = ReturnType<typeof processCalls>;
 
 export function processCalls(access: Access) {
   const own = { ...starts(access), ...runs(access), ...promises(access.calls) };
-  return { ...own, ...retryCalls(access), ...inboxCalls(access), ...streamCalls(access) };
+  return { ...own, ...retryCalls(access), ...inboxCalls(access), ...streamCalls(access), ...collectCalls(access) };
 }
 
 function starts(access: Access) {
@@ -112,10 +116,7 @@ function starts(access: Access) {
     const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
-    const data = {
-      ...newData(process, newSeed(), copyOfInput(input)),
-      ...(request !== undefined && { request }),
-    };
+    const data = { ...newData(process, newSeed(), copyOfInput(input)), ...(request !== undefined && { request }) };
     const headers = { ...options.headers };
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
     const limits = signal === undefined ? {} : { signal };
@@ -153,7 +154,8 @@ function runs({ calls, codecs, clock, interceptors }: Access) {
       if (!isProcessData(data) || !("result" in data)) {
         throw new SlctError("bad_answer", `state ${id} is not that of a process`);
       }
-      return completionValue(data.result) as Output;
+      if ("error" in data.result) throw readError(data.result.error);
+      return restore(data.result) as Output;
     },
 
     /**
@@ -233,12 +235,8 @@ async function ended(
   const end = clock.now() + limitMs(wait);
   for (let lookMs = firstLookMs; ; lookMs = Math.min(2 * lookMs, lookMaxMs)) {
     const leftMs = Math.max(0, end - clock.now());
-    const state = await states.getState(id, {
-      ...options,
-      journal: false,
-      until: "done",
-      wait: Math.min(leftMs, lookMs),
-    });
+    const waitMs = Math.min(leftMs, lookMs);
+    const state = await states.getState(id, { ...options, journal: false, until: "done", wait: waitMs });
     if (state.Status === "done") return state;
     // A worker that has lost its lock takes the state for a moment, also just after its end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;
@@ -249,8 +247,31 @@ async function ended(
   }
 }
 
-/** @throws Failure */
-export function completionValue(completion: Completion): unknown {
-  if ("error" in completion) throw readError(completion.error);
-  return restore(completion);
+/** Says what holds a process up. @param awaited states of processes whose results it waits for */
+function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError {
+  const { ID, Status, PausedReason, LastError } = state;
+  const held = awaited.find((one) => one.Status === "pending" || one.Status === "paused");
+  const why = held ? ` for ${held.ID}, which is ${statusOf(held)}` : "";
+  return new SlctError("not_ready", `process ${ID} is ${statusOf(state)}${why}`, {
+    details: { Status, PausedReason, LastError },
+  });
+}
+
+/** Reads the processes whose results `state` waits for. Skips a failed lookup: it only adds to a message. */
+async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptions): Promise<StateOut[]> {
+  const open = state.Status === "waiting" ? state.Selects.filter(({ Result }) => Result === undefined) : [];
+  const ids = open
+    .flatMap(({ Cases }) => Cases)
+    .flatMap(({ Chan }) => {
+      const id = ownerOf(String(Chan));
+      return id !== undefined && Chan === resultChannel(id) ? [id] : [];
+    });
+  const look = (id: string) => states.getState(id, { ...options, journal: false, timeoutMs: lookupMs }).catch(() => []);
+  return (await Promise.all(ids.slice(0, lookupsMax).map(look))).flat();
+}
+
+function statusOf({ ID, Status, PausedReason, LastError }: StateOut): string {
+  if (Status === "paused") return `paused: ${LastError ?? PausedReason ?? ""}`;
+  if (Status !== "pending") return Status;
+  return `pending: ${LastError ?? `no worker for "${ID.split("/")[0]}" has taken it`}`;
 }

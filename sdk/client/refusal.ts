@@ -20,7 +20,7 @@ export function refusal(endpoint: string, answer: Answer, namespace: Namespace):
   // Without `instance` the node has not read as far as the path: the request was damaged or late on its way.
   if (problem.instance === undefined && (status === 400 || status === 413))
     return new SlctError("unreachable", `${endpoint} could not read the request: ${problem.detail}`, { status });
-  return problemError(namespace.local(problem), { status, details: retryAfter });
+  return problemError(namespace.local(problem), status, retryAfter);
 }
 
 /** `Retry-After` is a number of seconds or a date. */
@@ -33,10 +33,7 @@ function retryAfterMsOf({ headers }: Answer): number {
 }
 
 /** The error of a problem document. Members that RFC 9457 does not define become details. */
-export function problemError(
-  problem: ProblemOut,
-  { status, details }: { readonly status: number; readonly details?: Readonly<Record<string, unknown>> },
-): SlctError {
+export function problemError(problem: ProblemOut, status = problem.status, details: object = {}): SlctError {
   const { code, title, detail } = problem;
   const members = Object.entries(problem).filter(([member]) => !standardMembers.has(member));
   return new SlctError(code, String(detail ?? title), {

@@ -5,13 +5,21 @@
  */
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
-import type { CountsOut, StateOut, StatesOut, Status } from "../../protocol/answers.js";
+import type { CountsOut, JournalOut, Json, StateOut, StatesOut, Status } from "../../protocol/answers.js";
 import type { Duration } from "../values/duration.js";
-import { isSlctError } from "../values/errors.js";
+import { unless } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
-import { readJournal, type JournalHead, type WholeState } from "./journal.js";
-import { inLegs, legOf, pages, seconds } from "./request.js";
+import { inLegs, legOf, pageMax, pages, seconds } from "./request.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
+
+/** A state as one call reads it. */
+export interface WholeState extends StateOut {
+  /** The entries of its journal, if it has one. */
+  readonly Journal?: readonly Json[];
+}
+
+/** What a state says of its journal. */
+export type JournalHead = Pick<StateOut, "ID" | "JournalLength" | "JournalID">;
 
 /** Options of calls that change a state. */
 export interface StateOptions extends MutationOptions {
@@ -164,7 +172,7 @@ function pauses(requester: Requester) {
     async resumeStates(filter: ResumeFilter = {}, options: CallOptions = {}): Promise<number> {
       const { prefix: Prefix, uri: URI, error: Error, reason: Reason, callback: Callback } = filter;
       const resume = ({ cursor: Cursor }: Page) => {
-        const body = { Prefix, URI, Error, Reason, Callback, Cursor, Limit: 1000 };
+        const body = { Prefix, URI, Error, Reason, Callback, Cursor, Limit: pageMax };
         return requester.call<ResumedOut>("POST", "/state/resume", options, { body });
       };
       let resumed = 0;
@@ -177,6 +185,21 @@ function pauses(requester: Requester) {
 function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }: GetOptions): boolean {
   const isWanted = until === "ended" ? Status === "done" || Status === "failed" : Status === until;
   return isWanted && Version > after;
+}
+
+export async function readJournal(
+  requester: Requester,
+  { ID, JournalLength = 0, JournalID }: JournalHead,
+  options: CallOptions,
+): Promise<readonly Json[] | undefined> {
+  const entries: Json[] = [];
+  while (entries.length < JournalLength) {
+    const query = { from: entries.length, limit: pageMax };
+    const page = await requester.call<JournalOut>("GET", `${statePath(ID)}/journal`, options, { query });
+    if (page.JournalID !== JournalID) return undefined;
+    entries.push(...page.Entries);
+  }
+  return entries.slice(0, JournalLength);
 }
 
 function stateReads(requester: Requester) {
@@ -215,13 +238,7 @@ function stateReads(requester: Requester) {
 
     /** Whether a state exists. */
     async hasState(id: string, options: ReadOptions = {}): Promise<boolean> {
-      try {
-        await requester.send("GET", statePath(id), options);
-        return true;
-      } catch (error) {
-        if (isSlctError(error, "not_found")) return false;
-        throw error;
-      }
+      return (await requester.send("GET", statePath(id), options).catch(unless("not_found"))) !== undefined;
     },
 
     /** Lists one page of states. `Cursor` in the answer leads to the next. */
@@ -229,12 +246,8 @@ function stateReads(requester: Requester) {
 
     /** Counts states by status. */
     async countStates(options: StateFilter & ReadOptions = {}): Promise<CountsOut> {
-      const { Counts, Complete, Minutes } = (await listStates({
-        ...options,
-        counts: true,
-        data: false,
-        limit: 1,
-      })) as CountsOut;
+      const page = await listStates({ ...options, counts: true, data: false, limit: 1 });
+      const { Counts, Complete, Minutes } = page as CountsOut;
       return { Counts, Complete, ...(Minutes && { Minutes }) };
     },
 

@@ -8,7 +8,7 @@ export interface Target {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** The same in both copies of the SDK (copies.ts). */
+/** The same in the copies of the SDK that `import` and `require` load. */
 const key = Symbol.for("slct.target");
 
 /** The headers have the token, so the property is left out where the client is printed or copied. */

@@ -9,17 +9,8 @@ import { sleep, systemClock, type Clock } from "./clock.js";
 import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
 import { isSlctError, SlctError } from "../values/errors.js";
-import {
-  answerOf,
-  exchangeBy,
-  isOk,
-  type Answer,
-  type Exchange,
-  type Fetch,
-  type Head,
-  type Sent,
-} from "./exchange.js";
-import { checkedHeaders, tokenHeader, warningsOf } from "./headers.js";
+import { answerOf, exchangeBy, isOk } from "./exchange.js";
+import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
@@ -128,7 +119,7 @@ export class Transport {
 
   /** @param interceptors their hook `request` runs around the checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
-    const { endpoints, clock = systemClock, random = Math.random } = options;
+    const { endpoints, clock = systemClock, random = Math.random, token = variable("SLCT_TOKEN") } = options;
     this.#endpoints = new Endpoints(endpoints, random);
     this.clock = clock;
     this.namespace = new Namespace(options.namespace);
@@ -137,7 +128,7 @@ export class Transport {
     const single = own ? exchangeBy(own) : globalExchange;
     this.#fetch = (input, init) => (own ?? fetch)(input, init);
     this.#exchange = batch ? new Batcher(single).exchange : single;
-    this.#headers = { ...tokenHeader(options.token), ...options.headers };
+    this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
     this.#onWarning = options.onWarning;
     this.#isDirect = own === undefined;
     const given = Object.entries(options.retry ?? {}).filter(([, ms]) => ms !== undefined);
@@ -267,7 +258,8 @@ export class Transport {
   #see(head: Head): void {
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
-    if (this.#onWarning) for (const warning of warningsOf(head)) this.#onWarning(warning);
+    // The service percent-encodes the names in a warning, so they have no space.
+    if (this.#onWarning) for (const one of head.headers.get("slct-warning")?.split(", ") ?? []) this.#onWarning(one);
   }
 }
 
@@ -302,4 +294,29 @@ function queryText(query: Call["query"]): string {
     [value ?? []].flat().map((one) => `${name}=${encodeURIComponent(one)}`),
   );
   return parts.length === 0 ? "" : `?${parts.join("&")}`;
+}
+
+/**
+ * Removes white space around values, such as the line end of a token.
+ * @throws SlctError `bad_request`. It has no cause, because the error of `Headers` repeats the value
+ */
+function checkedHeaders(headers: Readonly<Record<string, string>>): Record<string, string> {
+  const checked = new Headers();
+  for (const [name, value] of Object.entries(headers)) {
+    try {
+      checked.set(name, value);
+    } catch {
+      const what = name === "authorization" ? "the token" : `the header ${/^[\w-]*/.exec(name)?.[0]}`;
+      throw new SlctError(
+        "bad_request",
+        `The request cannot be sent: ${what} has a line break or an invalid character`,
+      );
+    }
+  }
+  return Object.fromEntries(checked);
+}
+
+/** Undefined also where there are no variables, as in a browser. */
+function variable(name: string): string | undefined {
+  return (globalThis as { process?: { env?: Record<string, string | undefined> } }).process?.env?.[name];
 }

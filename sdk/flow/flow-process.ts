@@ -24,7 +24,7 @@ import type { Answer, MessageData } from "./message.js";
 import { beginSteps, beginUndo, checkOutput, endRun, endStep, endUndo } from "./run.js";
 import { effectOf, errorOf, inputOf, isRunning, outcomeOf, type FlowRun, type StepRun } from "./run.js";
 import { readAnswers, stepRef } from "./step-process.js";
-import type { FlowStep } from "./step.js";
+import { readSteps, type FlowStep } from "./step.js";
 
 export interface FlowInput {
   readonly steps: readonly FlowStep[];
@@ -34,7 +34,7 @@ export interface FlowInput {
 }
 
 /** A command, with the ID of the promise that gets the answer. */
-export interface SentCommand {
+interface SentCommand {
   readonly command: Command;
   readonly reply: string;
 }
@@ -77,6 +77,33 @@ export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
     });
     // All steps are done, so a cancellation comes too late. It interrupts only one wait.
     return readAnswers(p, output).catch(() => readAnswers(p, output));
+  },
+);
+
+interface CommandInput {
+  /** ID of the execution. */
+  readonly flow: string;
+  readonly command: Command;
+}
+
+export const commandRef: ProcessRef<CommandInput, null> = { name: "flow.command", version: "1" };
+
+/** Changes a running flow: it sends a command to the flow and waits for the answer. */
+export const commandProcess: ProcessDefinition<CommandInput, null> = process(
+  commandRef.name,
+  { version: commandRef.version },
+  async (p, { flow, command }) => {
+    (p as OwnContext).program.keepsRun = false;
+    const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
+    const promise = p.promise<null>();
+    const over = p.result(flow);
+    const told: SentCommand = { command: checked, reply: promise.id };
+    const sent = await p.select({ told: p.send<SentCommand>(inboxChannel(flow), told), over });
+    // The flow may have taken the command and then ended. Its answer counts more than its end.
+    const r = sent.tag === "over" ? sent : await p.select({ answer: promise, over }, { choice: "order" });
+    if (r.tag === "over") throw new Failure(`flow ${flow} is over`, { code: "over" });
+    if (!r.ok) throw r.error;
+    return r.value;
   },
 );
 

@@ -4,21 +4,20 @@
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../values/duration.js";
-import { Failure, isSlctError, SlctError } from "../values/errors.js";
+import { Failure, SlctError, unless } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
 import { processId } from "../values/ids.js";
 import { startSelect } from "../../protocol/run.js";
 import type { ResultOptions } from "../client/processes.js";
+import { object } from "../library/object.js";
 import type { AnyProcess } from "../process/definition.js";
-import { commandProcess, commandRef } from "./command-process.js";
-import { flowProcess, flowRef, type FlowInput, type FlowOutput } from "./flow-process.js";
+import { commandProcess, commandRef, flowProcess, flowRef, type FlowInput, type FlowOutput } from "./flow-process.js";
 import { beginningWith, checkGraph, noStep } from "./graph.js";
 import { messageData, readMessage, type Header, type Message } from "./message.js";
 import type { Command } from "./commands.js";
-import { registeredSteps, savedFlows } from "./saved.js";
 import type { FlowStatus } from "./status.js";
 import { stepProcess, type CallOptions } from "./step-process.js";
-import { checkId, readSaved, readStep, type Flow, type FlowStep } from "./step.js";
+import { checkId, checkSteps, readSaved, readStep, type Flow, type FlowStep } from "./step.js";
 
 /** Options of one execution of a flow. */
 export interface ExecuteOptions {
@@ -172,16 +171,41 @@ function commands(client: Client) {
   };
 }
 
-/** Saved flows and registered steps. */
+/**
+ * Saved flows and registered steps are keyed objects, so two writers at the same time cannot mix their changes. The
+ * values are in `vars`, where every client can read them without a worker.
+ */
+const savedFlows = object(
+  "flow.saved",
+  { version: 1 },
+  {
+    initial: () => null,
+    handlers: {
+      /** @throws Failure if the steps are invalid */
+      save: (o, { steps }: { readonly steps: readonly Json[] }): null => {
+        o.vars["steps"] = checkSteps(readSaved(steps));
+        return null;
+      },
+    },
+  },
+);
+
+const registeredSteps = object(
+  "flow.registered",
+  { version: 1 },
+  {
+    initial: () => null,
+    handlers: {
+      register: (o, step: Json): null => {
+        o.vars["step"] = readStep(step);
+        return null;
+      },
+    },
+  },
+);
+
 function library(client: Client) {
-  const read = async (id: string) => {
-    try {
-      return await client.vars(id);
-    } catch (error) {
-      if (isSlctError(error, "not_found")) return {};
-      throw error;
-    }
-  };
+  const read = async (id: string) => (await client.vars(id).catch(unless("not_found"))) ?? {};
   const savedId = (id: string) => processId(savedFlows.name, id);
 
   async function load(id: string): Promise<Flow> {

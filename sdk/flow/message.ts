@@ -63,7 +63,7 @@ export interface Message {
 export type MessageData = { readonly header: Header; readonly body: string };
 
 /** An answer that is too large to be stored with the flow again and again. */
-export interface KeptAnswer {
+interface KeptAnswer {
   /** ID of the process that has it as its result. */
   readonly from: string;
   readonly bytes: number;

@@ -5,7 +5,6 @@
  * Both can be stored and sent: see {@link writeError} and {@link readError}.
  */
 import type { Json, ProblemOut } from "../../protocol/answers.js";
-import { joinCopies } from "./copies.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../protocol/run.js";
 import { hideSecrets } from "./secrets.js";
@@ -178,5 +177,21 @@ export function readError(written: unknown): Failure {
     ...(typeof fields === "object" && fields !== null && { fields: fields as Fields }),
     ...(maybeDone === true && { maybeDone }),
     ...(cause !== undefined && { cause: readError(cause) }),
+  });
+}
+
+/**
+ * `import` and `require` load a copy of the SDK each, and one program may have both: its own and that of a library.
+ * This makes `instanceof` true for instances of the class from the other copy. `name` is the same in both.
+ */
+function joinCopies(own: abstract new (...args: never) => object, name: string): void {
+  const mark = Symbol.for(`slct.${name}`);
+  Object.defineProperty(own.prototype, mark, { value: true });
+  Object.defineProperty(own, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      // Classes that extend `own` inherit this function.
+      const isSame = this === own && typeof value === "object" && value !== null && mark in value;
+      return isSame || Function.prototype[Symbol.hasInstance].call(this as () => void, value);
+    },
   });
 }

@@ -3,7 +3,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { copyOf, restore, store, type Code } from "./json.js";
-import { type StoredInput } from "../../protocol/run.js";
+import type { StoredInput } from "../../protocol/run.js";
 
 /** An input as its process will get it. @throws SlctError as {@link store} */
 export function copyOfInput(given: unknown, what = "the input of a process", code?: Code): unknown {

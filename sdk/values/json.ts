@@ -7,7 +7,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
-import { type Path, type Stored } from "../../protocol/run.js";
+import type { Path, Stored } from "../../protocol/run.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;

@@ -5,7 +5,6 @@
  */
 import { parseDuration } from "../../protocol/duration.js";
 import { nearest } from "../../protocol/near.js";
-import { SlctError } from "./errors.js";
 
 /** What the value of an option must be. */
 export interface Kind {
@@ -24,7 +23,7 @@ export type Kinds = Readonly<Record<string, Kind>>;
 /** With this type, a new option does not compile until it has a kind. */
 export type KindsOf<Options> = { readonly [Name in keyof Required<Options>]: Kind };
 
-export interface Problem {
+interface Problem {
   /** The option that is wrong, or that was probably meant. */
   readonly name: string;
   readonly text: string;
@@ -96,26 +95,22 @@ const synonyms: ReadonlyMap<string, string> = new Map(
   }).flatMap(([ours, others]) => others.map((other) => [other, ours] as const)),
 );
 
-const none: readonly Problem[] = [];
-
 /** @param path the option whose members these are, with a dot */
-export function problemsOf(options: unknown, kinds: Kinds, path = ""): readonly Problem[] {
-  if (!isRecord(options))
-    return options === undefined ? none : [{ name: "", text: `the options must be an object, not ${shown(options)}` }];
-  let problems = none;
-  for (const name of Object.keys(options))
-    if (!Object.hasOwn(kinds, name)) problems = [...problems, unknown(name, kinds, path)];
+export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[] {
+  if (options === undefined) return [];
+  if (!isRecord(options)) return [{ name: "", text: `the options must be an object, not ${shown(options)}` }];
+  const problems: Problem[] = [];
+  for (const name of Object.keys(options)) if (!Object.hasOwn(kinds, name)) problems.push(unknown(name, kinds, path));
   for (const name in kinds) {
     const [value, one] = [options[name], kinds[name] as Kind];
     if (value === undefined && !one.isRequired) continue;
-    if (!one.fits(value)) problems = [...problems, wrong(path + name, value, one)];
-    else if (one.members && isRecord(value))
-      problems = problems.concat(problemsOf(value, one.members, `${path}${name}.`));
+    if (!one.fits(value)) problems.push(wrong(path + name, value, one));
+    else if (one.members && isRecord(value)) problems.push(...problemsOf(value, one.members, `${path}${name}.`));
   }
   return problems;
 }
 
-export function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
+function wrong(name: string, value: unknown, { is, showsText }: Kind): Problem {
   const given = showsText && typeof value === "string" ? JSON.stringify(value.slice(0, shownMax)) : shown(value);
   return { name, text: `\`${name}\` must be ${is}, not ${given}` };
 }
@@ -148,22 +143,7 @@ export function warningsAbout(where: string, options: unknown, kinds: Kinds): st
   return problemsOf(options, kinds).map(({ text }) => `${where}: ${text}`);
 }
 
-/** @throws SlctError `bad_request` if there is a problem */
-export function refuse(where: string, problems: readonly Pick<Problem, "text">[]): void {
-  if (problems.length > 0)
-    throw new SlctError("bad_request", `${where}: ${problems.map(({ text }) => text).join("; ")}`);
-}
-
-/**
- * The problems of a filter that selects what is changed. Each of `narrowing` that is there must have a value, because a
- * variable that is not set would select more.
- */
-export function filterProblems(filter: object, narrowing: Kinds, others: Kinds): readonly Problem[] {
-  const given = Object.entries(narrowing).map(([name, one]) => [name, name in filter ? required(one) : one] as const);
-  return problemsOf(filter, { ...Object.fromEntries(given), ...others });
-}
-
-/** Copies of an object keep a symbol, and JSON leaves it out. It is the same in both copies of the SDK (copies.ts). */
+/** Copies of an object keep a symbol, and JSON leaves it out. `import` and `require` get the same one. */
 const carried = Symbol.for("slct.warnings");
 
 /** A definition is made before there is a logger. So it carries its warnings to the worker or client that uses it. */

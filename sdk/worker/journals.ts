@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { SlctError } from "../values/errors.js";
-import type { JournalHead } from "../client/journal.js";
+import type { JournalHead } from "../client/states.js";
 
 /** How a holder of a state gets to its journal. */
 export interface JournalAccess {

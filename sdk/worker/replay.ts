@@ -9,7 +9,7 @@ import { labelOfBodies } from "../values/cases.js";
 import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
-import type { WholeState } from "../client/journal.js";
+import type { WholeState } from "../client/states.js";
 import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { Execution } from "../process/execution.js";
 import type { Interceptor } from "../process/interceptor.js";
