@@ -18,8 +18,7 @@ import type { Begun } from "../process/retry.js";
 import type { DueStep, OpenStep } from "../process/step.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
-import { type Holder } from "./holder.js";
-import { Inbox } from "./inbox.js";
+import type { Holder } from "./holder.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
 import { explained, warnOfSize, withoutFullest } from "./oversize.js";
@@ -27,28 +26,23 @@ import { batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
 /**
- * Returns the state if it can go on at once.
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
-export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<StateOut | undefined> {
+export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
   if (!state.ID.startsWith(prefixOf(data.process)))
     throw new SlctError("bad_id", `state ${state.ID} names the process ${data.process}, but its ID is that of another`);
   holder.subject = subjectOf(state.ID, data.version);
-  if ("result" in data) return holder.putBack(await endedAgain(state, data, holder, runtime));
+  if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
   const first = await (data.gaps ? mended(state, data, holder, runtime) : admission(state, data, runtime));
-  return first ? holder.putBack(first) : new Activation(state, data, holder, runtime).run(data);
+  return first ? holder.store(first) : new Activation(state, data, holder, runtime).run(data);
 }
-
-/** The default reason of an abort is a new error, with a stack that nobody reads. */
-const noLongerListening = new Error("no results are awaited");
 
 interface Running {
   readonly step: OpenStep;
   readonly controller: AbortController;
-  readonly begunMs: number;
 }
 
 class Activation {
@@ -61,15 +55,10 @@ class Activation {
   readonly #steps = new Map<string, Running>();
   /** Attempts whose end is not stored, by operation. */
   readonly #begun = new Map<string, OpenStep & Begun>();
-  #lastStore: "known" | "unknown" | "refused" = "known";
-  /** The last heartbeat details of each step. */
-  readonly #reports: { [op: string]: Json } = {};
-  /** Steps that have ended, and new results. */
-  readonly #inbox = new Inbox<StepEnd | readonly ResultOut[]>();
+  /** The service has refused the last commit for its size or content, so a rescue leaves out the results of steps. */
+  #isTooMuch = false;
   /** The service refused what the process would have stored. */
   #refused = false;
-  /** Ends the wait for new results, if there is one. */
-  #listening: AbortController | undefined;
 
   constructor(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime) {
     this.#outbox = new Outbox(data);
@@ -77,11 +66,9 @@ class Activation {
     this.#state = state;
     this.#holder = holder;
     this.#runtime = runtime;
-    const { signal } = holder;
-    signal.addEventListener("abort", () => this.#inbox.fail(signal.reason), { once: true });
   }
 
-  async run(data: StoredData): Promise<StateOut | undefined> {
+  async run(data: StoredData): Promise<void> {
     const { ID, Attempt, Results } = this.#state;
     let execution =
       this.#runtime.take(ID, this.#life, data.turn) ?? (await open(this.#state, data, this.#holder, this.#runtime));
@@ -101,18 +88,15 @@ class Activation {
           hasWorked = true;
           continue;
         }
-        // The answer of the put-back has the results that arrive in the meantime.
-        if (!isWorking) this.#stopListening();
         const stored = await this.#store(execution, isWorking);
-        if (stored instanceof Execution) execution = stored;
-        else if (!isWorking || execution.program.outcome) return this.#leave(execution, stored.next);
+        if (stored) execution = stored;
+        else if (!isWorking || execution.program.outcome) return await this.#leave(execution);
       }
     } catch (error) {
       this.#abortSteps();
       if (!isSlctError(error, "lock_error", "not_found")) await this.#rescue(execution);
       throw error;
     } finally {
-      this.#stopListening();
       this.#abortSteps();
       this.#outbox.release();
     }
@@ -126,53 +110,35 @@ class Activation {
   /** Before a process is left, stores which steps have ended, and which attempts have begun. */
   async #rescue(execution: Execution): Promise<void> {
     if (this.#begun.size === 0) return;
-    if (this.#lastStore === "unknown") return this.#holder.rescue?.(undefined);
     const { codecs } = this.#runtime;
-    const isWhole = this.#lastStore === "known";
+    const isWhole = !this.#isTooMuch;
     const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
     const batches = published.size > 0 && { Close: await batchesOf(published, codecs), Own: [...published.keys()] };
     const data = { ...execution.rescued(this.#begun, isWhole), ...(isWhole && streams) };
-    await this.#holder.rescue?.({ Data: await encode(codecs, storedData(data)), ...(isWhole && batches) });
+    this.#holder.rescue = { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
   async #work(execution: Execution): Promise<void> {
     const dues = execution.takeDue();
-    if (!this.#runtime.quickSteps.hasAll(this.#holder.subject.process, dues)) await this.#holder.secure?.();
+    const { process } = this.#holder.subject;
+    const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
+    if (fresh.length > 0)
+      await this.#holder.start(fresh.map(({ step }) => ({ op: step.op, name: `${process} ${step.label}` })));
     for (const due of dues) {
       if (due.known) await execution.endStep(due.step.op, endOf(due.known));
       else this.#begin(due, execution);
     }
     if (execution.mustStore || !execution.hasStep("running")) return;
-    void this.#listen();
-    const event = await this.#inbox.next(() => this.#outbox.size > 0);
+    const event = await this.#holder.next(() => this.#outbox.size > 0);
     if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
       this.#holder.subject = event.report(await execution.endStep(event.op, event.result), execution);
     } else {
       await execution.deliver(await this.#decoded(event));
-      this.#holder.delivered?.(event);
+      this.#holder.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
     }
-  }
-
-  async #listen(): Promise<void> {
-    if (this.#listening) return;
-    const { signal } = (this.#listening = new AbortController());
-    try {
-      const results = await this.#holder.news?.(signal, () => [...this.#steps.values()][0]?.begunMs);
-      if (signal.aborted || results === undefined) return;
-      this.#listening = undefined;
-      this.#inbox.push(results);
-    } catch (error) {
-      if (!signal.aborted) this.#inbox.fail(error);
-    }
-  }
-
-  #stopListening(): void {
-    const listening = this.#listening;
-    this.#listening = undefined;
-    listening?.abort(noLongerListening);
   }
 
   #begin({ step, attempt, lastDetails }: DueStep, execution: Execution): void {
@@ -185,24 +151,24 @@ class Activation {
     const { LastDetails: last } = this.#state;
     // Of an attempt whose worker died. After a failed attempt they are stored with its error.
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
-    const report = (details: Json) => {
-      this.#reports[step.op] = details;
-      this.#holder.report?.({ ...this.#reports });
-    };
+    const report = (details: Json) => this.#holder.send({ kind: "heartbeat", op: step.op, details });
     const controller = new AbortController();
     const publish = (stream: string, value: Stored) => {
       const isOver = controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller;
-      this.#inbox.wake();
+      this.#holder.wake();
       return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
     };
     const common = { attempt, publish, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
     this.#begun.set(step.op, { ...step, is: step.label, attempt });
-    this.#steps.set(step.op, { step, controller, begunMs: this.#runtime.clock.now() });
-    void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => this.#inbox.push(end));
+    this.#steps.set(step.op, { step, controller });
+    void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
+      this.#holder.send({ kind: "stepEnded", op: step.op });
+      this.#holder.wake(end);
+    });
   }
 
   /** Stores the process. If the service refuses an effect, returns a new execution, whose code knows of the refusal. */
-  async #store(execution: Execution, hold: boolean): Promise<Execution | { next: StateOut | undefined }> {
+  async #store(execution: Execution, hold: boolean): Promise<Execution | undefined> {
     const { journal } = execution;
     if (!journal.isApart && journal.isLarge && (await this.#holder.journal?.isKnown())) journal.moveApart();
     const outgoing = this.#outbox.outgoing(this.#state.ID);
@@ -214,18 +180,16 @@ class Activation {
     warnOfSize(whole, this.#runtime);
     for (;;) {
       try {
-        this.#lastStore = "unknown";
-        const next = hold ? await this.#holder.checkpoint(patch) : await this.#holder.putBack(patch);
-        this.#lastStore = "known";
+        await this.#holder.store(patch, hold);
+        this.#isTooMuch = false;
         for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
         execution.stored(commit);
         this.#outbox.stored(outgoing);
         this.#refused = false;
-        return { next: next ?? undefined };
+        return undefined;
       } catch (error) {
         const why = explained(error, whole);
-        if (isLasting(why)) this.#lastStore = "refused";
-        else if (isSlctError(error, "already_resolved", "closed", "exists")) this.#lastStore = "known";
+        this.#isTooMuch = isLasting(why);
         if (isLasting(why) && "run" in commit.data) {
           execution.program.keepsRun = false;
           return execution;
@@ -239,7 +203,7 @@ class Activation {
           const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
           const select = result.Select;
           if (execution.needs(result)) {
-            this.#holder.delivered?.([result]);
+            this.#holder.send({ kind: "delivered", selects: [select] });
             return execution.rewindWith(result);
           }
           if (execution.program.outcome) await execution.deliver([result]);
@@ -266,7 +230,7 @@ class Activation {
     }
   }
 
-  async #leave(execution: Execution, next: StateOut | undefined): Promise<StateOut | undefined> {
+  async #leave(execution: Execution): Promise<void> {
     if (execution.program.outcome) this.#runtime.reports.ended(this.#holder.subject, execution.program);
     else this.#runtime.keep(this.#state.ID, execution, this.#life);
     const { client, subject } = this.#holder;
@@ -276,7 +240,6 @@ class Activation {
     // A gate that stays does no harm.
     if (client && subject.process === gate.name && execution.program.vars["idle"] === true)
       await removeIfIdle(client, this.#state.ID).catch(() => undefined);
-    return next;
   }
 
   /** Decodes values that a codec has written, for example results of processes. */

@@ -43,7 +43,6 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
   const begunMs = runtime.clock.now();
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;
-  runtime.quickSteps.ended(process.process, step.label, tookMs);
   const report: StepEnd["report"] = (isRetried, execution) => {
     const how = howEnded(result, isRetried, { ...given, execution, step });
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });

@@ -4,30 +4,22 @@
  */
 import type { PutBody, SelectBody } from "../../protocol/requests.js";
 import type { StateOut } from "../../protocol/answers.js";
-import type { Holder, Patch } from "./holder.js";
-import { subjectOf, type Subject } from "./logger.js";
+import type { Patch } from "../session/types.js";
+import type { Service } from "./requests.js";
 
-export class Callback implements Holder {
-  subject: Subject;
-  readonly signal: AbortSignal = new AbortController().signal;
+export class Callback {
   readonly #state: StateOut;
-  #patches: Patch[] = [];
+  readonly #patches: Patch[] = [];
 
   constructor(state: StateOut) {
     this.#state = state;
-    this.subject = subjectOf(state.ID);
   }
 
-  /** Stored only with the answer. After a crash before that, the steps of this call run again. */
-  checkpoint(patch: Patch): Promise<void> {
-    this.#patches.push(patch);
-    return Promise.resolve();
-  }
-
-  putBack(patch: Patch): Promise<undefined> {
-    this.#patches.push(patch);
-    return Promise.resolve(undefined);
-  }
+  /** Changes are stored only with the answer. After a crash before that, the steps of this call run again. */
+  readonly service: Service = (call) => {
+    if (call.kind === "store") this.#patches.push(call.patch);
+    return {};
+  };
 
   /** The answer: the whole state, as in a PUT. */
   answer(): PutBody {

@@ -1,41 +1,93 @@
 /**
- * Access to a state that this program holds. A polling worker and a callback have different ones.
+ * The way from the code of one run to the session: it turns the session's effects into promises. It decides nothing.
  */
-import type { PatchBody } from "../../protocol/requests.js";
-import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import type { Subject } from "./logger.js";
-import type { JournalAccess } from "./journals.js";
+import type { Clock } from "../client/clock.js";
+import type { Patch, RunEffect, RunEvent, Step } from "../session/types.js";
+import type { StepEnd } from "./attempt.js";
+import { journalOf, type JournalAccess } from "./journals.js";
+import { subjectOf, type Subject } from "./logger.js";
 
-/** A change of a state: the body of a PATCH without the lock. */
-export type Patch = Omit<PatchBody, "Lock" | "Hold">;
+export type { Patch };
 
-/** Access to a state that this program has locked. Only workers that poll have the optional members: they send requests. */
-export interface Holder {
+/** A step has ended, or results have come while steps ran. */
+export type Arrival = StepEnd | readonly ResultOut[];
+
+export class Holder {
   /** For lines about the process. The version is known when its data is read. */
   subject: Subject;
-  /** Stores a change and keeps the lock. */
-  checkpoint(patch: Patch): Promise<void>;
-  /**
-   * Stores what steps have done, before the state is given back. Without a patch, or if it fails, the state is not given
-   * back: its lease runs out, and the next worker counts the attempts as lost. Never rejects.
-   */
-  rescue?(patch: Patch | undefined): Promise<void>;
-  /** Makes the lock last for its whole time. To be called before something that must not happen twice. */
-  secure?(): Promise<void>;
-  /** Stores a change and gives up the lock. Returns the state if it already has the next result and is locked again. */
-  putBack(patch: Patch): Promise<StateOut | undefined>;
-  readonly client?: Client;
-  readonly journal?: JournalAccess;
+  /** For reads. `serve` without endpoints has none. */
+  readonly client: Client | undefined;
+  readonly journal: JournalAccess | undefined;
+  /** To be set before the code throws, if attempts have begun whose end is not stored. */
+  rescue: Patch | undefined;
+  readonly send: (event: RunEvent) => void;
+  readonly #controller = new AbortController();
+  readonly #arrivals: Arrival[] = [];
+  /** The code waits for one thing at a time. */
+  #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(state: StateOut, client: Client | undefined, clock: Clock, send: Holder["send"]) {
+    this.subject = subjectOf(state.ID);
+    this.client = client;
+    this.journal = client && journalOf(state, { client, clock }, this.signal);
+    this.send = send;
+  }
+
   /** Aborts when the lock is lost, or the worker stops. */
-  readonly signal: AbortSignal;
-  /** Sends heartbeat details, which the next holder of the state gets. */
-  report?(details: Json): void;
-  /**
-   * Waits for results that arrive while steps run. Rejects when `signal` aborts.
-   * @param oldest when the longest running step began, by the clock of the worker. Undefined: no step runs
-   */
-  news?(signal: AbortSignal, oldest: () => number | undefined): Promise<readonly ResultOut[]>;
-  /** To be called when the code has got these results of {@link news}. */
-  delivered?(results: readonly ResultOut[]): void;
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
+  store(patch: Patch, keepsLock = false): Promise<void> {
+    return this.#ask({ kind: "store", patch, keepsLock });
+  }
+
+  /** Resolves when these steps may begin. @throws the reason of `signal` */
+  start(steps: readonly Step[]): Promise<void> {
+    return this.#ask({ kind: "due", steps });
+  }
+
+  /** Undefined if nothing has arrived, and the code has something else to do. @throws the reason of `signal` */
+  async next(hasOther: () => boolean): Promise<Arrival | undefined> {
+    for (;;) {
+      this.signal.throwIfAborted();
+      const arrival = this.#arrivals.shift();
+      if (arrival !== undefined || hasOther()) return arrival;
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  /** Wakes {@link next}. Without an arrival, that asks `hasOther` again. */
+  wake(arrival?: Arrival): void {
+    if (arrival) this.#arrivals.push(arrival);
+    this.#wake?.();
+  }
+
+  take(effect: Exclude<RunEffect, { kind: "open" | "forget" }>): void {
+    switch (effect.kind) {
+      case "startSteps":
+      case "stored":
+        return this.#reply?.resolve();
+      case "refused":
+        return this.#reply?.reject(effect.error);
+      case "results":
+        return this.wake(effect.results);
+      case "abort":
+        this.#controller.abort(effect.error);
+        this.#reply?.reject(effect.error);
+        return this.wake();
+    }
+  }
+
+  #ask(event: RunEvent): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.signal.throwIfAborted();
+      this.#reply = { resolve, reject };
+      this.send(event);
+    });
+  }
 }

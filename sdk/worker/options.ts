@@ -6,6 +6,7 @@ import { systemClock } from "../client/clock.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import { anyText, anything, atLeast, callable, count, duration, isRecord, kind, listOf } from "../values/options.js";
 import { oneOf, record, text, timeLimit, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
+import type { Settings } from "../session/types.js";
 import type { Connection } from "./connection.js";
 import { Reports } from "./reports.js";
 import type { RuntimeOptions } from "./runtime.js";
@@ -32,13 +33,11 @@ export interface WorkerOptions extends RuntimeOptions, Connection {
 }
 
 const defaults = { concurrency: 100, lease: "30s", linger: "1s", newsAfter: "1s", grace: "10s" } as const;
-/**
- * A node may freeze while a poll waits there. A process that it was given then is late by this time. So the lock is
- * short until something begins that must not happen twice.
- */
-const firstLeaseMs = 4000;
-
-export type Limits = ReturnType<typeof limitsOf>;
+/** Pulses, probes and the last waits of a stop need time that passes by itself. The clock of a test stands still. */
+const timings = {
+  real: { hasPulse: true, drainMs: 200, lastWaitMs: 1, probeEveryMs: 5000 },
+  given: { hasPulse: false, drainMs: 0, lastWaitMs: 0, probeEveryMs: Infinity },
+} as const;
 
 const { endpoints, token, namespace, clock } = transportKinds;
 const definition = kind("a definition", (value) => isRecord(value) && "run" in value);
@@ -66,14 +65,16 @@ export function warnOfOptions(where: string, options: RuntimeOptions, kinds: Kin
 }
 
 /** Also logs the problems of all options. @throws RangeError for what is no duration */
-export function limitsOf(options: WorkerOptions) {
+export function settingsOf(options: WorkerOptions): Omit<Settings, "names" | "hasOwnName"> & { hasPulse: boolean } {
   warnOfOptions("worker", options, workerKinds);
   const { lease = defaults.lease, linger = defaults.linger } = options;
   const { newsAfter = defaults.newsAfter, grace = defaults.grace } = options;
+  const timing = timings[(options.clock ?? systemClock) === systemClock ? "real" : "given"];
   return {
+    ...timing,
+    hasPulse: timing.hasPulse && options.lease === undefined,
     concurrency: options.concurrency ?? defaults.concurrency,
     leaseMs: durationMs(lease),
-    firstLeaseMs: Math.min(durationMs(lease), firstLeaseMs),
     lingerMs: durationMs(linger),
     newsAfterMs: durationMs(newsAfter),
     graceMs: limitMs(grace),

@@ -10,9 +10,9 @@ import type { Execution } from "../process/execution.js";
 import { gate } from "../library/gate.js";
 import type { Guard } from "../process/guard.js";
 import type { Interceptor } from "../process/interceptor.js";
+import { Experience } from "../session/experience.js";
 import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
-import { QuickSteps } from "./quick-steps.js";
 import { Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
 import { Unread } from "./unread.js";
@@ -73,7 +73,7 @@ export class Runtime {
   readonly foreignMs: number;
   readonly reports: Reports;
   readonly unread: Unread;
-  readonly quickSteps = new QuickSteps();
+  readonly experience = new Experience();
   /** @param key identifies the warning if its text varies */
   readonly warn: (message: string, key?: string) => void;
   readonly clock: Clock;

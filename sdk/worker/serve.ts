@@ -5,18 +5,17 @@
  * endpoints, the new state is the answer. Steps are then stored only with the answer.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { Namespace } from "../client/namespace.js";
 import { callable, duration, flag, listOf, text, type KindsOf } from "../values/options.js";
-import { activate } from "./activation.js";
+import type { Settings } from "../session/types.js";
 import { Callback } from "./callback.js";
 import { clientOf, type Connection } from "./connection.js";
-import { Returns } from "./give-back.js";
-import { Lease, type PutBack } from "./lease.js";
+import { Driver } from "./driver.js";
 import { runtimeKinds, warnOfOptions } from "./options.js";
+import { serviceOf } from "./requests.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 import { verifier } from "./webhook.js";
 import type * as web from "../values/web.js";
@@ -45,9 +44,13 @@ const serveKinds: KindsOf<ServeOptions> = {
 };
 
 const defaultWithin = "8s";
-/** The service's default lease of a call. It is extended while the work continues. */
-const leaseMs = 30_000;
-const newsAfterMs = 1000;
+/** Each call has a session of its own: on edge platforms, timers and requests end with the call that began them. */
+const settings: Settings = {
+  ...{ names: [], concurrency: 1, hasOwnName: false, probeEveryMs: Infinity },
+  ...{ lingerMs: 0, graceMs: Infinity, drainMs: 0, lastWaitMs: 0, newsAfterMs: 1000 },
+  // The service's default lease of a call.
+  leaseMs: 30_000,
+};
 /** More than the service sends: 4 MiB, and what JSON adds. */
 const bodyLengthMax = 8 * 1024 * 1024;
 
@@ -65,7 +68,6 @@ export function serve(options: ServeOptions): Handler {
   const client = clientOf(options);
   const space = new Namespace(options.namespace ?? client?.namespace);
   const runtime = new Runtime(options);
-  const returns = client && new Returns({ client, reports: runtime.reports });
   const verify = unsigned ? undefined : verifier(secrets);
 
   return async (request) => {
@@ -77,9 +79,14 @@ export function serve(options: ServeOptions): Handler {
       const called = JSON.parse(body) as StateOut;
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
-      if (client === undefined || returns === undefined) return await answer(state, runtime, space);
+      if (client === undefined) return await answer(state, runtime, space);
       const withinMs = durationMs(respondWithin);
-      return await store(state, { runtime, client, returns, withinMs, waitUntil: options.waitUntil });
+      const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
+      driver.step({ kind: "called", state });
+      const work = driver.stopped.then(() => undefined);
+      if (await within(withinMs, runtime.clock, work)) return new Response(null, { status: 204 });
+      options.waitUntil?.(work);
+      return new Response(null, { status: 202 });
     } catch (error) {
       return refusal(error, runtime);
     }
@@ -89,39 +96,13 @@ export function serve(options: ServeOptions): Handler {
 /** Sends the new state as the answer. */
 async function answer(state: StateOut, runtime: Runtime, space: Namespace): Promise<Response> {
   const call = new Callback(state);
-  try {
-    await activate(state, call, runtime);
-    return Response.json(space.global(call.answer()));
-  } catch (error) {
-    // A 410 makes the service pause the process. After any other status it calls again.
-    const status = isLasting(error) ? 410 : isSlctError(error, "unknown_process") ? 503 : 500;
-    runtime.reports.left(status === 410 ? "paused" : "returned", call.subject, error);
-    return new Response((error as Error).message, { status });
-  }
-}
-
-interface Storing {
-  readonly runtime: Runtime;
-  readonly client: Client;
-  readonly returns: Returns;
-  readonly withinMs: number;
-  readonly waitUntil: ((work: Promise<void>) => void) | undefined;
-}
-
-/** Stores the new state through the API. The answer has no body. */
-async function store(state: StateOut, { runtime, client, returns, ...limits }: Storing): Promise<Response> {
-  const { withinMs, waitUntil } = limits;
-  const { clock, reports } = runtime;
-  const linger = <T>(_: Lease, putBack: PutBack<T>) => putBack();
-  const lease = new Lease(state, { client, clock, reports, leaseMs, newsAfterMs, linger });
-  const stopBeat = heartbeat(lease, clock);
-  const work = activate(state, lease, runtime)
-    .catch((error: unknown) => returns.after(lease, error))
-    .then(stopBeat);
-  const isDone = await within(withinMs, clock, work);
-  if (isDone) return new Response(null, { status: 204 });
-  waitUntil?.(work);
-  return new Response(null, { status: 202 });
+  const driver = new Driver({ ...settings, newsAfterMs: Infinity }, runtime, call.service, undefined);
+  driver.step({ kind: "called", state });
+  const left = await driver.stopped;
+  if (left === undefined) return Response.json(space.global(call.answer()));
+  // A 410 makes the service pause the process. After any other status it calls again.
+  const status = isLasting(left.error) ? 410 : isSlctError(left.error, "unknown_process") ? 503 : 500;
+  return new Response((left.error as Error).message, { status });
 }
 
 /** Whether `work` ends in time. */
@@ -130,15 +111,6 @@ function within(ms: number, clock: Clock, work: Promise<void>): Promise<boolean>
     const cancel = clock.after(ms, () => resolve(false));
     work.then(() => resolve(true), reject).finally(cancel);
   });
-}
-
-function heartbeat(lease: Lease, clock: Clock): () => void {
-  let cancel = clock.after(leaseMs / 6, beat);
-  function beat(): void {
-    void lease.keepAlive();
-    cancel = clock.after(leaseMs / 6, beat);
-  }
-  return () => cancel();
 }
 
 /** For a call that has not come as far as its process. */

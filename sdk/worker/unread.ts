@@ -10,6 +10,8 @@ import type { Reports } from "./reports.js";
 
 /** A look costs a request. So many a second are spent on runs of workflows that are not known to get signals. */
 const looksMax = 20;
+/** Those runs do not keep their slot for it. */
+const laterMs = 100;
 const answerMsMax = 2000;
 
 export interface Ended {
@@ -33,27 +35,26 @@ export class Unread {
   }
 
   /** To be called when the end is stored: from then on `tell` is refused. Never rejects. */
-  async report({ subject, hasInbox, received }: Ended, client: Client | undefined): Promise<void> {
+  async report(ended: Ended, client: Client | undefined): Promise<void> {
+    const { process } = ended.subject;
+    if (ended.hasInbox) this.#signalled.add(process);
+    if (this.#signalled.has(process)) return this.#look(ended, client);
+    const nowMs = this.#clock.now();
+    if (nowMs >= this.#second.sinceMs + 1000) this.#second = { sinceMs: nowMs, looks: 0 };
+    if (++this.#second.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
+  }
+
+  async #look({ subject, received }: Ended, client: Client | undefined): Promise<void> {
     const { processId: id, process } = subject;
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
     const add = (chan: string, count: number) => counts.set(chan, (counts.get(chan) ?? 0) + count);
     for (const { Op, Chan } of received) if (Op === 1 && isInboxOf(id, String(Chan))) add(String(Chan), 1);
-    if (hasInbox) this.#signalled.add(process);
-    if (client && this.#mayLook(process)) {
-      const found = await client.listChannels({ prefix, timeoutMs: answerMsMax }).catch(() => undefined);
-      for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
-    }
+    const found = await client?.listChannels({ prefix, timeoutMs: answerMsMax }).catch(() => undefined);
+    for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
     if (counts.size === 0) return;
     this.#signalled.add(process);
     const inboxes = [...counts].map(([chan, count]) => `${count} in inbox ${chan.slice(prefix.length)}`);
     this.#reports.unread(subject, inboxes.join(", "));
-  }
-
-  #mayLook(process: string): boolean {
-    if (this.#signalled.has(process)) return true;
-    const nowMs = this.#clock.now();
-    if (nowMs >= this.#second.sinceMs + 1000) this.#second = { sinceMs: nowMs, looks: 0 };
-    return ++this.#second.looks <= looksMax;
   }
 }

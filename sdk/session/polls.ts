@@ -1,0 +1,152 @@
+/**
+ * Polls for runs: one request for each name, and never for more than there are slots.
+ *
+ * A poll that waits holds no slot, so the worker waits for all names at once. What comes when the slots are taken is released.
+ * Then that name queues for a slot, and asks without a wait: names that have work take turns.
+ *
+ * A stray is a run that was handed out with an answer that never arrived. It would wait for the end of its lease, so the worker
+ * lists its leases after such a poll, and at its stop.
+ */
+import type { LeasesOut, StateOut } from "../../protocol/answers.js";
+import type { Contact } from "./contact.js";
+import type { Asker, Core } from "./core.js";
+import { leavingMsMax } from "./held.js";
+import type { Call, Outcome, RequestId } from "./types.js";
+
+interface Poll extends Asker {
+  readonly name: string;
+  /** It doubles while each answer is full. */
+  wanted: number;
+  hasFound: boolean;
+  /** More runs are likely to be pending, or there was no slot for them: it takes slots before it asks. */
+  isBusy: boolean;
+  /** The slots that its request holds. */
+  slots: number;
+  request: RequestId | undefined;
+  mayWait: boolean;
+  mayHaveStrays: boolean;
+  notBeforeMs: number;
+}
+
+/** The session, as polls see it. */
+export interface Arrivals {
+  arrive(state: StateOut, by: "poll" | "poll without a slot"): void;
+  holds(id: string): boolean;
+}
+
+const waitMs = 30_000;
+const runsMax = 100;
+/** Pause after a poll that has failed, or that was not allowed to wait and found nothing. */
+const pauseMs = 1000;
+const straysMsMax = 5000;
+
+export class Polls {
+  readonly #core: Core;
+  readonly #contact: Contact;
+  readonly #arrivals: Arrivals;
+  readonly #all: readonly Poll[];
+  /** Those without a request, in the order of their turns. */
+  readonly #idle: Set<Poll>;
+  #reserved = 0;
+
+  constructor(core: Core, contact: Contact, arrivals: Arrivals) {
+    this.#core = core;
+    this.#contact = contact;
+    this.#arrivals = arrivals;
+    this.#all = core.settings.names.map((name) => {
+      const poll: Poll = {
+        ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
+        ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },
+        answered: (_, call, outcome) => this.#answered(poll, call, outcome),
+      };
+      return poll;
+    });
+    this.#idle = new Set(this.#all);
+  }
+
+  get freeSlots(): number {
+    return Math.max(0, this.#core.settings.concurrency - this.#core.running.size - this.#reserved);
+  }
+
+  /** Sends the polls that may go. @returns when the next one is due */
+  advance(): number {
+    const core = this.#core;
+    let dueMs = Infinity;
+    for (const poll of core.mode === "serving" ? this.#idle : []) {
+      const free = this.freeSlots;
+      poll.isBusy ||= poll.wanted > 2 || (poll.hasFound && free === 0);
+      if (poll.notBeforeMs > core.nowMs) dueMs = Math.min(dueMs, poll.notBeforeMs);
+      else if (free > 0 || !poll.isBusy) this.#ask(poll, Math.min(poll.wanted, free || 1, runsMax));
+    }
+    return dueMs;
+  }
+
+  #ask(poll: Poll, max: number): void {
+    const core = this.#core;
+    const { isBusy } = poll;
+    this.#idle.delete(poll);
+    poll.slots = isBusy ? max : 0;
+    this.#reserved += poll.slots;
+    const mayWait = !isBusy && poll.mayWait && !this.#contact.isTroubled;
+    const times = { waitMs: mayWait ? waitMs : 0, leaseMs: isBusy ? core.settings.leaseMs : core.firstLeaseMs };
+    poll.request = core.send(poll, { kind: "poll", name: poll.name, max, ...times });
+  }
+
+  /** An attempt of this request may have been applied. Polls without slots have short leases. */
+  unanswered(request: RequestId): void {
+    for (const poll of this.#all) if (poll.request === request && poll.slots > 0) poll.mayHaveStrays = true;
+  }
+
+  #answered(poll: Poll, call: Call, outcome: Outcome): void {
+    poll.request = undefined;
+    if (call.kind === "poll") this.#polled(poll, call, outcome);
+    else if ("answer" in outcome) this.#listed(poll, outcome.answer as LeasesOut);
+    // Without an answer the service is away, or of a release without this list.
+    if (poll.mayHaveStrays && !this.#core.isStopping) this.#list(poll, undefined);
+    if (poll.request === undefined) this.#idle.add(poll);
+  }
+
+  #polled(poll: Poll, call: Extract<Call, { kind: "poll" }>, outcome: Outcome): void {
+    const core = this.#core;
+    const states = "answer" in outcome ? (outcome.answer as readonly StateOut[]) : [];
+    const slots = poll.slots + this.freeSlots;
+    this.#reserved -= poll.slots;
+    poll.slots = 0;
+    if (core.isWaitRefused(call, outcome)) return void (poll.mayWait = false);
+    if ("error" in outcome) this.#contact.refused(outcome.error);
+    else this.#contact.regained();
+    core.report({ kind: "polled", result: "error" in outcome ? "failed" : states.length > 0 ? "work" : "none" });
+    poll.isBusy = false;
+    poll.hasFound = states.length > 0;
+    poll.wanted = states.length === call.max ? poll.wanted * 2 : 1;
+    poll.notBeforeMs = "error" in outcome || (!poll.mayWait && !poll.hasFound) ? core.nowMs + pauseMs : 0;
+    poll.mayWait = true;
+    states.forEach((state, n) => this.#arrivals.arrive(state, n < slots ? "poll" : "poll without a slot"));
+  }
+
+  /** Ends all polls. What they were handed in the last moment is a stray. */
+  close(): void {
+    this.#reserved = 0;
+    for (const poll of this.#all) {
+      this.#core.cancel(poll.request);
+      this.#list(poll, undefined);
+    }
+  }
+
+  #list(poll: Poll, cursor: string | undefined): void {
+    const core = this.#core;
+    poll.mayHaveStrays = false;
+    if (!core.settings.hasOwnName) return;
+    const isLast = core.mode === "closing";
+    const timeoutMs = isLast ? leavingMsMax : straysMsMax;
+    poll.request = core.send(poll, { kind: "leases", name: poll.name, cursor, isLast, timeoutMs });
+  }
+
+  #listed(poll: Poll, { Leases, Cursor }: LeasesOut): void {
+    // The lock of a run that was put back meanwhile is refused.
+    for (const { ID: id, Lock: lock } of Leases)
+      if (!this.#arrivals.holds(id))
+        this.#core.send(undefined, { kind: "release", id, lock, delayMs: 0, timeoutMs: leavingMsMax });
+    if (Cursor) this.#list(poll, Cursor);
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * One worker as a pure machine: `step` takes an event, and `takeReady` gives the effects. worker/driver.ts performs them.
+ *
+ * This file routes events, admits the runs that arrive, and stops. held.ts has the life of one run, polls.ts gets new ones, and
+ * contact.ts notices a service that is away. After each event, every part that it has touched sends what is due.
+ *
+ * Invariant: each run that arrives is put back, released, reported as left, or replaced by a later hand-out.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import { Contact } from "./contact.js";
+import { Core, type Asker } from "./core.js";
+import type { Experience } from "./experience.js";
+import { Held, pauseCall, stopping, type Holdings } from "./held.js";
+import { Polls, type Arrivals } from "./polls.js";
+import type { Effect, Event, HandOut, Settings } from "./types.js";
+
+/** A run may be lost as often without being suspected: by chance, or with its node. */
+const innocentAttempts = 2;
+/** With each further loss, this part of the suspects runs together. */
+const suspectsPart = 1 / 4;
+/** A run that ends its program does so soon. */
+const suspectMs = 10_000;
+
+export class Session implements Holdings, Arrivals {
+  readonly #core: Core;
+  readonly #contact: Contact;
+  readonly #polls: Polls;
+  readonly #held = new Map<HandOut, Held>();
+  /** The latest hand-out of each run. An earlier one stays in `#held` only until it has left. */
+  readonly #current = new Map<string, Held>();
+  /** Those that wait for a slot. They go before polls. */
+  readonly #queued = new Set<Held>();
+  readonly #touched = new Set<Held>();
+  #stoppedMs = Infinity;
+  #wakeMs = Infinity;
+
+  constructor(settings: Settings, experience: Experience) {
+    this.#core = new Core(settings, experience);
+    this.#contact = new Contact(this.#core);
+    this.#polls = new Polls(this.#core, this.#contact, this);
+  }
+
+  /** Number of runs that use a slot. */
+  get running(): number {
+    return this.#core.running.size;
+  }
+
+  /** @param clockMs the time of the worker's clock */
+  step(event: Event, clockMs: number): void {
+    const core = this.#core;
+    core.nowMs += Math.max(0, clockMs - (core.clockMs ?? clockMs));
+    core.clockMs = clockMs;
+    if (core.mode === "stopped") return;
+    this.#take(event);
+    this.#advance(event.kind === "time");
+  }
+
+  takeReady(): readonly Effect[] {
+    const { effects } = this.#core;
+    this.#core.effects = [];
+    return effects;
+  }
+
+  #take(event: Event): void {
+    const core = this.#core;
+    switch (event.kind) {
+      case "start":
+        return void (core.mode === "new" && (core.mode = "serving"));
+      case "called":
+        core.mode = "called";
+        return this.arrive(event.state, "poll");
+      case "stop":
+        if (core.isStopping) return;
+        [core.mode, this.#stoppedMs] = ["draining", core.nowMs];
+        return this.#touch(this.#queued);
+      case "time":
+        return this.#touch(this.#held.values());
+      case "answered": {
+        const open = core.requests.get(event.request);
+        core.requests.delete(event.request);
+        open?.asker?.answered(event.request, open.call, event.outcome);
+        return open?.asker instanceof Held ? this.#touch([open.asker]) : undefined;
+      }
+      case "unanswered":
+        return this.#polls.unanswered(event.request);
+      case "unreachable":
+        return core.requests.get(event.request)?.call.kind === "poll" ? this.#contact.doubt() : undefined;
+      case "run": {
+        const held = this.#held.get(event.handOut);
+        held?.step(event.event);
+        return held && this.#touch([held]);
+      }
+      case "broken": {
+        const { id, error } = event;
+        const answered: Asker["answered"] = (_request, _call, outcome) =>
+          "answer" in outcome && core.report({ kind: "left", how: "paused", id, error });
+        return void core.send({ answered }, pauseCall(id, error));
+      }
+    }
+  }
+
+  arrive(state: StateOut, by: "poll" | "poll without a slot" | "store" | "lock"): void {
+    const before = this.#current.get(state.ID);
+    if (before) this.#touch([before]);
+    if (before && before.meet(state) !== "later") return;
+    const held = new Held(this.#core, this, state);
+    this.#held.set(held.handOut, held);
+    this.#current.set(held.id, held);
+    this.#touch([held]);
+    if (by === "store" && !this.#core.isStopping) this.#queued.add(held);
+    else if (by !== "poll") held.decline();
+    else if (this.#isSuspect(held)) held.decline(true);
+    else held.open();
+  }
+
+  holds(id: string): boolean {
+    return this.#current.has(id);
+  }
+
+  isCurrent(held: Held): boolean {
+    return this.#current.get(held.id) === held;
+  }
+
+  /**
+   * When a worker dies, each run that it held loses an attempt, and any of them may be the cause. The more often a run was
+   * lost, the fewer of its kind run together. In the end the cause runs alone, and costs no other run its attempts.
+   */
+  #isSuspect(next: Held): boolean {
+    const { nowMs, running, settings } = this.#core;
+    const isSuspect = ({ attempt, arrivedMs }: Held) => attempt > innocentAttempts && nowMs - arrivedMs < suspectMs;
+    if (!isSuspect(next)) return false;
+    const others = [...this.#held.values()].filter((held) => running.has(held.handOut) && isSuspect(held));
+    const most = Math.max(next.attempt, ...others.map(({ attempt }) => attempt));
+    return others.length >= Math.max(1, settings.concurrency * suspectsPart ** (most - innocentAttempts));
+  }
+
+  #touch(some: Iterable<Held>): void {
+    for (const held of some) this.#touched.add(held);
+  }
+
+  /** @param isAwake the timer has fired, and all parts are touched */
+  #advance(isAwake: boolean): void {
+    const core = this.#core;
+    let dueMs = this.#advanceStop();
+    for (const held of this.#queued) {
+      if (held.phase.is === "queued" && (this.#polls.freeSlots === 0 || core.isStopping)) break;
+      this.#queued.delete(held);
+      held.open();
+      this.#touched.add(held);
+    }
+    for (const held of this.#touched) {
+      dueMs = Math.min(dueMs, held.advance());
+      if (held.phase.is === "gone") this.#forget(held);
+    }
+    this.#touched.clear();
+    dueMs = Math.min(dueMs, this.#polls.advance(), this.#contact.advance());
+    const isOver = (core.mode === "closing" || core.mode === "called") && this.#held.size + core.requests.size === 0;
+    if (isOver) [core.mode, dueMs] = ["stopped", Infinity];
+    if (isOver || isAwake || dueMs < this.#wakeMs) {
+      this.#wakeMs = dueMs;
+      core.effects.push({ kind: "wake", afterMs: Math.ceil(dueMs - core.nowMs) });
+    }
+    if (isOver) core.effects.push({ kind: "stopped" });
+  }
+
+  /** @returns when the next part of the stop is due */
+  #advanceStop(): number {
+    const core = this.#core;
+    const { drainMs, graceMs } = core.settings;
+    const [drainedMs, overMs] = [this.#stoppedMs + Math.min(drainMs, graceMs), this.#stoppedMs + graceMs];
+    if (core.nowMs < drainedMs) return drainedMs;
+    if (core.mode === "draining") {
+      core.mode = "closing";
+      this.#polls.close();
+      for (const held of this.#held.values()) held.stopLingering();
+      this.#touch(this.#held.values());
+    }
+    if (core.nowMs < overMs) return overMs;
+    for (const held of this.#held.values()) held.abort(stopping);
+    this.#touch(this.#held.values());
+    return Infinity;
+  }
+
+  #forget(held: Held): void {
+    const { handOut } = held;
+    if (this.isCurrent(held)) this.#current.delete(held.id);
+    if (this.#held.delete(handOut)) this.#core.effects.push({ kind: "run", handOut, effect: { kind: "forget" } });
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * What a session gets, what it asks for, and what it remembers. session.ts says how the parts fit.
+ */
+import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import type { PatchBody } from "../../protocol/requests.js";
+
+export type RequestId = number;
+/** Each time that a run is handed to this worker, it gets a new number. */
+export type HandOut = number;
+/** A change of a state: the body of a PATCH without the lock. */
+export type Patch = Omit<PatchBody, "Lock" | "Hold">;
+
+export interface Settings {
+  /** The workflows and queues to poll for. */
+  readonly names: readonly string[];
+  readonly concurrency: number;
+  readonly leaseMs: number;
+  /** How long a put-back waits for the next result. */
+  readonly lingerMs: number;
+  /** How long steps run before the session looks for new results. */
+  readonly newsAfterMs: number;
+  readonly graceMs: number;
+  /** How long a worker that stops still takes what is on its way to it. */
+  readonly drainMs: number;
+  /** The wait of a put-back that is repeated at the stop. With any wait, it gets what the first one was handed. */
+  readonly lastWaitMs: number;
+  /** Pause between two probes while all is well. Infinity: only when a poll fails. */
+  readonly probeEveryMs: number;
+  /** No other worker has its name, so all leases of that name are its own. */
+  readonly hasOwnName: boolean;
+}
+
+/** What the code of a run says. */
+export type RunEvent =
+  /** These steps are due, and everything before them is stored. The answer is `startSteps`. */
+  | { readonly kind: "due"; readonly steps: readonly Step[] }
+  | { readonly kind: "stepEnded"; readonly op: string }
+  | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
+  /** The code has got these results, which came after the hand-out. */
+  | { readonly kind: "delivered"; readonly selects: readonly string[] }
+  /** The answer is `stored` or `refused`. */
+  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean }
+  | { readonly kind: "closed" }
+  /** `rescue` records the attempts that have begun, if the end of one is not stored. */
+  | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | undefined };
+
+export interface Step {
+  readonly op: string;
+  /** With the name of its workflow. */
+  readonly name: string;
+}
+
+export type Outcome = { readonly answer: unknown } | { readonly error: unknown };
+
+export type Event =
+  | { readonly kind: "start" | "time" | "stop" }
+  /** The service has called with a run. The session stops when it has let that go. */
+  | { readonly kind: "called"; readonly state: StateOut }
+  | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
+  /** The request goes on, but an attempt of it may have been applied without an answer, or all nodes have failed. */
+  | { readonly kind: "unanswered" | "unreachable"; readonly request: RequestId }
+  | { readonly kind: "run"; readonly handOut: HandOut; readonly event: RunEvent }
+  /** The code of a run that is put back went on by itself. */
+  | { readonly kind: "broken"; readonly id: string; readonly error: unknown };
+
+export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
+  | { readonly kind: "poll"; readonly name: string; readonly max: number; readonly leaseMs: number }
+  /** Requests with the same `key` take effect once. */
+  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly key: number } & Locked)
+  | ({ readonly kind: "extend"; readonly details: Json | undefined } & Locked)
+  | ({ readonly kind: "release"; readonly delayMs: number } & Locked)
+  | { readonly kind: "lock"; readonly id: string }
+  | { readonly kind: "pause"; readonly id: string; readonly reason: string }
+  | { readonly kind: "watch"; readonly id: string; readonly after?: number }
+  | { readonly kind: "leases"; readonly name: string; readonly cursor: string | undefined; readonly isLast: boolean }
+  | { readonly kind: "probe" }
+);
+
+interface Locked {
+  readonly id: string;
+  readonly lock: string;
+}
+
+/** What the code of a run is told. */
+export type RunEffect =
+  | { readonly kind: "open"; readonly state: StateOut }
+  | { readonly kind: "startSteps" | "stored" }
+  | { readonly kind: "refused"; readonly error: unknown }
+  | { readonly kind: "results"; readonly results: readonly ResultOut[] }
+  /** Its steps are aborted. The answer is `threw`. */
+  | { readonly kind: "abort"; readonly error: unknown }
+  /** The session has forgotten the hand-out. */
+  | { readonly kind: "forget" };
+
+export type Effect =
+  | { readonly kind: "request"; readonly request: RequestId; readonly call: Call }
+  /** No answer is expected for it. */
+  | { readonly kind: "cancel"; readonly request: RequestId }
+  | { readonly kind: "run"; readonly handOut: HandOut; readonly effect: RunEffect }
+  /** Replaces the timer. Infinity: there is none. */
+  | { readonly kind: "wake"; readonly afterMs: number }
+  | { readonly kind: "report"; readonly report: Report }
+  | { readonly kind: "stopped" };
+
+export type Report =
+  | { readonly kind: "polled"; readonly result: "work" | "none" | "failed" }
+  | { readonly kind: "waitRefused" | "noContact"; readonly error: unknown }
+  | { readonly kind: "contact" }
+  | {
+      readonly kind: "left";
+      readonly how: "paused" | "returned" | "lost";
+      readonly id: string;
+      readonly handOut?: HandOut;
+      readonly error: unknown;
+    };

@@ -1,0 +1,74 @@
+/**
+ * Looks for results that come to a run while its steps run, such as its cancellation.
+ */
+import type { ResultOut, StateOut } from "../../protocol/answers.js";
+import type { Asker, Core } from "./core.js";
+import type { Call, Outcome, RequestId } from "./types.js";
+
+/** The longest wait of one request. */
+const waitMs = 30_000;
+
+export class Watch {
+  readonly #core: Core;
+  readonly #asker: Asker;
+  readonly #id: string;
+  /** Selects whose results were passed on. The code may not have them yet. */
+  readonly #told: Set<string>;
+  #version: number;
+  /** The state has changed by something else than a checkpoint, perhaps by a result. */
+  #isChanged = false;
+  #notBeforeMs: number;
+  #request: RequestId | undefined;
+
+  constructor(core: Core, asker: Asker, { ID, Results, Version }: StateOut) {
+    this.#core = core;
+    this.#asker = asker;
+    this.#id = ID;
+    this.#told = new Set(Results.map(({ Select }) => Select));
+    this.#version = Version;
+    this.#notBeforeMs = core.nowMs + core.settings.newsAfterMs;
+  }
+
+  /**
+   * Short steps that follow each other change the state all the time, so it is read only while a step takes long.
+   * @param oldestMs when the longest running step began
+   * @returns when the next look is due
+   */
+  advance(oldestMs: number | undefined): number {
+    if (oldestMs === undefined || this.#request !== undefined) return Infinity;
+    const { nowMs, settings } = this.#core;
+    const dueMs = Math.max(this.#notBeforeMs, this.#isChanged ? 0 : oldestMs + settings.newsAfterMs);
+    if (dueMs > nowMs) return dueMs;
+    this.#isChanged = false;
+    this.#request = this.#core.send(this.#asker, { kind: "watch", id: this.#id });
+    return Infinity;
+  }
+
+  /** After an error the steps go on without news, as long as the lease can be extended. @returns the new results */
+  answered(call: Extract<Call, { kind: "watch" }>, outcome: Outcome): readonly ResultOut[] {
+    const core = this.#core;
+    this.#request = undefined;
+    this.#notBeforeMs = core.nowMs + core.settings.newsAfterMs;
+    if (core.isWaitRefused(call, outcome) || "error" in outcome) return [];
+    const { Results, Version: after } = outcome.answer as StateOut;
+    const news = Results.filter(({ Select }) => !this.#told.has(Select));
+    this.told(news.map(({ Select }) => Select));
+    if (news.length === 0 && call.after === undefined)
+      this.#request = core.send(this.#asker, { kind: "watch", id: this.#id, after, waitMs });
+    return news;
+  }
+
+  told(selects: readonly string[]): void {
+    for (const select of selects) this.#told.add(select);
+  }
+
+  checkpointed(version: number): void {
+    this.#isChanged ||= version !== this.#version + 1;
+    this.#version = version;
+  }
+
+  cancel(): void {
+    this.#core.cancel(this.#request);
+    this.#request = undefined;
+  }
+}

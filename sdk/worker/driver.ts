@@ -1,0 +1,129 @@
+/**
+ * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides nothing.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import type { Client } from "../client.js";
+import { Session } from "../session/session.js";
+import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent, Settings } from "../session/types.js";
+import type { SlctError } from "../values/errors.js";
+import { activate } from "./activation.js";
+import { Holder } from "./holder.js";
+import { subjectOf } from "./logger.js";
+import { reasonOf } from "./reports.js";
+import type { Service } from "./requests.js";
+import type { Runtime } from "./runtime.js";
+
+/** The default reason of an abort is a new error, with a stack that nobody reads. */
+const cancelled = new Error("the answer is no longer needed");
+
+export class Driver {
+  /** Resolves when the session has stopped, with the error for which it left its last run, if any. */
+  readonly stopped: Promise<{ readonly error: unknown } | undefined>;
+  readonly #session: Session;
+  readonly #runtime: Runtime;
+  readonly #service: Service;
+  readonly #client: Client | undefined;
+  readonly #requests = new Map<RequestId, AbortController>();
+  readonly #holders = new Map<HandOut, Holder>();
+  #isPerforming = false;
+  #left: { readonly error: unknown } | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #onStopped = (): void => undefined;
+
+  constructor(settings: Settings, runtime: Runtime, service: Service, client: Client | undefined) {
+    this.#session = new Session(settings, runtime.experience);
+    this.#runtime = runtime;
+    this.#service = service;
+    this.#client = client;
+    this.stopped = new Promise((resolve) => (this.#onStopped = () => resolve(this.#left)));
+  }
+
+  get running(): number {
+    return this.#session.running;
+  }
+
+  step(event: Event): void {
+    this.#session.step(event, this.#runtime.clock.now());
+    // An effect may call user code, which may cause the next event.
+    if (this.#isPerforming) return;
+    this.#isPerforming = true;
+    try {
+      for (let effects; (effects = this.#session.takeReady()).length > 0;)
+        for (const one of effects) this.#perform(one);
+    } finally {
+      this.#isPerforming = false;
+    }
+  }
+
+  #perform(effect: Effect): void {
+    switch (effect.kind) {
+      case "request":
+        return void this.#request(effect.request, effect.call);
+      case "cancel":
+        return this.#requests.get(effect.request)?.abort(cancelled);
+      case "run": {
+        const { handOut, effect: own } = effect;
+        if (own.kind === "open") return this.#open(handOut, own.state);
+        return own.kind === "forget" ? void this.#holders.delete(handOut) : this.#holders.get(handOut)?.take(own);
+      }
+      case "wake": {
+        const wake = () => this.step({ kind: "time" });
+        this.#cancelTimer?.();
+        this.#cancelTimer = effect.afterMs < Infinity ? this.#runtime.clock.after(effect.afterMs, wake) : undefined;
+        return;
+      }
+      case "report":
+        return this.#report(effect.report);
+      case "stopped":
+        return this.#onStopped();
+    }
+  }
+
+  async #request(request: RequestId, call: Call): Promise<void> {
+    const controller = new AbortController();
+    this.#requests.set(request, controller);
+    const onUnknown = () => this.step({ kind: "unanswered", request });
+    const onRetry = (error: SlctError) => {
+      // The session decides what follows a refused wait.
+      if (call.waitMs && error.status === 429) throw error;
+      this.step({ kind: "unreachable", request });
+    };
+    let outcome: Outcome;
+    try {
+      outcome = { answer: await this.#service(call, { signal: controller.signal, onUnknown, onRetry }) };
+    } catch (error) {
+      outcome = { error };
+    }
+    this.#requests.delete(request);
+    this.step({ kind: "answered", request, outcome });
+  }
+
+  #open(handOut: HandOut, state: StateOut): void {
+    const send = (event: RunEvent) => this.step({ kind: "run", handOut, event });
+    const holder = new Holder(state, this.#client, this.#runtime.clock, send);
+    this.#holders.set(handOut, holder);
+    activate(state, holder, this.#runtime).then(
+      () => send({ kind: "closed" }),
+      (error: unknown) => send({ kind: "threw", error, rescue: holder.rescue }),
+    );
+  }
+
+  #report(report: Report): void {
+    const { reports } = this.#runtime;
+    switch (report.kind) {
+      case "polled":
+        return reports.polled(report.result);
+      case "waitRefused":
+        return reports.refused("a wait is refused, so the worker asks without waiting", report.error);
+      case "noContact":
+        return reports.write({ level: "error", text: `no work comes from the service: ${reasonOf(report.error)}` });
+      case "contact":
+        return reports.write({ level: "info", text: "the service gives work again" });
+      case "left": {
+        const { how, id, handOut = 0, error } = report;
+        this.#left = { error };
+        return reports.left(how, this.#holders.get(handOut)?.subject ?? subjectOf(id), error);
+      }
+    }
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * The calls of a session as requests of a client.
+ */
+import { prefixOf } from "../../protocol/names.js";
+import type { Client } from "../client.js";
+import { randomHex, type CallOptions } from "../client/request.js";
+import type { Call } from "../session/types.js";
+
+/** Answers the calls of a session. callback.ts has one that needs no endpoints. */
+export type Service = (call: Call, options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>) => unknown;
+
+const leasesPageMax = 1000;
+
+/** @param worker the name under which runs are held. Default: that of the client */
+export function serviceOf(client: Client, leaseMs: number, worker?: string): Service {
+  const session = randomHex(12);
+  return (call, given) => {
+    const { timeoutMs, waitMs } = call;
+    const options = timeoutMs === undefined ? given : { ...given, timeoutMs };
+    const wait = waitMs ? { wait: waitMs } : undefined;
+    switch (call.kind) {
+      case "poll":
+        return client.poll({
+          ...options,
+          ...wait,
+          worker,
+          prefix: prefixOf(call.name),
+          max: call.max,
+          lease: call.leaseMs,
+        });
+      case "store": {
+        const body = Object.assign(
+          {},
+          call.patch,
+          call.keepsLock ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
+        );
+        const own = { worker, lease: leaseMs, requestId: `${session}-${call.key}` };
+        return client.patchState(call.id, body, Object.assign(own, options, wait));
+      }
+      case "extend":
+        return client.extendLock(call.id, { lock: call.lock, for: leaseMs, details: call.details }, options);
+      case "lock":
+        return client.takeLock(call.id, { ...options, worker, for: leaseMs });
+      case "release":
+        return client.unlockState(call.id, call.lock, { ...options, ...(call.delayMs > 0 && { delay: call.delayMs }) });
+      case "pause":
+        return client.pauseState(call.id, call.reason, options);
+      case "watch": {
+        const after = call.after === undefined ? undefined : { after: call.after };
+        return client.getState(call.id, { ...options, ...wait, ...after, journal: false });
+      }
+      case "leases": {
+        const page = { prefix: prefixOf(call.name), limit: leasesPageMax, ...(call.cursor && { cursor: call.cursor }) };
+        return client.listLeases(worker ?? "", { ...options, ...page, retry: !call.isLast });
+      }
+      case "probe":
+        return client.health({ ...options, ready: true });
+    }
+  };
+}
