@@ -52,6 +52,7 @@ interface Store {
   waitMs: number;
   /** Undefined while it waits for a new lock. */
   request: RequestId | undefined;
+  sentMs: number;
   relocks: number;
 }
 
@@ -242,7 +243,7 @@ export class Held implements Asker {
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
     const waitMs = keepsLock || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
-    const store = { patch, keepsLock, key: core.next(), waitMs, request: undefined, relocks: 0 };
+    const store = { patch, keepsLock, key: core.next(), waitMs, request: undefined, sentMs: 0, relocks: 0 };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The answer of a put-back has the results that arrive in the meantime.
     if (!keepsLock) this.#watch.cancel();
@@ -250,6 +251,7 @@ export class Held implements Asker {
 
   #sendStore(store: Store): void {
     const { patch, keepsLock, key, waitMs } = store;
+    store.sentMs = this.#core.nowMs;
     store.request = this.#core.send(this, {
       kind: "store",
       id: this.id,
@@ -268,7 +270,7 @@ export class Held implements Asker {
       this.#tell({ kind: "stored" });
       if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
       this.#data = store.patch.Data;
-      this.#endsAtMs = this.#endOf(answer);
+      this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));
       this.#watch.checkpointed(answer.Version);
       return this.#enter({ is: "working" });
     }
@@ -380,16 +382,16 @@ export class Held implements Asker {
     this.#renewal = undefined;
   }
 
-  /** A clock that is ahead of the service makes every hand-out late, which costs a request. */
+  /** A clock that is ahead of the service makes every hand-out seem old, which costs a request at most. */
   #endOfHandOut(state: StateOut): number {
     const { nowMs, clockMs = 0 } = this.#core;
-    return clockMs - state.UpdatedAt > lateMs ? nowMs : this.#endOf(state);
+    const ageMs = Math.max(0, clockMs - state.UpdatedAt);
+    return ageMs > lateMs ? nowMs : nowMs - ageMs + this.#leftMs(state);
   }
 
   /** The service says how long a lease lasts. Its clock may differ from this one. */
-  #endOf({ LockUntil, UpdatedAt }: Pick<StateOut, "LockUntil" | "UpdatedAt">): number {
-    const { nowMs, settings } = this.#core;
-    return nowMs + (LockUntil === undefined ? settings.leaseMs : LockUntil - UpdatedAt);
+  #leftMs({ LockUntil, UpdatedAt }: Pick<StateOut, "LockUntil" | "UpdatedAt">): number {
+    return LockUntil === undefined ? this.#core.settings.leaseMs : LockUntil - UpdatedAt;
   }
 
   // ---- leaving

@@ -1,0 +1,133 @@
+/**
+ * Stories of one session. `r3` is a request, `h2` a hand-out, and `job/a L1` a run with its lock.
+ *
+ *     worker [SETTING=VALUE…]        a new session, which starts
+ *     pass MS · stop
+ *     r3 ok [RUN LOCK [attempt=N] [data=N] [age=MS] [lease=MS] [result=SELECT]], …
+ *     r3 error CODE [STATUS] · r3 unanswered · r3 unreachable
+ *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · put-back DATA · closed · threw CODE [rescue]
+ */
+import { test } from "vitest";
+import type { StateOut } from "../../../protocol/answers.js";
+import { Experience } from "../../../sdk/session/experience.js";
+import { Session } from "../../../sdk/session/session.js";
+import type { Call, Effect, Event, RunEvent } from "../../../sdk/session/types.js";
+import { SlctError, type SlctErrorCode } from "../../../sdk/values/errors.js";
+import { checkTranscript, listTranscripts } from "../../datadriven.js";
+import { settings } from "./settings.js";
+
+const folder = import.meta.dirname;
+test.each(listTranscripts(folder))("%s", (name) => {
+  const story = new Story();
+  checkTranscript(folder, name, (command) => story.run(command));
+});
+
+class Story {
+  #session!: Session;
+  #nowMs = 0;
+  #wakeMs = Infinity;
+  #version = 0;
+  #lines: string[] = [];
+  readonly #calls = new Map<number, Call>();
+
+  run(command: string): string {
+    const [first = "", ...words] = command.split(" ");
+    const number = Number(first.slice(1));
+    if (first === "worker") {
+      this.#session = new Session({ ...settings, probeEveryMs: Infinity, ...valuesOf(words) }, new Experience());
+      [this.#nowMs, this.#wakeMs] = [0, Infinity];
+      this.#step({ kind: "start" });
+    } else if (first === "stop") this.#step({ kind: "stop" });
+    else if (first === "pass") this.#pass(this.#nowMs + Number(words[0]));
+    else if (first.startsWith("h")) this.#step({ kind: "run", handOut: number, event: runEventOf(words) });
+    else this.#step(this.#answer(number, words));
+    return this.#lines.splice(0).join("\n");
+  }
+
+  #pass(endMs: number): void {
+    while (this.#wakeMs <= endMs) {
+      this.#nowMs = this.#wakeMs;
+      this.#step({ kind: "time" }, `at ${this.#nowMs}: `);
+    }
+    this.#nowMs = endMs;
+  }
+
+  #answer(request: number, [how = "", ...words]: string[]): Event {
+    const call = this.#calls.get(request);
+    if (call === undefined) throw new Error(`there is no request ${request}`);
+    if (how === "unanswered" || how === "unreachable") return { kind: how, request };
+    this.#calls.delete(request);
+    if (how === "error") return { kind: "answered", request, outcome: { error: errorOf(words) } };
+    const parts = words.length === 0 ? [] : words.join(" ").split(", ");
+    const states = parts.map((part) => this.#state(part.split(" ")));
+    const stored = { Version: ++this.#version, UpdatedAt: this.#nowMs, LockUntil: this.#nowMs + 4000 };
+    const answer = call.kind === "poll" ? states : call.kind === "leases" ? { Leases: states } : (states[0] ?? stored);
+    return { kind: "answered", request, outcome: { answer } };
+  }
+
+  #state([ID = "", Lock = "", ...words]: string[]): StateOut {
+    const { attempt = 1, data = 0, age = 0, lease = 4000, result } = valuesOf(words) as Record<string, number>;
+    const Results = result === undefined ? [] : [{ Select: String(result), Index: 1 }];
+    const UpdatedAt = this.#nowMs - age;
+    const times = { CreatedAt: 0, UpdatedAt, LockUntil: UpdatedAt + lease, Version: ++this.#version };
+    return { ID, Lock, Attempt: attempt, Data: data, Results, ...times } as unknown as StateOut;
+  }
+
+  #step(event: Event, prefix = ""): void {
+    this.#session.step(event, this.#nowMs);
+    for (const effect of this.#session.takeReady()) {
+      if (effect.kind === "wake") this.#wakeMs = this.#nowMs + effect.afterMs;
+      if (effect.kind === "request") this.#calls.set(effect.request, effect.call);
+      const line = lineOf(effect);
+      if (line !== undefined) this.#lines.push(prefix + line);
+    }
+  }
+}
+
+function valuesOf(words: readonly string[]): object {
+  const pairs = words.map((word) => word.split("="));
+  return Object.fromEntries(pairs.map(([name = "", text]) => [name, Number.isNaN(Number(text)) ? text : Number(text)]));
+}
+
+function errorOf([code = "", status]: readonly string[]): SlctError {
+  return new SlctError(code as SlctErrorCode, code, Number(status) ? { status: Number(status) } : {});
+}
+
+function runEventOf([kind, ...words]: string[]): RunEvent {
+  const [op = "", value] = words;
+  if (kind === "due") return { kind, steps: [{ op, name: op }] };
+  if (kind === "ended") return { kind: "stepEnded", op };
+  if (kind === "heartbeat") return { kind, op, details: Number(value) };
+  if (kind === "closed") return { kind };
+  if (kind === "threw") return { kind, error: errorOf(words), rescue: value === "rescue" ? { Data: -1 } : undefined };
+  return { kind: "store", patch: { Data: Number(op) }, keepsLock: kind === "checkpoint" };
+}
+
+function lineOf(effect: Effect): string | undefined {
+  const about = (some: object) => ("error" in some ? `: ${(some.error as Error).message}` : "");
+  switch (effect.kind) {
+    case "request":
+      return `r${effect.request} ${callText(effect.call)}`;
+    case "cancel":
+      return `r${effect.request} cancelled`;
+    case "run":
+      return `h${effect.handOut} ${effect.effect.kind}${about(effect.effect)}`;
+    case "report": {
+      const { report } = effect;
+      if (report.kind === "polled") return undefined;
+      return `report ${report.kind === "left" ? `${report.id} ${report.how}` : report.kind}${about(report)}`;
+    }
+    case "wake":
+      return undefined;
+    case "stopped":
+      return "stopped";
+  }
+}
+
+function callText(call: Call): string {
+  const { id, lock, max, leaseMs, waitMs, delayMs, details, patch, keepsLock } = call as Record<string, unknown>;
+  const kind = call.kind !== "store" ? call.kind : keepsLock ? "checkpoint" : "put-back";
+  const values = Object.entries({ max, lease: leaseMs, wait: waitMs, delay: delayMs, details, patch });
+  const named = values.flatMap(([name, value]) => (value ? `${name}=${JSON.stringify(value)}` : []));
+  return [kind, ...([id, lock] as string[]), ...named].filter(Boolean).join(" ");
+}
