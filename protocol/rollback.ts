@@ -1,10 +1,10 @@
 /**
  * Decides what a retry removes from the journal of a failed process. It does no I/O.
  *
- * Only the code knows what followed from a failure. So a worker removes that afterwards: process/gaps.ts.
+ * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/gaps.ts.
  */
-import type { WrittenError } from "./run.js";
-import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData } from "./run.js";
+import { labelOf, parseLabel } from "./operation.js";
+import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
 
 interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
@@ -70,7 +70,9 @@ export function rollBack(
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
     awaited,
-    calls: calls.filter((id) => entries.some(({ is }) => is === `spawn ${id.split("/")[0]}`)),
+    calls: calls.filter((id) =>
+      entries.some(({ is }) => is === labelOf({ kind: "spawn", name: id.split("/")[0] ?? "" })),
+    ),
   };
 }
 
@@ -80,10 +82,13 @@ function before(entries: readonly JournalEntry[], mark: string): readonly Journa
 }
 
 function first(entries: readonly JournalEntry[], from: string | true): number {
-  const isIt = (entry: JournalEntry) =>
-    from === true ? !("at" in entry) : entry.is === `step ${from}` || entry.is === `spawn ${from}`;
-  const at = entries.findIndex(isIt);
-  return from === true ? Math.max(at, 0) : at;
+  if (from === true)
+    return Math.max(
+      entries.findIndex((entry) => !("at" in entry)),
+      0,
+    );
+  const labels = [labelOf({ kind: "step", name: from }), labelOf({ kind: "spawn", name: from })];
+  return entries.findIndex(({ is }) => labels.includes(is));
 }
 
 function entryOf(entries: readonly JournalEntry[], op: string): object | undefined {
@@ -120,5 +125,7 @@ function errorOf(entry: JournalEntry): WrittenError | undefined {
 /** Workers of 0.2.0 wrote only the label of the select. */
 function closedChannel(entry: JournalEntry): string {
   if (!("case" in entry)) return "";
-  return entry.chan ?? entry.is.split(/ \| (?=recv |send |time|default)/)[entry.case]?.replace(/^recv /, "") ?? "";
+  const operation = parseLabel(entry.is);
+  const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;
+  return entry.chan ?? (fired?.Op === 1 ? String(fired.Chan) : "");
 }

@@ -19,7 +19,7 @@ import type { Hook } from "./values/intercept.js";
 import type { ProcessHeaders } from "../protocol/run.js";
 import { isOutcome } from "./process/bug.js";
 import { unwatched } from "./process/guard.js";
-import type { OwnContext } from "./process/host.js";
+import type { OwnContext } from "./process/instance.js";
 import type { Interceptor, StepCall } from "./process/interceptor.js";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */

@@ -9,7 +9,7 @@ import type { Duration } from "../sdk/values/duration.js";
 import type { WorkerOptions } from "../sdk/worker/options.js";
 import { queuesOf } from "../sdk/library/activity.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
-import { endsWithout } from "../sdk/process/program.js";
+import { endsWithout } from "../sdk/process/instance.js";
 import { randomPlan, readPlan, simplerPlans, writePlan, type Plan } from "./plan.js";
 import { Run } from "./run.js";
 import { createTestCluster, type TestCluster } from "./test-cluster.js";

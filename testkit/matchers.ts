@@ -4,7 +4,7 @@
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
 import type { Json, StateOut } from "../protocol/answers.js";
-import { labelOfBodies } from "../sdk/values/cases.js";
+import { labelOfBodies } from "../protocol/operation.js";
 import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
 import { cancelSelect, isProcessData, type WrittenError } from "../protocol/run.js";
 

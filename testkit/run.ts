@@ -3,7 +3,7 @@
  */
 import { isProcessData } from "../protocol/run.js";
 import type { ProcessContext } from "../sdk/process/context.js";
-import { extended } from "../sdk/process/host.js";
+import { extended } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";

@@ -17,7 +17,7 @@ import type { ProcessRef } from "../values/reference.js";
 import type { LoopContext, Settled } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
 import { unlessClosed } from "../process/effects.js";
-import type { OwnContext } from "../process/host.js";
+import type { OwnContext } from "../process/instance.js";
 import { applyCommand, type Command } from "./commands.js";
 import { levelsOf } from "./graph.js";
 import type { Answer, MessageData } from "./message.js";

@@ -6,22 +6,23 @@
  * process, and its key is the idempotency key.
  */
 import type { Json } from "../../protocol/answers.js";
-import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
+import { Failure, isSlctError, SlctError } from "../values/errors.js";
 import { inputOf, storedInput } from "../values/input.js";
 import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../protocol/run.js";
 import { intercept } from "../values/intercept.js";
 import { restore } from "../values/json.js";
+import { labelOf } from "../../protocol/operation.js";
 import { inboxChannel } from "../../protocol/names.js";
 import { checkProcessName, processId } from "../values/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
-import { acceptInput, type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
+import { type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
 import { isOutcome } from "../process/bug.js";
 import type { LoopContext, ProcessContext } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
 import { promiseId, secret, unlessClosed } from "../process/effects.js";
-import { extended, type OwnContext } from "../process/host.js";
+import { extended, type OwnContext } from "../process/instance.js";
 import { objectKinds } from "../process/options.js";
 import { wrapping } from "../process/wrapping.js";
 
@@ -108,7 +109,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const { id } = p.spawn(own, null, { id: key });
     const answer = p.promise();
     try {
-      const { raw } = (p as OwnContext).program.values;
+      const { raw } = (p as OwnContext).program.run.origin.data;
       const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
       await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: answer.id, version, ...more });
     } catch (error) {
@@ -125,7 +126,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const { seed, callers = [], raw } = data;
     const object = processId(name, key);
     const begun = { op: startSelect, is: startSelect, at: 0, case: 0 };
-    const journal = [begun, { op: "1", is: `spawn ${name}`, did: true as const }];
+    const journal = [begun, { op: "1", is: labelOf({ kind: "spawn", name }), did: true as const }];
     const reply = promiseId(id, seed, "2");
     const Data: Delivered = { handler, ...sent(input), reply, version, callers, ...(raw && { raw }) };
     return {
@@ -179,19 +180,16 @@ async function receive<State>(
   state: State,
   handlers: { readonly [name: string]: ObjectHandler<State> },
 ): Promise<State> {
-  const { program, leaveLoop } = p as OwnContext;
+  const { program, leaveLoop, accept } = p as OwnContext;
   // An error of a thread that nobody awaits fails the message, not the object. So does a refusal by the service.
-  const failure = new Promise<never>((_, reject) => {
-    program.onThreadError = reject;
-    program.refuse = (error) => reject(readError(error));
-  });
+  const failure = new Promise<never>((_, reject) => (program.onError = reject));
   failure.catch(() => undefined);
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay has those that were stored, with the changes of interceptors.
-  if (!program.isReplay) program.setHeaders(message.headers);
+  if (!program.run.isReplay) program.setHeaders(message.headers);
   program.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {
@@ -201,15 +199,13 @@ async function receive<State>(
   const o: ObjectContext<State> = extended(p, own);
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
-    const schema = raw && !program.isReplay && handler.accepts;
-    // The journal has this very message, so a replay gets the output of the schema.
-    if (schema) await program.values.check(() => acceptInput(schema, message));
-    const input = inputOf(message);
+    const schema = raw && !program.run.isReplay && handler.accepts;
+    const input = inputOf(schema ? await accept(schema, message) : message);
     // It may have failed already.
     await Promise.race([failure, Promise.resolve()]);
-    const { headers, isReplay, interceptors } = program;
+    const { headers, isReplay } = program.run;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
-    const handled = intercept(interceptors, "process", call, () => handler(o, input as never));
+    const handled = intercept(program.settings.interceptors, "process", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
     const next = restore(program.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;

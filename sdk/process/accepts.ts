@@ -45,21 +45,17 @@ const [setTimer, clearTimer] = [setTimeout, clearTimeout];
 
 const theInput: Checked = { what: "the input" };
 
+/** The data of a process, or a message, before the schema has seen its input. */
+export type RawInput = Partial<StoredInput> & { readonly raw?: Raw | undefined };
+
 /**
- * Turns the data of a process, or a message, into one whose input is ready for the handler, and removes `raw`. It changes
- * `stored` itself, so that whatever is stored or replayed from it has the new input.
- * @returns whether the input has changed
+ * The input that is ready for the handler. Undefined if that is the stored one.
  * @throws Failure `invalid_value`; Error after {@link schemaMsMax}; what the schema throws
  */
-export async function acceptInput(
-  schema: StandardSchema,
-  stored: Partial<StoredInput> & { readonly raw?: Raw | undefined },
-): Promise<boolean> {
+export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
   const given = inputOf(stored);
   const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given));
-  if (input !== given) Object.assign(stored, storedOutput(input));
-  Object.assign(stored, { raw: undefined });
-  return input !== given;
+  return input === given ? undefined : storedOutput(input);
 }
 
 /** @throws Failure `invalid_value` */

@@ -46,11 +46,6 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
 /** A process with its types left out. */
 export type AnyProcess = ProcessDefinition<never, unknown>;
 
-/** Whether the SDK has written its code: it is a queue, an object, a message or a gate. */
-export function isPlumbing({ mustEnd, eager }: AnyProcess): boolean {
-  return mustEnd ?? eager ?? false;
-}
-
 /**
  * Defines a durable process: after a crash it continues on another worker. `run` may wait and act only through `p`.
  * Input and result are JSON; the input may have dates too.

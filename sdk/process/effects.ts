@@ -16,12 +16,13 @@ import { processId } from "../values/ids.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
+import { bind, use } from "../interpreter/operations.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
-import type { Host } from "./host.js";
-import { isInPart, newScope, spawnsOf, type Scope } from "./journal.js";
+import type { Instance } from "./instance.js";
+import { isInPart, newScope, spawnsOf, type Scope } from "../interpreter/scope.js";
 import { spawnKinds } from "./options.js";
-import { inRound, keySeed, Random } from "./random.js";
-import type { Effect } from "./records.js";
+import { inRound, keySeed, Random } from "../interpreter/random.js";
+import type { Effect } from "../interpreter/run.js";
 import { awaitable } from "./waiting.js";
 
 type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
@@ -30,23 +31,23 @@ type Channels = Pick<ProcessContext, "chan" | "make" | "close" | "promise" | "re
 
 function begin<Input, Output>(
   scope: Scope,
-  host: Host,
+  instance: Instance,
   process: ProcessRef<Input, Output> & MessageRef,
   input: Input | undefined,
   options: SpawnOptions = {},
   callers: readonly string[] = [],
 ): Child<Output> & { readonly op: string } {
-  const { operations, program } = host;
+  const { run, values, settings } = instance;
   const { id: key, keys } = options;
-  const { seed, retried } = host.data;
-  for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) host.warn(warning);
-  for (const warning of carriedBy(process)) host.warn(warning);
+  const { seed, retried } = run.data;
+  for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) settings.warn(warning);
+  for (const warning of carriedBy(process)) settings.warn(warning);
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? secret(seed, "child", inRound(op, round)), before);
   const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", inRound(op, retried?.keys));
-  const own = program.values.input(input, process.to !== undefined);
-  const headers = { ...program.headers, ...options.headers };
+  const own = values.input(input, process.to !== undefined);
+  const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
   const spawn = newSpawn(process, "", newData(process, "", own), { ...options, headers });
   const make = (op: string): Effect => {
@@ -60,26 +61,29 @@ function begin<Input, Output>(
   };
   const given = `input ${fingerprint(JSON.stringify(own ?? null))}`;
   const notes = { given, ...(prefix && { keyed: true as const }), ...(retried && { round: retried.round }) };
-  const { op, keyed, round } = operations.effect(scope, `spawn ${process.name}`, make, notes);
+  const { op, keyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
   const id = idOf(op, keyed && prefix, round);
-  operations.use(scope, op, id, ownChannels(id));
-  host.onSpawn?.(id, op);
-  return { id, op, keys: keysOf(op), result: awaiting(scope, host, resultChannel(id), () => program.bound.delete(id)) };
+  use(run, scope, op, { id, chans: ownChannels(id) });
+  return {
+    id,
+    op,
+    keys: keysOf(op),
+    result: awaiting(scope, instance, resultChannel(id), () => bind(run, id, undefined)),
+  };
 }
 
-export function processes(scope: Scope, host: Host): Processes {
-  const { program } = host;
-  const { bound } = program;
-  const { callers: waiting, retried } = host.data;
+export function processes(scope: Scope, instance: Instance): Processes {
+  const { run } = instance;
+  const { callers: waiting, retried } = run.data;
 
   /** Ends the call `op` of a process when its time is over. */
   const giveUp = ({ name, within = Infinity }: ProcessRef<never, unknown>, id: string, op: string): Case<Failed> => ({
-    ...cases.at(Math.max(host.now(), retried?.at ?? 0) + durationMs(within)),
+    ...cases.at(Math.max(run.nowMs, retried?.at ?? 0) + durationMs(within)),
     read: () => {
-      bound.delete(id);
+      bind(run, id, undefined);
       const message = `${name} gave no result within ${within}: does a worker serve it?`;
       // A loop may run in the scope of the call by now.
-      unlessClosed(() => close(newScope(op, scope.thread, scope), host, cancelChannel(id), message));
+      unlessClosed(() => close(newScope(op, scope.thread, scope), instance, cancelChannel(id), message));
       const details = { Kind: "call", Details: null };
       return { ok: false, error: new Failure(message, { code: "timeout", details, maybeDone: true }) };
     },
@@ -87,30 +91,31 @@ export function processes(scope: Scope, host: Host): Processes {
 
   return {
     spawn: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, result, keys } = begin(scope, host, process, input, options);
-      if (!bound.has(id)) program.bind(id, spawnsOf(scope));
+      const { id, result, keys } = begin(scope, instance, process, input, options);
+      if (!run.bound.has(id)) bind(run, id, spawnsOf(scope));
       return { id, result, keys };
     },
     call: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
-      const { id, op, result } = begin(scope, host, process, input, options, program.callers ?? waiting);
-      if (process.bound ?? isInPart(scope)) bound.set(id, op);
+      const { id, op, result } = begin(scope, instance, process, input, options, instance.callers ?? waiting);
+      if (process.bound ?? isInPart(scope)) bind(run, id, op);
       if (process.within === undefined) return result;
-      return awaiting(scope, host, resultChannel(id), () => bound.delete(id), giveUp(process, id, op));
+      return awaiting(scope, instance, resultChannel(id), () => bind(run, id, undefined), giveUp(process, id, op));
     },
-    result: (id) => awaiting(scope, host, resultChannel(id)),
+    result: (id) => awaiting(scope, instance, resultChannel(id)),
     cancel: (id, reason = null) => {
-      bound.delete(id);
-      close(scope, host, cancelChannel(id), reason);
+      bind(run, id, undefined);
+      close(scope, instance, cancelChannel(id), reason);
     },
   };
 }
 
-export function channels(scope: Scope, host: Host): Channels {
-  const { operations, id } = host;
+export function channels(scope: Scope, instance: Instance): Channels {
+  const { run } = instance;
+  const { id } = instance.settings;
 
   const make = (chan: ChannelLike<never, unknown>, buffer: number) => {
     const Chan = named(chan);
-    operations.effect(scope, `make ${Chan}`, () => ({
+    instance.effect(scope, { kind: "make", chan: Chan }, () => ({
       kind: "make",
       make: { Chan, Buffer: buffer, KeepWaiters: true },
     }));
@@ -118,21 +123,21 @@ export function channels(scope: Scope, host: Host): Channels {
 
   return {
     chan: <T>(buffer = 0, schema?: StandardSchema<unknown, T>): Channel<T> => {
-      const name = `${id}/c/${operations.name(scope, "chan")}`;
+      const name = `${id}/c/${instance.name(scope, { kind: "chan" }).op}`;
       if (buffer > 0) make(name, buffer);
       return schema === undefined ? channel<T>(name) : channel<T>(name, schema);
     },
     make,
-    close: (chan, value) => close(scope, host, chan, value),
+    close: (chan, value) => close(scope, instance, chan, value),
     promise: () => {
-      const op = operations.name(scope, "promise");
-      const promise = promiseId(id, host.data.seed, op);
-      operations.use(scope, op, promise, [promise]);
-      return awaiting(scope, host, promise);
+      const { op } = instance.name(scope, { kind: "promise" });
+      const promise = promiseId(id, run.data.seed, op);
+      use(run, scope, op, { id: promise, chans: [promise] });
+      return awaiting(scope, instance, promise);
     },
     resolve: (promise, value) =>
-      close(scope, host, promise, host.program.values.message(value, "the value of a promise")),
-    reject: (promise, error) => close(scope, host, promise, { error: { ...writeError(error) } }),
+      close(scope, instance, promise, instance.values.message(value, "the value of a promise")),
+    reject: (promise, error) => close(scope, instance, promise, { error: { ...writeError(error) } }),
   };
 }
 
@@ -155,32 +160,36 @@ export function unlessClosed(close: () => void): void {
   }
 }
 
-function close(scope: Scope, { operations, program }: Host, chan: ChannelLike<never, unknown>, value?: unknown): void {
+function close(scope: Scope, instance: Instance, chan: ChannelLike<never, unknown>, value?: unknown): void {
   const Chan = named(chan);
-  const Value = value === undefined ? {} : { Value: program.values.plain(value, "the value of a close") };
-  operations.effect(scope, `close ${Chan}`, () => ({ kind: "close", close: { Chan, ...Value } }));
+  const Value = value === undefined ? {} : { Value: instance.values.plain(value, "the value of a close") };
+  instance.effect(scope, { kind: "close", chan: Chan }, () => ({ kind: "close", close: { Chan, ...Value } }));
 }
 
 /** A promise is a channel, and is settled by closing that channel with a value or an error. */
-function awaiting<T>(scope: Scope, host: Host, id: string, onSettled?: () => void, limit?: Case<Failed>): Awaiting<T> {
+function awaiting<T>(
+  scope: Scope,
+  instance: Instance,
+  id: string,
+  onSettled?: () => void,
+  limit?: Case<Failed>,
+): Awaiting<T> {
   const settled = (result: ResultOut): Settled<T> => {
     onSettled?.();
-    return settledOf(id, result, host);
+    return settledOf(id, result, instance);
   };
   const one: Case<Settled<T>> = { ...cases.recv(id), read: settled, ...(limit && { limit }) };
   const read = (outcome: Settled<T>) => {
     if (outcome.ok) return outcome.value;
     throw outcome.error;
   };
-  return Object.assign(awaitable(scope, host, one, read), { id });
+  return Object.assign(awaitable(scope, instance, one, read), { id });
 }
 
-function settledOf<T>(id: string, { Ok, Data }: ResultOut, { program }: Host): Settled<T> {
+function settledOf<T>(id: string, { Ok, Data }: ResultOut, { values }: Instance): Settled<T> {
   if (Ok || typeof Data !== "object" || Data === null) return broken(id);
   if ("error" in Data) return { ok: false, error: readError(Data["error"]) };
-  return "value" in Data
-    ? { ok: true, value: restore(program.values.visible(Data as unknown as Stored)) as T }
-    : broken(id);
+  return "value" in Data ? { ok: true, value: restore(values.visible(Data as unknown as Stored)) as T } : broken(id);
 }
 
 /** Somebody has sent to the channel, or has closed it with another value. */

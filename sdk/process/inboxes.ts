@@ -12,37 +12,38 @@ import { inboxChannel } from "../../protocol/names.js";
 import { storedHeaders } from "../values/start.js";
 import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";
-import type { Host } from "./host.js";
-import type { Scope } from "./journal.js";
+import type { Instance } from "./instance.js";
+import type { Scope } from "../interpreter/scope.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
-export function inboxes(scope: Scope, host: Host): Pick<ProcessContext, "inbox" | "tell"> {
-  const { id, program, operations } = host;
+export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, "inbox" | "tell"> {
+  const { run, values, settings } = instance;
+  const { id, interceptors } = settings;
   return {
     inbox: (topic) => {
       const name = topicName(topic);
-      program.hasInbox = true;
+      instance.hasInbox = true;
       const read = ({ Ok, Data }: ResultOut) => {
         if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
         const { headers = {}, ...letter } = (Data ?? {}) as unknown as Letter;
-        const stored = program.values.visible(letter);
+        const stored = values.visible(letter);
         const input = restore(stored);
-        for (const one of program.isReplay ? [] : program.interceptors)
-          unwatched(() => one.message?.({ id, name, input, headers }, program));
+        for (const one of run.isReplay ? [] : interceptors)
+          unwatched(() => one.message?.({ id, name, input, headers }, { headers: run.headers }));
         const value = validateStored(topic, stored);
         if (value instanceof Promise) return value.then((later) => ({ ok: true as const, value: later, headers }));
         return { ok: true as const, value, headers };
       };
-      return awaitable(scope, host, { ...recv(inboxChannel(id, name)), read }, ({ value }) => value);
+      return awaitable(scope, instance, { ...recv(inboxChannel(id, name)), read }, ({ value }) => value);
     },
     tell: async (to, topic, given) => {
       const Chan = inboxChannel(to, topicName(topic));
-      const stored = program.values.message(given ?? null, "a message");
+      const stored = values.message(given ?? null, "a message");
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
-      operations.effect(scope, `make ${Chan}`, () => ({ kind: "make", make }));
-      const cases = delivery(to, Chan, { ...stored, ...storedHeaders(program.headers) });
-      if ((await selectIn(scope, host, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
+      instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
+      const cases = delivery(to, Chan, { ...stored, ...storedHeaders(run.headers) });
+      if ((await selectIn(scope, instance, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
     },
   };
 }

@@ -1,5 +1,5 @@
 /**
- * Limits of processes and activities that hold across all workers, as definitions declare them. gate.ts enforces them.
+ * Limits of processes and activities that hold across all workers, as definitions declare them. library/gate.ts enforces them.
  */
 import type { Json } from "../../protocol/answers.js";
 import { parseDuration } from "../../protocol/duration.js";

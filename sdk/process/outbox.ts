@@ -4,11 +4,7 @@
 import { SlctError } from "../values/errors.js";
 import { batchMax, type Stored, type RunningData, type Batch } from "../../protocol/run.js";
 import { streamChannel } from "../../protocol/names.js";
-
-/** For one put-back: the batches by their channels, and the lengths of the streams with them. */
-export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
-  readonly published: ReadonlyMap<string, Batch>;
-}
+import type { Outgoing } from "../interpreter/commit.js";
 
 interface Unsent {
   readonly stream: string;

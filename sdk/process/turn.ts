@@ -1,18 +1,141 @@
 /**
- * One turn of a process: its code gets one answer, and runs until it waits again.
+ * The turns of a run: in each, its code gets one answer and runs until it waits again. Only then may it ask for operations.
  *
- * Process code may await only its own operations. So everything that follows from one answer is done when the queue of
+ * The code may await only its own operations. So everything that follows from one answer is done when the queue of
  * microtasks is empty. With setImmediate (Node, Bun, Deno), nothing else runs between two callbacks that are queued
  * together. The guard depends on that, so it works only there (guard.ts).
+ *
+ * Code that awaits anything else continues after the turn has ended. If it has no open operation, this
+ * shows at once, and the turn goes on for a limited time. Otherwise it shows when the code asks between two turns, and
+ * then the run is broken.
  */
-import { startWatching, stopWatching, type Guard } from "./guard.js";
+import type { Completion } from "../../protocol/run.js";
+import { step } from "../interpreter/interpreter.js";
+import type { Misfit } from "../interpreter/operations.js";
+import { brokenBy, isOver, type Run } from "../interpreter/run.js";
+import { SlctError } from "../values/errors.js";
+import { callSite, placeOf, startWatching, stopWatching, type Guard } from "./guard.js";
+import type { Settings } from "./settings.js";
+
+/** Tests may replace the global one later. */
+const setTimer = setTimeout;
+
+export class Turns {
+  readonly #run: Run;
+  readonly #settings: Settings;
+  #mayAsk = false;
+  #last: { readonly label: string; readonly stack: Error } | undefined;
+  #onActivity: () => void = () => undefined;
+  #warned = false;
+  /** Work that the code waits for. It gives the begin of the next turn. */
+  #between: (() => Promise<() => void>) | undefined;
+
+  constructor(run: Run, settings: Settings) {
+    this.#run = run;
+    this.#settings = settings;
+  }
+
+  async run(begin: () => void): Promise<void> {
+    this.#mayAsk = true;
+    await turn(begin, this.#settings.guard);
+    while (this.#awaitsOther) await this.#waitForOther();
+    this.#mayAsk = false;
+  }
+
+  /** Runs `work` between this turn and the next, where it may wait for anything. Nothing else reaches the code meanwhile. */
+  between<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#between = () =>
+        work().then(
+          (value) => () => resolve(value),
+          (error: Error) => () => reject(error),
+        );
+    });
+  }
+
+  /** Starts what the last turn has left to {@link between}. Gives the begin of the turn that follows it. */
+  takeBetween(): Promise<() => void> | undefined {
+    const work = this.#between;
+    this.#between = undefined;
+    return work?.();
+  }
+
+  /** Called before each operation. @throws SlctError `not_durable` outside of a turn; what has broken the run */
+  admit(label: string): void {
+    if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the process has ended`);
+    const stack = callSite();
+    if (!this.#mayAsk) {
+      const when = `in a step, or after awaiting something that is not p's (${placeOf(stack.stack)})`;
+      throw this.break(new SlctError("not_durable", `process ${this.#settings.id}: ${label} was asked for ${when}`));
+    }
+    this.#last = { label, stack };
+    this.#onActivity();
+  }
+
+  end(outcome: Completion): void {
+    step(this.#run, { kind: "ended", outcome });
+    this.#onActivity();
+  }
+
+  break(error: SlctError): SlctError {
+    if (brokenBy(this.#run) === undefined) this.#settings.onBroken?.(error);
+    step(this.#run, { kind: "broken", error });
+    this.#onActivity();
+    return error;
+  }
+
+  /** Breaks the run, with a message that names both sides and the line of the code. */
+  misfit({ op, recorded, asked }: Misfit): SlctError {
+    const [what, Place] =
+      asked === undefined
+        ? ["did not ask for anything there", this.last]
+        : [`now asks for "${asked}"`, placeOf(callSite().stack)];
+    const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
+    const message = `process ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
+    const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
+    return this.break(new SlctError("journal_mismatch", message, { details }));
+  }
+
+  /** The last operation that the code asked for, for messages. */
+  get last(): string {
+    if (this.#last === undefined) return "at its begin";
+    return `after "${this.#last.label}", ${placeOf(this.#last.stack.stack)}`;
+  }
+
+  /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
+  get #awaitsOther(): boolean {
+    const { phase, open } = this.#run;
+    const runs = phase.is === "running" || phase.is === "undoing" || phase.is === "undoingBeside";
+    return runs && open.size === 0 && this.#between === undefined;
+  }
+
+  async #waitForOther(): Promise<void> {
+    const { id, foreignMs, warn } = this.#settings;
+    const moved = await new Promise<boolean>((resolve) => {
+      const timer = setTimer(() => resolve(false), foreignMs);
+      this.#onActivity = () => {
+        clearTimeout(timer);
+        resolve(true);
+      };
+    });
+    this.#onActivity = () => undefined;
+    if (!moved) {
+      const awaited = `process ${id} awaited something for ${foreignMs} ms that is no operation of p`;
+      this.break(new SlctError("not_durable", `${awaited}: wrap it in p.step (${this.last})`));
+    } else if (!this.#warned) {
+      this.#warned = true;
+      warn(`process ${id} awaits something that is no operation of p: wrap it in p.step (${this.last})`);
+    }
+    await microtasksDone();
+  }
+}
 
 const immediate: ((run: () => void) => void) | undefined = (globalThis as { setImmediate?: (run: () => void) => void })
   .setImmediate;
 const queueTask = immediate ?? messageTask();
 
 /** Runs `begin` and everything that follows from it. */
-export async function turn(begin: () => void, guard?: Guard): Promise<void> {
+async function turn(begin: () => void, guard?: Guard): Promise<void> {
   const watched = guard !== undefined && immediate !== undefined;
   let failure: { readonly error: unknown } | undefined;
   await new Promise<void>((resolve) => {
@@ -34,7 +157,7 @@ export async function turn(begin: () => void, guard?: Guard): Promise<void> {
 }
 
 /** Resolves when the queue of microtasks is empty. */
-export function microtasksDone(): Promise<void> {
+function microtasksDone(): Promise<void> {
   return new Promise((resolve) => queueTask(resolve));
 }
 

@@ -3,37 +3,29 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { copyOfInput } from "../values/input.js";
-import type { Raw, Stored } from "../../protocol/run.js";
+import type { Stored } from "../../protocol/run.js";
 import { checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
+import { keepsDates, letsValuesPass } from "../interpreter/earlier.js";
+import { step } from "../interpreter/interpreter.js";
+import type { Run, Vars } from "../interpreter/run.js";
 import { unwatched } from "./guard.js";
-import type { ExecutionOptions, Vars } from "./settings.js";
+import type { Settings } from "./settings.js";
 
 export class Values {
-  /** See {@link RunningData.keepsDates}. The worker that begins a run decides it. */
-  readonly keepsDates: boolean;
-  /** See {@link RunningData.raw}. */
-  readonly raw: Raw | undefined;
-  /** A schema that the code waits for. It runs between two turns; `goOn` begins the next one. */
-  checking: (() => Promise<{ readonly isChanged: boolean; readonly goOn: () => void }>) | undefined;
-  /** See {@link RunningData.refusedValue}. */
-  hasRefused: boolean;
-  readonly #options: Pick<ExecutionOptions, "process" | "isEncoded" | "warn">;
-  readonly #isReplay: () => boolean;
+  readonly #run: Run;
+  readonly #settings: Settings;
   /** The text of each variable that is stored or was found right. */
   #vars: ReadonlyMap<string, string | undefined>;
 
-  constructor({ process, isEncoded, warn, vars, data }: ExecutionOptions, isReplay: () => boolean) {
-    this.keepsDates = data.keepsDates ?? data.journal.length === 0;
-    this.raw = data.raw;
-    this.hasRefused = data.refusedValue ?? false;
-    this.#options = { process, isEncoded, warn };
-    this.#isReplay = isReplay;
-    this.#vars = textsOf(vars);
+  constructor(run: Run, settings: Settings) {
+    this.#run = run;
+    this.#settings = settings;
+    this.#vars = textsOf(settings.vars);
   }
 
   /** For `Data` and the journal. The service does not read what a codec has written. @throws SlctError `not_durable` */
   stored(given: unknown, what: string): Stored {
-    return this.#stored(given, what, !this.#options.isEncoded);
+    return this.#stored(given, what, !this.#settings.isEncoded);
   }
 
   /** For an inbox or a promise. @throws SlctError `not_durable` */
@@ -47,7 +39,7 @@ export class Values {
       if (isPlain) checkPlain(made.value, what);
       return made;
     });
-    this.#warnOfConversion(given, what, this.keepsDates);
+    this.#warnOfConversion(given, what, keepsDates(this.#run));
     return stored;
   }
 
@@ -60,21 +52,7 @@ export class Values {
 
   /** A stored value as the code of this run may see it. */
   visible<S extends Stored>(stored: S): S {
-    return this.keepsDates || stored.dates === undefined ? stored : { ...stored, dates: undefined };
-  }
-
-  /**
-   * Runs the schema of an input between two turns, where it may wait for anything. Nothing else reaches the code meanwhile.
-   * @param run gives whether it has changed the input
-   */
-  check(run: () => Promise<boolean>): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.checking = () =>
-        run().then(
-          (isChanged) => ({ isChanged, goOn: resolve }),
-          (error: Error) => ({ isChanged: false, goOn: () => reject(error) }),
-        );
-    });
+    return keepsDates(this.#run) || stored.dates === undefined ? stored : { ...stored, dates: undefined };
   }
 
   /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
@@ -82,7 +60,7 @@ export class Values {
     const what = "the input of a process";
     return this.#checked(given, (value) => {
       const copy = copyOfInput(value, what, "not_durable");
-      if (isMessage || !this.#options.isEncoded) checkPlain(copy, what);
+      if (isMessage || !this.#settings.isEncoded) checkPlain(copy, what);
       return copy;
     });
   }
@@ -102,27 +80,25 @@ export class Values {
     this.#vars = texts;
   }
 
-  /** A replay lets pass what release 0.1.0 has let pass, or the code would take another way than it did. */
   #checked<T>(value: unknown, check: (value: unknown) => T): T {
     try {
       return check(value);
     } catch (error) {
-      const isReplay = this.#isReplay();
-      const text = isReplay && !this.hasRefused ? textOf(value) : undefined;
+      const text = letsValuesPass(this.#run) ? textOf(value) : undefined;
       if (text !== undefined) return check(JSON.parse(text));
-      this.hasRefused ||= !isReplay;
+      step(this.#run, { kind: "valueRefused" });
       throw error;
     }
   }
 
   /** To refuse it would break programs that work with the text of a `Date`. */
-  #warnOfConversion(value: unknown, what: string, keepsDates: boolean): void {
-    if (this.#isReplay()) return;
-    const { process, warn } = this.#options;
+  #warnOfConversion(value: unknown, what: string, keepsDate: boolean): void {
+    if (this.#run.isReplay) return;
+    const { process, warn } = this.#settings;
     const kinds = new Set<string>();
     eachConverted(value, (one, path) => {
       const kind = (one.constructor as { name: string } | undefined)?.name ?? "Object";
-      if (kind === "Object" || kinds.has(kind) || (keepsDates && isDate(one))) return;
+      if (kind === "Object" || kinds.has(kind) || (keepsDate && isDate(one))) return;
       kinds.add(kind);
       const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
       const text = `process ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;

@@ -1,6 +1,11 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
+import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
+import type { CaseBody } from "../../protocol/requests.js";
+import { interruptSelect, stepsOf } from "../interpreter/operations.js";
+import type { Open } from "../interpreter/run.js";
+import { newScope, type Scope } from "../interpreter/scope.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
@@ -9,21 +14,20 @@ import { Failure, isSlctError, readError, SlctError, writeError } from "../value
 import { schemaMsMax } from "./accepts.js";
 import { isOutcome } from "./bug.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled, StepContext } from "./context.js";
-import type { Thread } from "./cancellation.js";
 import { callSite, placeOf, unwatched, withOrigin } from "./guard.js";
-import type { Host } from "./host.js";
+import type { Instance } from "./instance.js";
 import { causedBy } from "./causes.js";
-import { newScope, resultOf, type Scope } from "./journal.js";
-import type { Operations } from "./operations.js";
+import { resultOf } from "../interpreter/journal.js";
 
 export type Waiting = Pick<
   ProcessContext,
   "select" | "recv" | "send" | "after" | "at" | "deadline" | "sleep" | "range"
 >;
 
-export function waiting(scope: Scope, host: Host): Waiting {
-  const select: ProcessContext["select"] = (some, options) => selectIn(scope, host, some, options);
-  const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) => awaitable(scope, host, one, read);
+export function waiting(scope: Scope, instance: Instance): Waiting {
+  const select: ProcessContext["select"] = (some, options) => selectIn(scope, instance, some, options);
+  const alone = <Outcome, T>(one: Case<Outcome>, read: (outcome: Outcome) => T) =>
+    awaitable(scope, instance, one, read);
   const nothing = () => undefined;
 
   return {
@@ -35,10 +39,10 @@ export function waiting(scope: Scope, host: Host): Waiting {
       }),
     send: (chan, value, options) => {
       const one: Sending = alone(
-        cases.send(chan, host.program.values.plain(value, "what is sent") as typeof value, options),
+        cases.send(chan, instance.values.plain(value, "what is sent") as typeof value, options),
         nothing,
       );
-      host.program.unusedSends.set(one, one.label);
+      instance.unusedSends.set(one, one.label);
       return one;
     },
     after: (duration) => {
@@ -46,11 +50,13 @@ export function waiting(scope: Scope, host: Host): Waiting {
       const check = () => {
         if (++selects !== 2) return;
         const advice = "It begins again with each select: for one time over several use p.deadline";
-        host.warn(`p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite().stack)}). ${advice}`);
+        instance.settings.warn(
+          `p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite().stack)}). ${advice}`,
+        );
       };
       return alone({ ...cases.after(duration), check }, nothing);
     },
-    deadline: (duration) => alone(cases.at(host.now() + durationMs(duration)), nothing),
+    deadline: (duration) => alone(cases.at(instance.run.nowMs + durationMs(duration)), nothing),
     at: (time) => alone(cases.at(time), nothing),
     sleep: async (duration) => void (await select({ slept: cases.after(duration) })),
     async *range(chan) {
@@ -66,14 +72,14 @@ export function waiting(scope: Scope, host: Host): Waiting {
 /** Lets code await a case without a select. `read` turns the outcome into the value of the `await`. */
 export function awaitable<Outcome, T>(
   scope: Scope,
-  host: Host,
+  instance: Instance,
   one: Case<Outcome>,
   read: (outcome: Outcome) => T,
 ): Case<Outcome> & Awaitable<T> {
   let promise: Promise<T> | undefined;
   const made = new Error();
   const begun = () =>
-    (promise ??= withOrigin(made, () => selectIn(scope, host, { only: both })).then((selected) =>
+    (promise ??= withOrigin(made, () => selectIn(scope, instance, { only: both })).then((selected) =>
       read(selected as Outcome),
     ));
   const both: Case<Outcome> & Awaitable<T> = {
@@ -87,33 +93,30 @@ export function awaitable<Outcome, T>(
 
 export async function selectIn<C extends Cases>(
   scope: Scope,
-  { operations, program, warn }: Host,
+  instance: Instance,
   some: C,
   { choice }: { readonly choice?: "random" | "order" } = {},
 ): Promise<Selected<C>> {
   for (const one of Object.values(some)) {
-    program.unusedSends.delete(one);
+    instance.unusedSends.delete(one);
     synchronous(one.check?.(), one.label);
   }
   const entries = Object.entries(some);
   const own = entries.filter((entry): entry is [string, Running<unknown>] => isRunning(entry[1]));
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
-  const body = { Cases: cases.entriesOf(others).map(([, one]) => one.body(0)), ...(choice && { Choice: choice }) };
-  if (body.Cases.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
-  if (operations.selects >= selectsMax) throw tooMany(`a process has at most ${selectsMax} open waits`);
-  const label = cases.labelOf(others);
-  const isOpen = ([op, one]: readonly [string, { readonly label: string; readonly thread: Thread }]) =>
-    one.thread === scope.thread && operations.records.registered.has(op) && label.split(" | ").includes(one.label);
-  if (label.includes("recv ") && [...operations.open].some(isOpen)) {
-    const advice = "If it has lost a Promise.race, it takes the next message: use p.select";
-    warn(`"${label}" receives beside a receive that is still open (${placeOf(callSite().stack)}). ${advice}`);
-  }
+  const { run } = instance;
+  const bodies = cases.entriesOf(others).map(([, one]) => one.body(0));
+  if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
+  if (run.open.size >= selectsMax && run.open.size - stepsOf(run).length >= selectsMax)
+    throw tooMany(`a process has at most ${selectsMax} open waits`);
+  warnOfOpenReceive(scope, instance, bodies);
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
-  const entry = await operations.select(scope, label, body, (op) => {
+  const entry = await instance.select(scope, { cases: bodies, choice }, (open) => {
     for (const [tag, one] of own) {
       const end = (read: () => Settled<unknown>) => {
         first ??= { tag, read };
-        operations.answer(op);
+        // Unless the service has chosen another case.
+        if (interruptSelect(run, open)) instance.answer({ open, entry: { op: open.op, is: open.is, value: null } });
       };
       const failed = (error: unknown) => end(() => ({ ok: false, error: failureOf(error) }));
       one.then((value) => end(() => ({ ok: true, value })), failed);
@@ -126,9 +129,19 @@ export async function selectIn<C extends Cases>(
   let selected!: ReturnType<typeof read>;
   // An asynchronous schema may use the network and timers.
   unwatched(() => void (selected = read()));
-  if (selected instanceof Promise) return recorded(newScope(entry.op, scope.thread, scope), operations, selected, read);
+  if (selected instanceof Promise) return recorded(newScope(entry.op, scope.thread, scope), instance, selected, read);
   causedBy((selected as { readonly error?: Failure }).error, entry.op);
   return selected;
+}
+
+function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
+  const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === 1 ? [Chan] : [])));
+  if (received.size === 0) return;
+  const isBeside = (open: Open) =>
+    open.kind === "select" && open.thread === thread && run.registered.has(open.op) && received.has(onlyReceive(open));
+  if (![...run.open.values()].some(isBeside)) return;
+  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite().stack)})`;
+  settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }
 
 type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly details: SlctError["details"] };
@@ -139,7 +152,7 @@ type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly d
  */
 async function recorded<T>(
   scope: Scope,
-  operations: Operations,
+  instance: Instance,
   first: Promise<T>,
   again: () => T | Promise<T>,
 ): Promise<T> {
@@ -153,7 +166,7 @@ async function recorded<T>(
       return { message: error.message, details: error.details };
     }
   };
-  const verdict = (await operations.step(scope, "schema", run, { timeout: schemaMsMax })) as Verdict<T>;
+  const verdict = (await instance.step(scope, "schema", run, { timeout: schemaMsMax })) as Verdict<T>;
   if ("valid" in verdict) return verdict.valid;
   throw new SlctError("invalid_value", verdict.message, { details: verdict.details });
 }

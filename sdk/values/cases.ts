@@ -4,6 +4,7 @@
  * `select({ paid: recv(payments), late: after("24h") })` gives `{ tag: "paid", … } | { tag: "late", … }`, so the
  * compiler finds a switch over `tag` that misses a case.
  */
+import { labelOfCase } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import { nameOf, validate, type ChannelLike } from "./channel.js";
@@ -15,7 +16,7 @@ import { toJson } from "./json.js";
 export interface Case<Outcome> {
   /** The case as the API takes it. `elapsedMs`: how long ago the select began, for the time of an `after`. */
   readonly body: (elapsedMs: number) => CaseBody;
-  /** Operation and channel, without values. A replay compares it with the journal. */
+  /** Operation and channel, without values. The journal has the same text. */
   readonly label: string;
   /** Checks the value of a send. @throws SlctError `invalid_value` */
   readonly check?: () => void | Promise<void>;
@@ -59,7 +60,7 @@ export function recv<T = Json, End = Json | undefined>(
   const Chan = nameOf(chan);
   return {
     body: () => ({ Op: 1, Chan, ...begin(options) }),
-    label: `recv ${Chan ?? "nil"}`,
+    label: labelOfCase({ Op: 1, Chan }),
     read: (result) => {
       if (!result.Ok) return { ok: false, closed: true, value: result.Data as End };
       const value = validate(chan, result.Data);
@@ -78,7 +79,7 @@ export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options:
   const Chan = nameOf(chan);
   return {
     body: () => ({ Op: 2, Chan, Data: toJson(value, "what is sent"), ...begin(options) }),
-    label: `send ${Chan ?? "nil"}`,
+    label: labelOfCase({ Op: 2, Chan }),
     check: () => {
       const checked = validate(chan as ChannelLike<never, unknown>, value);
       if (checked instanceof Promise) return checked.then(() => undefined);
@@ -96,38 +97,28 @@ export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options:
  */
 export function after(duration: Duration): Case<Fired> {
   const ms = durationMs(duration);
-  return { body: (elapsedMs) => ({ Op: 3, After: Math.max(0, ms - elapsedMs) }), label: "time", read: readFired };
+  return {
+    body: (elapsedMs) => ({ Op: 3, After: Math.max(0, ms - elapsedMs) }),
+    label: labelOfCase({ Op: 3 }),
+    read: readFired,
+  };
 }
 
 /** A case that fires at a time: unix ms, a date, or RFC 3339. @throws RangeError for what is no time */
 export function at(time: number | string | Date): Case<Fired> {
   const At = instant(time);
-  return { body: () => ({ Op: 3, At }), label: "time", read: readFired };
+  return { body: () => ({ Op: 3, At }), label: labelOfCase({ Op: 3 }), read: readFired };
 }
 
 /** Go's `default`: fires at once if no other case is ready. */
 export function otherwise(): Case<Fired> {
-  return { body: () => ({ Op: 4 }), label: "default", read: readFired };
+  return { body: () => ({ Op: 4 }), label: labelOfCase({ Op: 4 }), read: readFired };
 }
 
 /** The cases by tag as the service gets them: behind them are the limits of those that have one. */
 export function entriesOf(cases: Cases): readonly (readonly [tag: string, one: Case<unknown>])[] {
   const entries = Object.entries(cases);
   return [...entries, ...entries.flatMap(([tag, { limit }]) => (limit === undefined ? [] : [[tag, limit] as const]))];
-}
-
-export function labelOf(cases: Cases): string {
-  return entriesOf(cases)
-    .map(([, { label }]) => label)
-    .join(" | ");
-}
-
-/** As {@link labelOf}, from cases as the service shows them. */
-export function labelOfBodies(bodies: readonly CaseBody[]): string {
-  const names = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const;
-  return bodies
-    .map(({ Op, Chan }) => (Op === 1 || Op === 2 ? `${names[Op]} ${Chan ?? "nil"}` : names[Op as 3 | 4]))
-    .join(" | ");
 }
 
 /** The outcome of the case that fired, tagged with its name. */

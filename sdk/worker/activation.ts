@@ -1,27 +1,29 @@
 /**
- * Runs a process once, from when this program gets its state until it puts the state back.
+ * Does what the interpreter says is ready, from when this program gets the state of a run until it puts the state back.
  *
  * Without a step that is one put-back. Before a step begins, everything before it is stored while the lock is kept (a
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
-import { decode, encode } from "../values/codec.js";
-import { isLasting, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, type Stored, type JournalEntry, type StoredData } from "../../protocol/run.js";
-import { storedData } from "../values/stored.js";
-import { Execution } from "../process/execution.js";
+import { isProcessData, type Stored } from "../../protocol/run.js";
+import { commitOf, type Commit } from "../interpreter/commit.js";
+import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
+import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
+import { hasFailed, isOver, isPlumbing, outcomeOf, type OpenStep } from "../interpreter/run.js";
+import type { DueStep } from "../interpreter/steps.js";
 import { gate } from "../library/gate.js";
 import { Outbox } from "../process/outbox.js";
-import type { Effect } from "../process/records.js";
-import type { Begun } from "../process/retry.js";
-import type { DueStep, OpenStep } from "../process/step.js";
+import type { Runner } from "../process/runner.js";
+import { decode, encode } from "../values/codec.js";
+import { isLasting, isSlctError, SlctError } from "../values/errors.js";
+import { storedData } from "../values/stored.js";
 import { admission, removeIfIdle } from "./admission.js";
-import { runAttempt, type StepEnd } from "./attempt.js";
-import type { Holder } from "./holder.js";
+import { runAttempt } from "./attempt.js";
+import type { Holder, Patch } from "./holder.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
-import { explained, warnOfSize, withoutFullest } from "./oversize.js";
+import { explained, warnOfSize } from "./oversize.js";
 import { batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 
@@ -36,8 +38,12 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     throw new SlctError("bad_id", `state ${state.ID} names the process ${data.process}, but its ID is that of another`);
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
-  const first = await (data.gaps ? mended(state, data, holder, runtime) : admission(state, data, runtime));
-  return first ? holder.store(first) : new Activation(state, data, holder, runtime).run(data);
+  if (data.gaps) return holder.store(await mended(state, data, holder, runtime));
+  const admitted = await admission(state, data, runtime);
+  if ("putBack" in admitted) return holder.store(admitted.putBack);
+  const life = `${state.CreatedAt} ${data.seed}`;
+  const runner = runtime.take(state.ID, life, data.turn) ?? (await open(state, admitted.data, holder, runtime));
+  return new Activation(state, new Outbox(data), runner, holder, runtime).run(life);
 }
 
 interface Running {
@@ -50,51 +56,42 @@ class Activation {
   readonly #holder: Holder;
   readonly #runtime: Runtime;
   readonly #outbox: Outbox;
-  readonly #life: string;
+  /** After a refusal another one takes its place. */
+  #runner: Runner;
   /** Running steps by operation, the oldest first. */
   readonly #steps = new Map<string, Running>();
   /** Attempts whose end is not stored, by operation. */
-  readonly #begun = new Map<string, OpenStep & Begun>();
+  readonly #begun = new Map<string, DueStep>();
   /** The service has refused the last commit for its size or content, so a rescue leaves out the results of steps. */
   #isTooMuch = false;
-  /** The service refused what the process would have stored. */
-  #refused = false;
+  /** The code was told of such a refusal, and nothing has been stored since. */
+  #isTold = false;
 
-  constructor(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime) {
-    this.#outbox = new Outbox(data);
-    this.#life = `${state.CreatedAt} ${data.seed}`;
+  constructor(state: StateOut, outbox: Outbox, runner: Runner, holder: Holder, runtime: Runtime) {
     this.#state = state;
+    this.#outbox = outbox;
+    this.#runner = runner;
     this.#holder = holder;
     this.#runtime = runtime;
   }
 
-  async run(data: StoredData): Promise<void> {
-    const { ID, Attempt, Results } = this.#state;
-    let execution =
-      this.#runtime.take(ID, this.#life, data.turn) ?? (await open(this.#state, data, this.#holder, this.#runtime));
+  async run(life: string): Promise<void> {
+    const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
     try {
-      execution.program.attempt = Attempt ?? 1;
-      await execution.deliver(await this.#decoded(Results), execution.program.attempt > 1);
+      await this.#runner.deliver(await this.#decoded(this.#state.Results), attempt > 1);
       for (let hasWorked = false; ;) {
         this.#holder.signal.throwIfAborted();
         for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
-        if (execution.program.broken) throw execution.program.broken;
-        const isWorking = execution.hasStep("due", "running");
         // A step that publishes all the time must not keep other steps and events waiting.
-        const isPublishing = hasWorked && this.#outbox.size > 0;
-        hasWorked = false;
-        if (isWorking && !execution.mustStore && !isPublishing) {
-          await this.#work(execution);
-          hasWorked = true;
-          continue;
-        }
-        const stored = await this.#store(execution, isWorking);
-        if (stored) execution = stored;
-        else if (!isWorking || execution.program.outcome) return await this.#leave(execution);
+        const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#outbox.size > 0);
+        hasWorked = ready.kind === "work";
+        if (ready.kind === "broken") throw ready.error;
+        if (ready.kind === "work") await this.#work(ready.start);
+        else if ((await this.#store(ready.keepsLock)) && !ready.keepsLock) return await this.#leave(life);
       }
     } catch (error) {
       this.#abortSteps();
-      if (!isSlctError(error, "lock_error", "not_found")) await this.#rescue(execution);
+      if (!isSlctError(error, "lock_error", "not_found")) await this.#rescue();
       throw error;
     } finally {
       this.#abortSteps();
@@ -108,40 +105,44 @@ class Activation {
   }
 
   /** Before a process is left, stores which steps have ended, and which attempts have begun. */
-  async #rescue(execution: Execution): Promise<void> {
+  async #rescue(): Promise<void> {
     if (this.#begun.size === 0) return;
     const { codecs } = this.#runtime;
     const isWhole = !this.#isTooMuch;
     const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
     const batches = published.size > 0 && { Close: await batchesOf(published, codecs), Own: [...published.keys()] };
-    const data = { ...execution.rescued(this.#begun, isWhole), ...(isWhole && streams) };
+    const data = {
+      ...rescued(this.#runner.run, [...this.#begun.values()], isWhole ? undefined : []),
+      ...(isWhole && streams),
+    };
     this.#holder.rescue = { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
-  async #work(execution: Execution): Promise<void> {
-    const dues = execution.takeDue();
+  async #work(dues: readonly DueStep[]): Promise<void> {
+    const runner = this.#runner;
     const { process } = this.#holder.subject;
     const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
     if (fresh.length > 0)
-      await this.#holder.start(fresh.map(({ step }) => ({ op: step.op, name: `${process} ${step.label}` })));
+      await this.#holder.start(fresh.map(({ step }) => ({ op: step.op, name: `${process} ${step.is}` })));
     for (const due of dues) {
-      if (due.known) await execution.endStep(due.step.op, endOf(due.known));
-      else this.#begin(due, execution);
+      if (due.known) await runner.endStep(due.step.op, due.known);
+      else this.#begin(due);
     }
-    if (execution.mustStore || !execution.hasStep("running")) return;
+    if (isOver(runner.run) || mustStore(runner.run)) return;
     const event = await this.#holder.next(() => this.#outbox.size > 0);
     if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
-      this.#holder.subject = event.report(await execution.endStep(event.op, event.result), execution);
+      this.#holder.subject = event.report(await runner.endStep(event.op, event.result), runner);
     } else {
-      await execution.deliver(await this.#decoded(event));
+      await runner.deliver(await this.#decoded(event));
       this.#holder.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
     }
   }
 
-  #begin({ step, attempt, lastDetails }: DueStep, execution: Execution): void {
+  #begin(due: DueStep): void {
+    const { step, attempt, lastDetails } = due;
     // After a refused put-back the code runs again, and asks again for the steps that still run.
     const running = this.#steps.get(step.op);
     if (running) {
@@ -158,8 +159,15 @@ class Activation {
       this.#holder.wake();
       return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
     };
-    const common = { attempt, publish, execution, controller, runtime: this.#runtime, process: this.#holder.subject };
-    this.#begun.set(step.op, { ...step, is: step.label, attempt });
+    const common = {
+      attempt,
+      publish,
+      runner: this.#runner,
+      controller,
+      runtime: this.#runtime,
+      process: this.#holder.subject,
+    };
+    this.#begun.set(step.op, due);
     this.#steps.set(step.op, { step, controller });
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
       this.#holder.send({ kind: "stepEnded", op: step.op });
@@ -167,78 +175,95 @@ class Activation {
     });
   }
 
-  /** Stores the process. If the service refuses an effect, returns a new execution, whose code knows of the refusal. */
-  async #store(execution: Execution, hold: boolean): Promise<Execution | undefined> {
-    const { journal } = execution;
-    if (!journal.isApart && journal.isLarge && (await this.#holder.journal?.isKnown())) journal.moveApart();
+  /** @returns false if the service has refused the commit, and the run has another one to offer */
+  async #store(keepsLock: boolean): Promise<boolean> {
+    const { run } = this.#runner;
+    const isLarge = !run.journal.isApart && run.journal.isLarge;
+    if (isLarge && (await this.#holder.journal?.isKnown())) step(run, { kind: "journalMoved" });
     const outgoing = this.#outbox.outgoing(this.#state.ID);
-    const commit = execution.commit(outgoing);
-    const { circle } = commit;
-    if (circle) return execution.rewind((effect) => effect === circle.refused, circle.error);
-    let patch = await patchOf(commit, this.#state, this.#runtime.codecs);
-    const whole = { id: this.#state.ID, patch, commit };
+    const commit = commitOf(run, outgoing);
+    if (!(await this.#send(commit, keepsLock))) return false;
+    this.#isTooMuch = this.#isTold = false;
+    for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
+    this.#runner.stored(commit);
+    this.#outbox.stored(outgoing);
+    return true;
+  }
+
+  /** Sends a commit until the service has it, or a remedy has changed the run. */
+  async #send(commit: Commit, keepsLock: boolean): Promise<boolean> {
+    const { run } = this.#runner;
+    if (commit.circle) {
+      await this.#apply(remedyFor(run, commit, commit.circle), {});
+      return false;
+    }
+    const whole = { id: this.#state.ID, patch: await patchOf(commit, this.#state, this.#runtime.codecs), commit };
     warnOfSize(whole, this.#runtime);
-    for (;;) {
+    for (let patch: Patch | undefined = whole.patch; patch;) {
       try {
-        await this.#holder.store(patch, hold);
-        this.#isTooMuch = false;
-        for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
-        execution.stored(commit);
-        this.#outbox.stored(outgoing);
-        this.#refused = false;
-        return undefined;
+        await this.#holder.store(patch, keepsLock);
+        return true;
       } catch (error) {
-        const why = explained(error, whole);
-        this.#isTooMuch = isLasting(why);
-        if (isLasting(why) && "run" in commit.data) {
-          execution.program.keepsRun = false;
-          return execution;
-        } else if (isLasting(why)) {
-          const lighter = why.code === "too_many" && withoutFullest(execution, commit);
-          if (lighter) return lighter;
-          if (!commit.mustEnd || this.#refused) throw why;
-          this.#refused = true;
-          return execution.rewind(() => false, writeError(why));
-        } else if (isSlctError(error, "already_resolved")) {
-          const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
-          const select = result.Select;
-          if (execution.needs(result)) {
-            this.#holder.send({ kind: "delivered", selects: [select] });
-            return execution.rewindWith(result);
-          }
-          if (execution.program.outcome) await execution.deliver([result]);
-          // The code no longer waits for this result. It stays in the state, and the next run drops it.
-          patch = { ...patch, Cancel: (patch.Cancel ?? []).filter((one) => one !== select) };
-        } else if (isSlctError(error, "closed", "exists")) {
-          const chan = error.details["Chan"] as string;
-          const { message, code } = error;
-          const isRefused = (effect: Effect) => effectChan(effect) === chan;
-          const made = patch.Make?.find(({ Chan }) => Chan === chan);
-          if (code === "exists" && made && (await this.#holder.client?.getChannel(chan))?.Buffer === made.Buffer) {
-            // The channel has the right buffer. The service refuses to make it only because somebody waits there.
-            patch = { ...patch, Make: (patch.Make ?? []).filter((one) => one !== made) };
-            continue;
-          }
-          if (commit.effects.some(isRefused)) return execution.rewind(isRefused, { message, code });
-          // Somebody else has closed the result channel. The result in `Data` is the valid one.
-          patch = {
-            ...patch,
-            Close: (patch.Close ?? []).filter((one) => typeof one === "string" || one.Chan !== chan),
-          };
-        } else throw error;
+        const refusal = await this.#refusalIn(explained(error, whole), patch);
+        patch = await this.#apply(remedyFor(run, commit, refusal), patch);
       }
+    }
+    return false;
+  }
+
+  /** @throws an error that is no refusal of the commit */
+  async #refusalIn(error: unknown, { Make }: Patch): Promise<Refusal> {
+    this.#isTooMuch = isLasting(error);
+    if (isLasting(error)) return { kind: "lasting", error, isTold: this.#isTold };
+    if (isSlctError(error, "already_resolved")) {
+      const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
+      return { kind: "resolved", result };
+    }
+    if (!isSlctError(error, "closed", "exists")) throw error;
+    const { message, code } = error;
+    const chan = error.details["Chan"] as string;
+    const made = code === "exists" && Make?.find(({ Chan }) => Chan === chan);
+    if (made && (await this.#holder.client?.getChannel(chan))?.Buffer === made.Buffer)
+      return { kind: "made", make: made };
+    return { kind: "channel", chan, error: { message, code } };
+  }
+
+  /** @returns what is to be sent instead of `patch`, unless the run has changed */
+  async #apply(remedy: Remedy, patch: Patch): Promise<Patch | undefined> {
+    const [Cancel, Make, Close] = [patch.Cancel ?? [], patch.Make ?? [], patch.Close ?? []];
+    switch (remedy.kind) {
+      case "pause":
+        throw remedy.error;
+      case "noRetry":
+        return void step(this.#runner.run, remedy);
+      case "rewind":
+        if (remedy.taken) this.#holder.send({ kind: "delivered", selects: [remedy.taken] });
+        this.#isTold ||= remedy.rewind.error !== undefined;
+        return void (this.#runner = await this.#runner.rewind(remedy.rewind));
+      case "keepSelect":
+        if (outcomeOf(this.#runner.run)) await this.#runner.deliver([remedy.result]);
+        return { ...patch, Cancel: Cancel.filter((one) => one !== remedy.result.Select) };
+      case "skipMake":
+        return { ...patch, Make: Make.filter((one) => one !== remedy.make) };
+      case "skipClose":
+        return { ...patch, Close: Close.filter((one) => typeof one === "string" || one.Chan !== remedy.chan) };
     }
   }
 
-  async #leave(execution: Execution): Promise<void> {
-    if (execution.program.outcome) this.#runtime.reports.ended(this.#holder.subject, execution.program);
-    else this.#runtime.keep(this.#state.ID, execution, this.#life);
+  async #leave(life: string): Promise<void> {
     const { client, subject } = this.#holder;
-    const { program, received } = execution;
-    if (program.outcome && execution.takesSignals)
-      await this.#runtime.unread.report({ subject, hasInbox: program.hasInbox, received }, client);
+    const { run, instance } = this.#runner;
+    const outcome = outcomeOf(run);
+    if (outcome) this.#runtime.reports.ended(subject, { outcome, hasFailed: hasFailed(run) });
+    else this.#runtime.keep(this.#state.ID, this.#runner, life);
+    // The SDK's own processes have no inboxes.
+    if (outcome && !isPlumbing(run.origin.process))
+      await this.#runtime.unread.report(
+        { subject, hasInbox: instance.hasInbox, received: run.takeover.received },
+        client,
+      );
     // A gate that stays does no harm.
-    if (client && subject.process === gate.name && execution.program.vars["idle"] === true)
+    if (client && subject.process === gate.name && run.vars["idle"] === true)
       await removeIfIdle(client, this.#state.ID).catch(() => undefined);
   }
 
@@ -253,17 +278,4 @@ class Activation {
       }),
     );
   }
-}
-
-function effectChan(effect: Effect): string | undefined {
-  if (effect.kind === "make") return effect.make.Chan;
-  return effect.kind === "close" ? effect.close.Chan : undefined;
-}
-
-function endOf(entry: JournalEntry): StepEnd["result"] {
-  if ("value" in entry) {
-    const { value, none, dates, lost } = entry;
-    return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
-  }
-  return { thrown: readError("error" in entry ? entry.error : undefined) };
 }

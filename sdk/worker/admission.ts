@@ -18,17 +18,20 @@ import { gate, priorityChannel, queueChannel, type Ticket } from "../library/gat
 import type { Patch } from "./holder.js";
 import type { Runtime } from "./runtime.js";
 
-/** The put-back of a process that has to wait. Undefined if its code may run. */
-export async function admission(state: StateOut, data: StoredData, runtime: Runtime): Promise<Patch | undefined> {
+/** A process that has to wait is put back. The code of another may run, with its input as the limits have seen it. */
+export type Admission = { readonly putBack: Patch } | { readonly data: StoredData };
+
+export async function admission(state: StateOut, stored: StoredData, runtime: Runtime): Promise<Admission> {
   const { ID: id, Results, Selects, Callback, Priority = 0 } = state;
   const [start, ...others] = Results.filter(({ Select }) => Select !== prioritySelect);
-  if (start === undefined && Results.length > 0) return {};
-  if (start?.Select !== startSelect || others.length > 0 || !runtime.hasLimits) return undefined;
-  if (!(await runtime.registry.acceptForLimits(data))) return undefined;
+  if (start === undefined && Results.length > 0) return { putBack: {} };
+  if (start?.Select !== startSelect || others.length > 0 || !runtime.hasLimits) return { data: stored };
+  const data = await runtime.registry.acceptForLimits(stored);
+  if (data === undefined) return { data: stored };
   const limits = limitsFor(data, runtime);
   const isRated = String(start.Chan).startsWith(`${gate.name}/rate/`);
   const next = start.Op === 2 ? limits.find(({ periodMs }) => periodMs !== undefined && !isRated) : limits[0];
-  if (next === undefined) return undefined;
+  if (next === undefined) return { data };
   const { key, ...rule } = next;
   const [to, permit] = [processId(gate.name, key), permitChannel(id, data)];
   const send = (ID: string, Chan: string, Data: Ticket | number) => ({ ID, Cases: [{ Op: 2 as const, Chan, Data }] });
@@ -38,7 +41,7 @@ export async function admission(state: StateOut, data: StoredData, runtime: Runt
   const spawn = { id: to, data: newData(gate, secret(data.seed, "gate", key), null) };
   // A worker of release 0.1.0 would pause the process when it gets the result of the select for the priority.
   const slct = priority !== 0 && data.slct === layouts.whole ? layouts.extended : data.slct;
-  return {
+  const putBack = {
     // With the same data and the same select, a worker would take the next hand-out for this one.
     Data: await encode(runtime.codecs, { ...data, slct, turn: data.turn + 1 }),
     Add: [
@@ -48,6 +51,7 @@ export async function admission(state: StateOut, data: StoredData, runtime: Runt
     ...(rule.periodMs === undefined && { Close: [permit], Own: [permit] }),
     Spawn: await newStates(spawn, runtime.codecs, Callback),
   };
+  return { putBack };
 }
 
 /** @throws SlctError `bug` if the function for a key throws; `unknown_process` */

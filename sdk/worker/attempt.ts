@@ -8,10 +8,12 @@ import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, lostKind, store, toPlainJson } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import type { StepContext } from "../process/context.js";
-import type { Execution } from "../process/execution.js";
+import type { StepContext, StepOptions } from "../process/context.js";
+import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
-import type { NextAttempt, OpenStep, StepResult } from "../process/step.js";
+import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
+import { idempotencyKey, type NextAttempt, type StepResult } from "../interpreter/steps.js";
+import { inputOf } from "../values/input.js";
 import type { Subject } from "./logger.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
@@ -20,12 +22,12 @@ export interface StepEnd {
   readonly op: string;
   readonly result: StepResult;
   /** To be called when the code has got the result. Returns what the line about the end of the process should name. */
-  readonly report: (isRetried: boolean, execution: Execution) => Subject;
+  readonly report: (isRetried: boolean, runner: Runner) => Subject;
 }
 
 export interface Attempt {
   readonly attempt: number;
-  readonly execution: Execution;
+  readonly runner: Runner;
   /** Aborts this attempt. */
   readonly controller: AbortController;
   readonly runtime: Runtime;
@@ -39,12 +41,12 @@ export interface Attempt {
 /** Never rejects. */
 export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEnd> {
   const { process, attempt, runtime } = given;
-  const subject = Object.assign({}, process, { step: step.label.replace(/^step /, ""), attempt });
+  const subject = Object.assign({}, process, { step: step.name, attempt });
   const begunMs = runtime.clock.now();
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;
-  const report: StepEnd["report"] = (isRetried, execution) => {
-    const how = howEnded(result, isRetried, { ...given, execution, step });
+  const report: StepEnd["report"] = (isRetried, runner) => {
+    const how = howEnded(result, isRetried, { ...given, runner, step });
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });
     return how.isLast ? subject : process;
   };
@@ -54,25 +56,30 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
 function howEnded(
   result: StepResult,
   isRetried: boolean,
-  { execution: { program }, controller, step }: Attempt & { readonly step: OpenStep },
+  { runner: { run }, controller, step }: Attempt & { readonly step: OpenStep },
 ): Omit<Attempted, "seconds"> {
   if (!("thrown" in result)) return { result: "done", isLast: false };
   const { thrown } = result;
   if (step.aborted && (thrown === step.aborted || controller.signal.reason === step.aborted))
     return { result: "cancelled", isLast: false };
-  const isLast = !program.signal.aborted && program.hasFailed && program.causes.includes(step.op);
+  const isLast = !interruptionOf(run) && hasFailed(run) && (thrownBy(run) ?? []).includes(step.op);
   return { result: isRetried ? "retried" : "failed", thrown, isLast };
 }
 
 async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<StepResult> {
-  const { attempt, execution, controller, runtime, report, lastDetails } = given;
+  const { attempt, runner, controller, runtime, report, lastDetails } = given;
   let details: Json | undefined;
   let next: NextAttempt | undefined;
-  const limits = new Limits(step, runtime, controller, () => details);
+  const limits = new Limits(
+    { label: step.is, options: runner.instance.codeOf(step).options },
+    runtime,
+    controller,
+    () => details,
+  );
   const heartbeat = (said: Json = null) => {
     limits.heard();
     try {
-      details = toPlainJson(said, `heartbeat of ${step.label}`);
+      details = toPlainJson(said, `heartbeat of ${step.is}`);
       report(details);
     } catch (error) {
       // The step works all the same, and the lock is extended without its details.
@@ -81,7 +88,6 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   };
   try {
     if (step.aborted) throw step.aborted;
-    const idempotencyKey = execution.idempotencyKey(step.op);
     const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });
     const retryAt = (time: number | string | Date) => {
       const At = new Date(time).getTime();
@@ -93,10 +99,16 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       checkPlain(stored.value, "what is published");
       return given.publish(topicName(stream), stored);
     };
-    const more = { retryAfter, retryAt, publish, headers: { ...execution.program.headers } };
-    const context = { attempt, signal: controller.signal, idempotencyKey, heartbeat, lastDetails, ...more, log };
+    const more = {
+      idempotencyKey: idempotencyKey(runner.run, step.op),
+      retryAfter,
+      retryAt,
+      publish,
+      headers: { ...runner.run.headers },
+    };
+    const context = { attempt, signal: controller.signal, heartbeat, lastDetails, ...more, log };
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
-    return checked(value, step, execution);
+    return checked(value, step, runner);
   } catch (thrown) {
     return { thrown, ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
@@ -104,12 +116,19 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   }
 }
 
-function intercepted(step: OpenStep, context: StepContext, { runtime, execution, process }: Attempt): unknown {
-  if (runtime.interceptors.length === 0) return step.run(context);
-  const name = step.label.replace(/^step /, "");
-  const task = execution.task?.activity === name ? execution.task : undefined;
+function intercepted(step: OpenStep, context: StepContext, { runtime, runner, process }: Attempt): unknown {
+  const code = runner.instance.codeOf(step);
+  if (runtime.interceptors.length === 0) return code.run(context);
+  const { name } = step;
+  const task = taskOf(runner.run, name);
   const call = { ...context, id: process.processId, name, input: task?.input };
-  return intercept(runtime.interceptors, task ? "activity" : "step", call, () => step.run(context));
+  return intercept(runtime.interceptors, task ? "activity" : "step", call, () => code.run(context));
+}
+
+/** Undefined unless the run is a task of this activity. */
+function taskOf({ origin, data }: Run, activity: string): { readonly input: unknown } | undefined {
+  const task = origin.process.task && (inputOf(data) as { readonly activity: string; readonly input: unknown });
+  return task?.activity === activity ? task : undefined;
 }
 
 /** The limits of an attempt: its time, and the time between two heartbeats. */
@@ -121,7 +140,7 @@ class Limits {
   #cancel: (() => void)[] = [];
 
   constructor(
-    { label, options }: OpenStep,
+    { label, options }: { readonly label: string; readonly options: StepOptions },
     { clock }: Runtime,
     controller: AbortController,
     said: () => Json | undefined,
@@ -158,14 +177,14 @@ class Limits {
  * The result as JSON. `() => seen.add(key)` returns a whole Set, which nobody needs: it is an error only if it is used.
  * @throws Failure, because another attempt would not give JSON either
  */
-function checked(value: unknown, { label }: OpenStep, { program }: Execution): StepResult {
-  const what = `the result of ${label}`;
+function checked(value: unknown, { is }: OpenStep, { instance }: Runner): StepResult {
+  const what = `the result of ${is}`;
   const kind = lostKind(value);
   if (kind !== undefined && typeof value === "object") {
     return { value: {}, lost: `${what} is ${kind}, which JSON cannot hold` };
   }
   try {
-    return program.values.stored(value, what);
+    return instance.values.stored(value, what);
   } catch (cause) {
     throw new Failure((cause as Error).message, { code: "not_durable", maybeDone: true, cause });
   }

@@ -2,16 +2,17 @@
  * Finds the code for a stored process, and restores the process from its journal.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import { labelOfBodies } from "../values/cases.js";
+import { labelOfBodies } from "../../protocol/operation.js";
 import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { ownChannels, resultChannel } from "../../protocol/names.js";
 import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../values/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
-import { Execution } from "../process/execution.js";
-import { closeGaps } from "../process/gaps.js";
-import type { ExecutionOptions } from "../process/settings.js";
+import { Runner } from "../process/runner.js";
+import { closeGaps } from "../interpreter/gaps.js";
+import type { Settings } from "../process/settings.js";
+import { brokenBy } from "../interpreter/run.js";
 import type { Holder, Patch } from "./holder.js";
 import { subjectOf } from "./logger.js";
 import type { Runtime } from "./runtime.js";
@@ -22,11 +23,11 @@ import type { Runtime } from "./runtime.js";
  */
 const deploymentMs = 5 * 60_000;
 
-export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Execution> {
+export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
   const options = await optionsOf(state, data, holder, runtime);
-  const execution = await Execution.open(options);
-  const { broken } = execution.program;
-  if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return execution;
+  const runner = await Runner.open(options);
+  const broken = brokenBy(runner.run);
+  if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return runner;
   throw new SlctError("unknown_process", `it cannot move to version ${options.process.version}: ${broken.message}`);
 }
 
@@ -35,7 +36,9 @@ export async function mended(state: StateOut, data: StoredData, holder: Holder, 
   const options = await optionsOf(state, data, holder, runtime);
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
   const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
-  return { ...(await rewritten(await closeGaps(options), options.data.journal, runtime.codecs)), Add };
+  let closed = options.data;
+  while (closed.gaps) closed = closeGaps((await Runner.open({ ...options, data: closed, isProbe: true })).run, closed);
+  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add };
 }
 
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
@@ -48,12 +51,7 @@ export async function endedAgain(state: StateOut, data: DoneData, { client }: Ho
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 
-async function optionsOf(
-  state: StateOut,
-  data: StoredData,
-  holder: Holder,
-  runtime: Runtime,
-): Promise<ExecutionOptions> {
+async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Settings> {
   const { registry, guard, warn, foreignMs, interceptors } = runtime;
   const { ID: id, Vars: vars = {}, Selects } = state;
   const { isMigrated, ...found } = registry.find(await withJournal(data, runtime.codecs, holder.journal?.read));

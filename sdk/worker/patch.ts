@@ -6,8 +6,8 @@ import { encode, type Codecs } from "../values/codec.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../values/start.js";
 import { storedData } from "../values/stored.js";
-import type { Commit } from "../process/commit.js";
-import { ownership } from "../process/ownership.js";
+import type { Commit } from "../interpreter/commit.js";
+import { ownership } from "../interpreter/ownership.js";
 import type { Patch } from "./holder.js";
 
 /** The service creates at most 1,024 states at once. If there are more messages, they create their objects themselves. */

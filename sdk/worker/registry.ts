@@ -64,17 +64,17 @@ export class Registry {
 
   /**
    * Applies the schema to an input from outside if the process has limits, because their keys are made of its output.
-   * @returns false if the input is wrong: the code then fails the run
+   * @returns the data with the accepted input. Undefined if the input is wrong: the code then fails the run
    * @throws SlctError `bug` if the schema throws; `unknown_process`
    */
-  async acceptForLimits(stored: StoredData): Promise<boolean> {
-    if (stored.raw !== "outside") return true;
+  async acceptForLimits(stored: StoredData): Promise<StoredData | undefined> {
+    if (stored.raw !== "outside") return stored;
     const { process, data } = this.find({ journal: [], ...stored });
+    if (!process.limits || !process.accepts || data.raw !== "outside") return stored;
     try {
-      if (process.limits && process.accepts && data.raw === "outside") await acceptInput(process.accepts, stored);
-      return true;
+      return { ...stored, ...(await acceptInput(process.accepts, stored)), raw: undefined };
     } catch (error) {
-      if (error instanceof Failure) return false;
+      if (error instanceof Failure) return undefined;
       throw bugOf(error);
     }
   }

@@ -5,17 +5,18 @@
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
 import type { Json } from "../../protocol/answers.js";
-import { labelOfBodies } from "../values/cases.js";
+import { labelOfBodies } from "../../protocol/operation.js";
 import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { WholeState } from "../client/states.js";
 import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
-import { Execution } from "../process/execution.js";
+import { Runner } from "../process/runner.js";
 import type { Interceptor } from "../process/interceptor.js";
-import { entryOf } from "../process/journal.js";
+import { entryOf } from "../interpreter/journal.js";
 import { ProcessLog } from "../process/log.js";
 import { withJournal } from "../values/stored.js";
+import { brokenBy, outcomeOf } from "../interpreter/run.js";
 import { Registry, type Runnable } from "./registry.js";
 
 /** Options of a replay. */
@@ -83,10 +84,9 @@ export async function replay(
   const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
   const stored = await runningData(state, codecList(codec));
   const { isMigrated, ...found } = choose(processes, stored);
-  const asked: Pick<Traced, "op" | "is" | "place">[] = [];
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
-  const execution = await Execution.open({
+  const runner = await Runner.open({
     id: state.ID,
     ...found,
     vars: state.Vars ?? {},
@@ -98,12 +98,11 @@ export async function replay(
     interceptors,
     registered: new Map(state.Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)])),
     migrating: isMigrated && state.Selects,
-    onBroken: () => undefined,
-    onRestart: () => void asked.splice(0),
-    onAsked: (op, is, place) => void asked.push({ op, is, place }),
+    isTraced: true,
   });
-  await execution.deliver(state.Results);
-  const { broken: error, outcome, vars } = execution.program;
+  await runner.deliver(state.Results);
+  const { run, trace: asked } = runner.instance;
+  const [error, outcome] = [brokenBy(run), outcomeOf(run)];
   const given = new Map(found.data.journal.map((entry) => [entry.op, entry]));
   for (const result of state.Results) {
     const is = asked.find(({ op }) => op === result.Select)?.is;
@@ -111,7 +110,7 @@ export async function replay(
   }
   return {
     trace: asked.map((one) => traced(one, given, found.data)),
-    vars,
+    vars: run.vars,
     warnings,
     ...(outcome && { outcome }),
     ...(error && { error }),

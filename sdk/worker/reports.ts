@@ -4,7 +4,7 @@
 import type { Clock } from "../client/clock.js";
 import { codeOf, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
-import type { Program } from "../process/program.js";
+import type { Ending as Program } from "../interpreter/run.js";
 import { ProcessLog, type Level } from "../process/log.js";
 import { nameOf, oneLine, writeTo, type Line, type Logger, type Subject } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";

@@ -6,7 +6,7 @@ import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import type { SlctError } from "../values/errors.js";
 import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
-import type { Execution } from "../process/execution.js";
+import type { Runner } from "../process/runner.js";
 import { gate } from "../library/gate.js";
 import type { Guard } from "../process/guard.js";
 import type { Interceptor } from "../process/interceptor.js";
@@ -46,7 +46,7 @@ export interface RuntimeOptions {
 const defaults = { cached: 1000, foreignMs: 2000 } as const;
 
 interface Kept {
-  readonly execution: Execution;
+  readonly runner: Runner;
   /** Creation time and seed. A deleted state that is created again is another process. */
   readonly life: string;
 }
@@ -109,20 +109,20 @@ export class Runtime {
       for (const warning of carriedBy(one)) this.warn(warning);
   }
 
-  keep(id: string, execution: Execution, life: string): void {
+  keep(id: string, runner: Runner, life: string): void {
     if (this.#keptMax === 0) return;
-    this.#kept.set(id, { execution, life });
+    this.#kept.set(id, { runner, life });
     const [oldest] = this.#kept.keys();
     if (this.#kept.size > this.#keptMax && oldest !== undefined) this.#kept.delete(oldest);
   }
 
   /** Removes a process from memory and returns it, if it is as new as the state. */
-  take(id: string, life: string, turns: number): Execution | undefined {
+  take(id: string, life: string, turns: number): Runner | undefined {
     const kept = this.#kept.get(id);
     this.#kept.delete(id);
     if (kept === undefined || kept.life !== life) return undefined;
-    const { execution } = kept;
-    return execution.turns === turns && execution.program.broken === undefined ? execution : undefined;
+    const { runner } = kept;
+    return runner.run.turns === turns && runner.run.phase.is !== "broken" ? runner : undefined;
   }
 
   isKept(id: string): boolean {

@@ -6,7 +6,7 @@ import type { ProcessRef } from "../../values/reference.js";
 import type { RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../process/context.js";
 import { process } from "../../process/definition.js";
-import type { OwnContext } from "../../process/host.js";
+import type { OwnContext } from "../../process/instance.js";
 import { isAlive, type Run, type Seen } from "./overlap.js";
 
 /** The process to start, as JSON. */
@@ -94,5 +94,5 @@ export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
 }
 
 function exists(p: ProcessContext, id: string): Promise<boolean | null> {
-  return p.step("look", () => (p as OwnContext).program.hasState?.(id) ?? null).catch(() => null);
+  return p.step("look", () => (p as OwnContext).program.settings.hasState?.(id) ?? null).catch(() => null);
 }

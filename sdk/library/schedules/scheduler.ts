@@ -8,7 +8,7 @@ import { inputOf } from "../../values/input.js";
 import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
 import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../process/effects.js";
-import type { OwnContext } from "../../process/host.js";
+import type { OwnContext } from "../../process/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
 import { holder, holderName, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";

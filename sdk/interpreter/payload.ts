@@ -2,7 +2,7 @@
  * The size of a put-back and its largest part, for a warning, and for when the service refuses it.
  */
 import type { Commit } from "./commit.js";
-import type { Effect } from "./records.js";
+import type { Effect } from "./run.js";
 
 interface Part {
   readonly name: string;
@@ -40,6 +40,12 @@ export function describeSize(bytes: number, commit: Commit): string {
 export function fullestPart(commit: Commit): Part & { readonly values: number } {
   const { size, ...part } = largest(commit, valuesOf);
   return { ...part, values: size };
+}
+
+export const sizeAdvice = "keep what is big elsewhere, and its name here";
+
+export function tooMany({ name, values }: { readonly name: string; readonly values: number }): string {
+  return `${name} has ${values} values, too many for the service: ${sizeAdvice}`;
 }
 
 function largest(commit: Commit, sizeOf: (value: unknown) => number): Part & { readonly size: number } {

@@ -3,7 +3,6 @@
  *
  * Each thread is told once: at its open wait, or else at its next wait or step. After that it can wait again, to clean up.
  */
-import type * as web from "../values/web.js";
 
 /** The main function of a process, or what `p.go` or `p.scope` has started. */
 export interface Thread {
@@ -13,10 +12,11 @@ export interface Thread {
 }
 
 export class Cancellation {
-  readonly #controller = new AbortController();
+  /** Set when it has begun. */
+  reason: Error | undefined;
   /** Scopes that are interrupted together with this one. */
   readonly #parts = new Set<Cancellation>();
-  /** Threads that do not wait are told later. Not so in processes that release 0.1.0 has cancelled. */
+  /** Threads that do not wait are told later. Not always: see earlier.ts. */
   tellsLater = false;
   /** Its threads go on until they end, also if the process fails. */
   readonly isProtected: boolean;
@@ -25,13 +25,9 @@ export class Cancellation {
     this.isProtected = isProtected;
   }
 
-  get signal(): web.AbortSignal {
-    return this.#controller.signal;
-  }
-
   /** For a scope. One that begins after the cancellation cleans up, so nothing interrupts it but the end of its time. */
   part(ignores: boolean): Cancellation {
-    const isApart = ignores || this.signal.aborted;
+    const isApart = ignores || this.reason !== undefined;
     const part = new Cancellation(isApart || this.isProtected);
     if (!isApart) this.#parts.add(part);
     return part;
@@ -41,11 +37,12 @@ export class Cancellation {
     this.#parts.delete(part);
   }
 
-  begin(error: Error, tellsLater: boolean): void {
-    if (this.signal.aborted) return;
+  /** @returns those that have begun with it: itself and its parts, the outer ones first */
+  begin(reason: Error, tellsLater: boolean): Cancellation[] {
+    if (this.reason) return [];
+    this.reason = reason;
     this.tellsLater = tellsLater;
-    this.#controller.abort(error);
-    for (const part of this.#parts) part.begin(error, tellsLater);
+    return [this, ...[...this.#parts].flatMap((part) => part.begin(reason, tellsLater))];
   }
 
   newThread(): Thread {
@@ -55,4 +52,9 @@ export class Cancellation {
   isUntold({ knowsOfEnd }: Thread): boolean {
     return this.tellsLater && !knowsOfEnd;
   }
+}
+
+/** The code of a thread has seen that its signal is aborted, or has got an error that says so. */
+export function notice(thread: Thread, { reason }: Cancellation): void {
+  if (reason !== undefined && reason === thread.cancellation.reason) thread.knowsOfEnd = true;
 }

@@ -6,10 +6,11 @@
 import type { SelectBody } from "../../protocol/requests.js";
 import { resultChannel } from "../../protocol/names.js";
 import type { WrittenError } from "../../protocol/run.js";
-import type { Effect } from "./records.js";
+import type { Effect } from "./run.js";
 
 export interface Circle {
-  readonly refused: Effect;
+  readonly kind: "circle";
+  readonly effect: Effect;
   readonly error: WrittenError;
 }
 
@@ -28,7 +29,7 @@ export function checkCalls(effects: readonly Effect[], selects: readonly SelectB
     const at = isAwaited && spawn.to ? callers.indexOf(spawn.to.id) : -1;
     if (at >= 0) {
       const chain = [...callers.slice(at), spawn.to?.id].join(" → ");
-      return { refused: effect, error: { message: `a circle of calls: ${chain}`, code: "deadlock" } };
+      return { kind: "circle", effect, error: { message: `a circle of calls: ${chain}`, code: "deadlock" } };
     }
     checked.push(isAwaited ? effect : { ...effect, spawn: { ...spawn, data } });
   }

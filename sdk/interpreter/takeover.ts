@@ -6,22 +6,22 @@
  */
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
-import type { SlctError } from "../values/errors.js";
 import type { RunningData } from "../../protocol/run.js";
-import type { ExecutionOptions, Left, LeftSelect } from "./settings.js";
 
-/** The options for the next run of new code that did not fit. Undefined if the process cannot move. */
-export function restarted(options: ExecutionOptions, broken: SlctError | undefined): ExecutionOptions | undefined {
-  const { data, migrating, left = [], onRestart } = options;
-  if (migrating === undefined || broken?.code !== "journal_mismatch") return undefined;
-  const again = restart(broken.details["Op"] as string, data, migrating);
-  if (again === undefined) return undefined;
-  onRestart?.();
-  return { ...options, data: again.data, left: new Map([...left, ...again.left]) };
+/** Open selects of the code of an earlier version, by ID. */
+export type Left = ReadonlyMap<string, LeftSelect>;
+
+interface LeftSelect {
+  readonly select: SelectOut;
+  /** The operation at the same place in the iteration that begins again. */
+  readonly next: string;
 }
 
-/** The iteration in which `op` was asked for, as it begins again. Undefined if it has recorded something. */
-function restart(
+/**
+ * The iteration in which new code has not fitted at `op`, as it begins again.
+ * @returns undefined if the run cannot move, because the iteration has recorded something
+ */
+export function restartIteration(
   op: string,
   data: RunningData,
   selects: readonly SelectOut[],

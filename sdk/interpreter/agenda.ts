@@ -1,0 +1,202 @@
+/**
+ * Decides what the code of a run gets next: first the entries of its journal, then new results, one in each turn.
+ *
+ * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
+ */
+import type { ResultOut } from "../../protocol/answers.js";
+import { isInboxOf } from "../../protocol/names.js";
+import { cancelSelect, marks, prioritySelect, startSelect, type JournalEntry } from "../../protocol/run.js";
+import { Failure, writeError } from "../values/errors.js";
+import type { Cancellation } from "./cancellation.js";
+import { hasChanges } from "./commit.js";
+import { tellsLater } from "./earlier.js";
+import { entryOf, readRetrySelect } from "./journal.js";
+import { endOperation, isWaiting, newSelects, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
+import { interruptionOf, isCancelled, isOver, thrownBy, type OpenStep, type Run, type Task } from "./run.js";
+import { loseAttempt, unfinished, wakeStep } from "./steps.js";
+
+export type Turn =
+  /** Call the function of the process. */
+  | { readonly kind: "start" }
+  | { readonly kind: "answer"; readonly answer: Answer }
+  /** Abort these signals. Their listeners are code of the run, so only then `interrupt` its waits. */
+  | { readonly kind: "cancel"; readonly error: Error; readonly aborted: readonly Cancellation[] }
+  /** Call the functions of `p.defer`. */
+  | { readonly kind: "undo" }
+  /** Break the run, with a message that says where its code is. */
+  | { readonly kind: "misfit"; readonly misfit: Misfit };
+
+/** The next turn. To be called when the last one is over; undefined if the code has got all that there is. */
+export function takeTurn(run: Run): Turn | undefined {
+  for (;;) {
+    if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginUndo(run);
+    const task = run.agenda.shift();
+    if (task === undefined) return undefined;
+    const turn = perform(run, task);
+    if (turn) return turn;
+  }
+}
+
+/** @param isRepeated a worker that died had them before. Each step that it could begin has lost an attempt */
+export function addResults(run: Run, results: readonly ResultOut[], isRepeated: boolean): void {
+  const steps = new Set<OpenStep>();
+  const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
+  run.unstored.results.push(...results);
+  run.arrived = new Set(results.map(({ Select }) => Select));
+  run.agenda.push(...suspect);
+  // A cancellation comes last, so that the code still gets what was received before it.
+  const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
+  for (const result of [...results].sort((one, other) => isLast(one) - isLast(other)))
+    run.agenda.push({ kind: "result", result }, { kind: "takeover" }, ...suspect);
+  if (isRepeated) run.agenda.push({ kind: "lose", steps });
+}
+
+function perform(run: Run, task: Task): Turn | undefined {
+  switch (task.kind) {
+    case "replay":
+      return replayEntry(run, task.at);
+    case "replayed":
+      for (const id of run.unstored.cancels) run.unstored.handled.add(id);
+      return isOver(run) ? undefined : unaskedSelect(run);
+    case "result":
+      return takeResult(run, task.result);
+    case "stepEnded":
+      return endStep(run, task.entry);
+    // What an earlier version has received, and the code now asks for.
+    case "takeover": {
+      const result = !isOver(run) && run.takeover.received.length > 0 && run.takeover.next(newSelects(run));
+      if (!result) return undefined;
+      run.agenda.unshift(task);
+      return record(run, result);
+    }
+    // The worker that died could begin steps wherever it had nothing to store.
+    case "suspect":
+      if (!hasChanges(run)) for (const step of unfinished(run, "due")) task.steps.add(step);
+      return undefined;
+    case "lose":
+      for (const step of task.steps) {
+        task.steps.delete(step);
+        const entry = unfinished(run, "due").includes(step) && loseAttempt(run, step);
+        if (!entry) continue;
+        run.agenda.unshift(task);
+        return endStep(run, entry);
+      }
+      return undefined;
+  }
+}
+
+function replayEntry(run: Run, at: number): Turn | undefined {
+  const entry = run.origin.data.journal[at];
+  if (entry === undefined || isOver(run)) {
+    run.isReplay = false;
+    // Stored already.
+    if (entry === undefined) run.unstored.bound.clear();
+    run.agenda.unshift({ kind: "replayed" });
+    return undefined;
+  }
+  run.agenda.unshift({ kind: "replay", at: at + 1 });
+  if (entry.op === marks.undo) return beginUndo(run);
+  return "did" in entry ? undefined : give(run, entry);
+}
+
+/** Finds a select that the state has and that the code does not ask for. */
+function unaskedSelect({ registered, open, journal, loops }: Run): Turn | undefined {
+  for (const [id, recorded] of registered) {
+    const op = readRetrySelect(id)?.op ?? id;
+    // A select can be in the journal and in the state: the journal was stored while the lock was kept.
+    if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
+    if (![startSelect, cancelSelect, prioritySelect].includes(id) && !journal.isPast(id, loops))
+      return { kind: "misfit", misfit: { op: id, recorded } };
+  }
+  return undefined;
+}
+
+function takeResult(run: Run, result: ResultOut): Turn | undefined {
+  const { registered, journal, loops, takeover, origin } = run;
+  const { Select, Op, Ok, Chan } = result;
+  if (isStranded(run, result)) {
+    run.unstored.handled.add(Select);
+    if (Op === 1 || thrownBy(run)) takeover.keep(result);
+  } else if (isOver(run)) {
+    // The run has ended without this result. A signal in it is unread.
+    const isNew = registered.delete(Select) && journal.get(Select) === undefined && !journal.isPast(Select, loops);
+    if (isNew && Op === 1 && Ok && isInboxOf(origin.id, String(Chan))) takeover.keep(result);
+  } else return record(run, result);
+  return undefined;
+}
+
+/** A value was handed over for a thread that has stopped, and it matters: it is from an inbox, or a retry may follow. */
+export function isStranded(run: Run, { Select, Ok, Op, Chan }: ResultOut): boolean {
+  if (!run.unstored.cancels.has(Select) || run.unstored.handled.has(Select) || !Ok || Op > 2) return false;
+  return (thrownBy(run) !== undefined && !isCancelled(run)) || isInboxOf(run.origin.id, String(Chan));
+}
+
+/** Makes an entry of a result, unless the journal has one or the code no longer waits for it. */
+function record(run: Run, result: ResultOut): Turn | undefined {
+  const { Select: op } = result;
+  const { journal, loops } = run;
+  run.registered.delete(op);
+  if (op === prioritySelect || journal.get(op) !== undefined || run.takeover.take(result)) return undefined;
+  const timer = readRetrySelect(op);
+  if (timer !== undefined) return void wakeStep(run, timer);
+  const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;
+  if (is === undefined) {
+    const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
+    return isKnown ? undefined : { kind: "misfit", misfit: { op, recorded: "a result" } };
+  }
+  const entry = { ...entryOf(result, is), ...(op === cancelSelect && { kept: true as const }) };
+  journal.push(entry);
+  return give(run, entry);
+}
+
+function endStep(run: Run, entry: JournalEntry): Turn | undefined {
+  run.retries.delete(entry.op);
+  run.ended.delete(entry.op);
+  run.journal.push(entry);
+  run.unstored.ended.set(entry.op, entry);
+  run.agenda.unshift({ kind: "takeover" });
+  return give(run, entry);
+}
+
+/** The turn for an entry. It is the same for a new entry and in a replay. */
+function give(run: Run, entry: JournalEntry): Turn | undefined {
+  const { op, is } = entry;
+  if ("at" in entry) run.nowMs = Math.max(run.nowMs, entry.at);
+  if (op === cancelSelect) return cancel(run, entry);
+  if (op === startSelect) {
+    run.phase = { is: "running" };
+    return { kind: "start" };
+  }
+  const isProtected = run.open.get(op)?.thread.cancellation.isProtected;
+  if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.wentOn.push(op);
+  const open = takeAnswered(run, entry);
+  if (open) return { kind: "answer", answer: { open, entry } };
+  return run.probe ? void run.probe.unasked.add(op) : { kind: "misfit", misfit: { op, recorded: is } };
+}
+
+function cancel(run: Run, entry: JournalEntry): Turn | undefined {
+  if (!("at" in entry) || (tellsLater(entry) && thrownBy(run))) return undefined;
+  const { data = null } = entry;
+  const text = typeof data === "string" ? data : "the process was cancelled";
+  const error = entry.case > 0 ? tooLate(run.data.timeoutMs) : new Failure(text, { code: "cancelled", details: data });
+  const aborted = run.main.thread.cancellation.begin(error, tellsLater(entry));
+  if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
+  return { kind: "cancel", error, aborted };
+}
+
+function tooLate(timeoutMs: number | undefined): Failure {
+  const details = { Kind: "run", Details: null };
+  return new Failure(`the process took longer than ${timeoutMs} ms`, { code: "timeout", details, maybeDone: true });
+}
+
+/** Nothing else runs any more. */
+function beginUndo(run: Run): Turn {
+  mark(run, marks.undo, run.wentOn.length > 0 ? { wentOn: [...run.wentOn] } : {});
+  endOperation(run, "");
+  run.phase = { is: "undoing", causes: thrownBy(run) ?? [] };
+  return { kind: "undo" };
+}
+
+export function mark(run: Run, op: string, notes: Partial<Did>): void {
+  if (!run.isReplay) run.journal.push({ op, is: op, did: true, ...notes });
+}

@@ -1,0 +1,137 @@
+/**
+ * The changes of a process that the worker stores when it puts the state back.
+ */
+import type { SelectBody } from "../../protocol/requests.js";
+import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { SlctError } from "../values/errors.js";
+import { storedHeaders } from "../values/start.js";
+import { storedData } from "../values/stored.js";
+import { checkCalls, type Circle } from "./circles.js";
+import { keepsDates } from "./earlier.js";
+import type { JournalChange } from "./journal.js";
+import { newSelects } from "./operations.js";
+import { hasFailed, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
+import { atMostOnce, lostEntry } from "./steps.js";
+
+/** What steps have published: the batches by their channels, and the lengths of the streams with them. */
+export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
+  readonly published: ReadonlyMap<string, Batch>;
+}
+
+export interface Commit extends Pick<Outgoing, "published"> {
+  readonly data: RunningData | DoneData;
+  /** For the journal of the state, if the process uses it: then `data.journal` is not part of `Data`. */
+  readonly journal?: JournalChange;
+  /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
+  readonly begun: readonly JournalEntry[];
+  /** Only set if they have changed. */
+  readonly vars?: Vars;
+  readonly add: readonly SelectBody[];
+  readonly cancel: readonly string[];
+  /** IDs of called processes to cancel, because their caller or its iteration has ended. */
+  readonly bound: readonly string[];
+  /** Channels that iterations have left behind. */
+  readonly disown: readonly string[];
+  readonly effects: readonly Effect[];
+  /** A call that would wait for ever. The code must run again, with its refusal. */
+  readonly circle?: Circle;
+  /** If the service refuses it for good, the run fails. Others are paused until somebody mends them. */
+  readonly mustEnd: boolean;
+}
+
+/** Whether something has happened that a step must not run ahead of. A result alone is not: the state still has it. */
+export function hasChanges(run: Run): boolean {
+  const { hasOther, ended, effects, cancels, bound, timers } = run.unstored;
+  return (
+    hasOther || ended.size + effects.size + cancels.size + bound.size + timers.size > 0 || newSelects(run).length > 0
+  );
+}
+
+/** Changes nothing: the input `stored` does, when the service has it. @throws SlctError `not_durable`, `too_large` */
+export function commitOf(run: Run, outgoing: Outgoing): Commit {
+  const { unstored, origin } = run;
+  const journal = run.journal.change;
+  const selects = newSelects(run);
+  const checked = checkCalls([...unstored.effects.values()], selects);
+  const text = textOf(run.vars);
+  const common = {
+    mustEnd: origin.process.mustEnd === true || (origin.process.eager === true && run.turns > 0),
+    ...("effect" in checked ? { effects: [], circle: checked } : { effects: checked }),
+    begun: atMostOnce(run).map(lostEntry),
+    published: outgoing.published,
+    disown: [...unstored.disowned],
+    ...(text !== JSON.stringify(run.stored.vars) && { vars: JSON.parse(text) as Vars }),
+  };
+  const result = outcomeOf(run);
+  if (result !== undefined) {
+    const kept = hasFailed(run) ? failedRun(run, outgoing) : undefined;
+    const failed = hasFailed(run) && { failed: true as const, ...(kept && { run: kept }) };
+    return {
+      ...common,
+      data: { slct: layouts.whole, ...headOf(run), result, ...failed },
+      ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
+      add: [],
+      cancel: [...unstored.cancels, ...run.registered.keys()],
+      bound: [...unstored.bound, ...run.bound.keys()],
+    };
+  }
+  const retries = [...unstored.timers].map(([ID, one]): SelectBody => ({ ID, Cases: [one] }));
+  return {
+    data: runningData(run, outgoing),
+    ...common,
+    ...(journal && { journal }),
+    add: [...retries, ...selects],
+    cancel: [...unstored.cancels],
+    bound: [...unstored.bound],
+  };
+}
+
+function headOf({ origin, data: { request } }: Run) {
+  return { process: origin.process.name, version: origin.process.version, ...(request !== undefined && { request }) };
+}
+
+function runningData(run: Run, outgoing: Outgoing): RunningData {
+  const { journal, loops, retries, ended } = run;
+  const { received } = run.takeover;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried } = run.data;
+  const isExtended = () => (timeoutMs ?? retried) !== undefined || journal.entries.some((entry) => "keyed" in entry);
+  return {
+    slct: journal.isApart ? layouts.apart : isExtended() ? layouts.extended : layouts.whole,
+    ...headOf(run),
+    seed,
+    ...(task && { task }),
+    ...(callers && { callers }),
+    input,
+    ...(none && { none }),
+    ...(dates && { dates }),
+    ...(keepsDates(run) && { keepsDates: true }),
+    ...(run.hasRefusedValue && { refusedValue: true }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(retried && { retried }),
+    ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),
+    ...storedHeaders(run.headers),
+    turn: run.turns + 1,
+    journal: [...journal.entries],
+    ...(loops.size > 0 && { loops: Object.fromEntries(loops) }),
+    ...(retries.size > 0 && { retries: Object.fromEntries(retries) }),
+    ...(ended.size > 0 && { ended: [...ended.values()] }),
+    ...(received.length > 0 && { received }),
+  };
+}
+
+/** What a retry needs. An object and its messages cannot be retried. */
+function failedRun(run: Run, outgoing: Outgoing): DoneData["run"] {
+  const { origin, data, journal } = run;
+  if (!run.keepsRun || (isPlumbing(origin.process) && !origin.process.task)) return undefined;
+  const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
+  return { ...storedData(runningData(run, outgoing)), ...(data.raw && { raw: data.raw }), ...undone };
+}
+
+/** @throws SlctError `not_durable` */
+function textOf(vars: Vars): string {
+  try {
+    return JSON.stringify(vars);
+  } catch (cause) {
+    throw new SlctError("not_durable", `p.vars is no JSON: ${(cause as Error).message}`, { cause });
+  }
+}

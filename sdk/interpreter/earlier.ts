@@ -1,0 +1,27 @@
+/**
+ * What earlier releases did differently. A replay must repeat it, or the code would take another way than it did.
+ *
+ * No version is stored. Each difference shows in what those workers have not written.
+ */
+import { marks, type JournalEntry } from "../../protocol/run.js";
+import type { Run } from "./run.js";
+
+/** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */
+export function undoesBeside({ isReplay, journal }: Run): boolean {
+  return isReplay && journal.get(marks.failed) === undefined;
+}
+
+/** 0.1.0 told a cancellation only to the threads that waited at that moment, also while the run was undone. */
+export function tellsLater(cancellation: JournalEntry): boolean {
+  return "kept" in cancellation;
+}
+
+/** 0.1.0 stored what JSON makes of a value that is refused now. */
+export function letsValuesPass({ isReplay, hasRefusedValue }: Run): boolean {
+  return isReplay && !hasRefusedValue;
+}
+
+/** Up to 0.2.0 the code got dates as text. The worker that begins a run decides it: see `RunningData.keepsDates`. */
+export function keepsDates({ origin: { data } }: Run): boolean {
+  return data.keepsDates ?? data.journal.length === 0;
+}

@@ -1,0 +1,44 @@
+/**
+ * Completes a retry: removes from the journal what followed from the failures that the client has removed.
+ *
+ * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
+ * on the failure, and stays. So finished work of other threads is not done again.
+ */
+import { resultChannel } from "../../protocol/names.js";
+import { namesChannel, parseLabel } from "../../protocol/operation.js";
+import { startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { brokenBy, type Run } from "./run.js";
+
+/**
+ * @param given the data with which the probe began
+ * @returns the data without `gaps`, or with them and a shorter journal for another probe
+ * @throws SlctError if the code does not fit what was before the failure
+ */
+export function closeGaps(run: Run, given: RunningData): RunningData {
+  const { gaps, ...data } = given;
+  if (gaps === undefined || run.probe === undefined) return data;
+  const broken = brokenBy(run);
+  if (broken) {
+    const at = data.journal.findIndex(({ op }) => op === broken.details["Op"]);
+    if (at < gaps.at) throw broken;
+    return { ...given, journal: data.journal.slice(0, at) };
+  }
+  const { asked, unasked, spawned } = run.probe;
+  const isAsked = (op: string) => op === startSelect || asked.has(op);
+  const kept = data.journal.filter(({ op }, at) => at < gaps.at || (isAsked(op) && !unasked.has(op)));
+  const awaits = ({ op, is }: JournalEntry, id: string) => {
+    const operation = asked.get(op) ?? parseLabel(is);
+    return operation !== undefined && namesChannel(operation, resultChannel(id));
+  };
+  // Calls that ended with the process are made again, unless a recorded select has their ID.
+  const isLost = (id: string | undefined) =>
+    id !== undefined && !(gaps.children[id] ?? !run.bound.has(id)) && !kept.some((entry) => awaits(entry, id));
+  const loops = Object.entries(data.loops ?? {}).filter(([op]) => isAsked(op));
+  const received = data.received?.filter(({ Op, Select }) => Op === 1 || isAsked(Select));
+  return {
+    ...data,
+    ...(received && { received }),
+    journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
+    loops: Object.fromEntries(loops),
+  };
+}

@@ -1,0 +1,129 @@
+/**
+ * The interpreter of one run: it decides everything that is stored. Pure and synchronous, like `raft/`.
+ *
+ * What happens goes in through {@link step}. Then the runner takes turns for the code until there are none (agenda.ts),
+ * and the worker asks {@link takeReady} what to do. Within a turn `p` needs its answers at once, so it calls
+ * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
+ */
+import type { Json, ResultOut } from "../../protocol/answers.js";
+import { marks, type Completion, type StoredInput, type WrittenError } from "../../protocol/run.js";
+import { Failure, type SlctError } from "../values/errors.js";
+import { addResults, mark } from "./agenda.js";
+import { hasChanges, type Commit } from "./commit.js";
+import { undoesBeside } from "./earlier.js";
+import { callsOf, stepsOf, stopThreads } from "./operations.js";
+import { isOver, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
+import { atMostOnce, endAttempt, takeDue, type DueStep, type StepResult } from "./steps.js";
+
+export type Input =
+  // ---- from the worker
+  /** Results that the run has already are ignored. `isRepeated`: a worker that died had them before. */
+  | { readonly kind: "results"; readonly results: readonly ResultOut[]; readonly isRepeated?: boolean }
+  /** `isFinal`: the policy of the step says that this error is never retried. */
+  | { readonly kind: "attemptEnded"; readonly op: string; readonly result: StepResult; readonly isFinal?: boolean }
+  | { readonly kind: "stored"; readonly commit: Commit }
+  /** The journal is stored apart from `Data` from now on. */
+  | { readonly kind: "journalMoved" }
+  // ---- from the code
+  /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
+  | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
+  /** The main function has thrown, or a thread that nobody awaits. */
+  | { readonly kind: "threw"; readonly isMain: boolean; readonly message: string; readonly causes: readonly string[] }
+  | { readonly kind: "ended"; readonly outcome: Completion }
+  | { readonly kind: "broken"; readonly error: SlctError }
+  /** The code has called `p.defer`, was told that a value cannot be stored, or has given up being retried. */
+  | { readonly kind: "deferred" | "valueRefused" | "noRetry" };
+
+export function step(run: Run, input: Input): void {
+  switch (input.kind) {
+    case "results":
+      return addResults(run, input.results, input.isRepeated ?? false);
+    case "attemptEnded": {
+      const entry = endAttempt(run, input.op, input.result, input.isFinal ?? false);
+      return void (entry && run.agenda.push({ kind: "stepEnded", entry }));
+    }
+    case "stored":
+      return stored(run, input.commit);
+    case "journalMoved":
+      return run.journal.moveApart();
+    case "accepted":
+      return accepted(run, input.op, input.input);
+    case "threw":
+      // What the function has left behind, for example in Promise.all, does not know what the function knew.
+      if (input.isMain) run.main.thread.knowsOfEnd = false;
+      return run.phase.is === "running" ? fail(run, input) : undefined;
+    case "ended":
+      if (!isOver(run)) run.phase = { is: "ended", outcome: input.outcome, causes: thrownBy(run) };
+      return;
+    case "broken":
+      if (run.phase.is !== "broken") run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run) };
+      return;
+    case "deferred":
+      return void (run.hasDeferred = true);
+    case "valueRefused":
+      return void (run.hasRefusedValue ||= !run.isReplay);
+    case "noRetry":
+      return void (run.keepsRun = false);
+  }
+}
+
+/** What the worker does next. */
+export type Ready =
+  /** Leave the run as it is stored. */
+  | { readonly kind: "broken"; readonly error: SlctError }
+  /** Store the commit (commit.ts). With `keepsLock` steps run or are about to; without it, the run waits or has ended. */
+  | { readonly kind: "store"; readonly keepsLock: boolean }
+  /** Start these attempts, then wait for the end of one that runs, or for a result. */
+  | { readonly kind: "work"; readonly start: readonly DueStep[] };
+
+/**
+ * To be called when the code has had all its turns.
+ * @param hasOutput steps have published values that are to be stored now
+ */
+export function takeReady(run: Run, hasOutput = false): Ready {
+  if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
+  const keepsLock = !isOver(run) && stepsOf(run).some(({ state }) => state !== "sleeping");
+  return keepsLock && !hasOutput && !mustStore(run)
+    ? { kind: "work", start: takeDue(run) }
+    : { kind: "store", keepsLock };
+}
+
+/** Whether there is something to store before a step begins, or while one runs. */
+export function mustStore(run: Run): boolean {
+  return hasChanges(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
+}
+
+function stored(run: Run, { data, journal, vars, add, begun }: Commit): void {
+  const announced = new Set(begun.map(({ op }) => op));
+  for (const one of stepsOf(run)) one.isAnnounced = announced.has(one.op);
+  for (const { ID } of add) run.registered.set(ID, run.open.get(ID)?.is ?? "time");
+  if (journal) run.journal.stored(journal);
+  run.unstored = noChanges();
+  run.turns += 1;
+  if ("journal" in data) run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered) };
+}
+
+/** Whatever is stored or replayed from now on has the accepted input, so that its schema is applied only once. */
+function accepted(run: Run, op: string | undefined, input: StoredInput | undefined): void {
+  const replaced = <T>(given: T): T => ({ ...given, ...input, raw: undefined });
+  // No step may begin before the new input is stored: the schema could give another one after a crash.
+  if (input) run.unstored.hasOther = true;
+  if (op === undefined) {
+    run.data = replaced(run.data);
+    run.stored = { ...run.stored, data: run.data };
+    return;
+  }
+  const entry = run.journal.get(op);
+  if (entry === undefined || !("data" in entry)) return;
+  const Data = replaced<Json>(entry.data ?? null);
+  const { results } = run.unstored;
+  run.journal.replace({ ...entry, data: Data });
+  for (const [at, result] of results.entries()) if (result.Data === entry.data) results[at] = { ...result, Data };
+}
+
+function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {
+  if (undoesBeside(run)) return void (run.phase = { is: "undoingBeside", causes });
+  mark(run, marks.failed, { ...callsOf(run), ...(causes.length > 0 && { causes }) });
+  run.phase = { is: "stopping", causes };
+  stopThreads(run, new Failure(`the process has failed: ${message}`, { code: "cancelled" }));
+}

@@ -1,0 +1,231 @@
+/**
+ * The operations of a run, from when its code asks for one until it is answered, interrupted or no longer needed.
+ *
+ * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
+ * same as then. `p` calls these functions within a turn, because it needs their answers at once.
+ */
+import { ownerOf, resultChannel } from "../../protocol/names.js";
+import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import type { JournalEntry } from "../../protocol/run.js";
+import { Failure, SlctError } from "../values/errors.js";
+import type { Thread } from "./cancellation.js";
+import { retrySelect } from "./journal.js";
+import type { Effect, Named, Open, OpenStep, Run } from "./run.js";
+import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
+
+/** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
+export interface Misfit {
+  readonly op: string;
+  readonly recorded: string;
+  readonly asked?: string;
+}
+
+/** The end of a wait, for the code. */
+export type Answer =
+  { readonly open: Open; readonly entry: JournalEntry } | { readonly open: Open; readonly error: Error };
+
+export type Did = Extract<JournalEntry, { readonly did: unknown }>;
+
+// ---- asking
+
+/** Whether the code has to stop at its next wait. */
+export function mustStop(run: Run, scope: Scope): boolean {
+  return hasEnded(scope) && run.phase.is !== "undoing";
+}
+
+/**
+ * Names the next operation of a scope. Threads, channels and promises need no more: the journal has no entry for them.
+ * @throws SlctError `not_durable`
+ */
+export function nameOperation(run: Run, scope: Scope, operation: Operation, is = labelOf(operation)): Named {
+  if (run.phase.is !== "undoing") {
+    const advice = "beside a loop that runs: in its body use the p it is given, beside it use p.go";
+    if (scope.ended) throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
+    if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
+  }
+  const op = nextOp(scope);
+  run.probe?.asked.set(op, operation);
+  return { op, is, thread: scope.thread };
+}
+
+/** @param given see `given` of {@link JournalEntry} */
+export function misfitOf(run: Run, { op, is }: Named, given?: string): Misfit | undefined {
+  const entry = run.journal.get(op);
+  const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
+  const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
+  if (recorded !== is) return { op, recorded, asked: is };
+  const known = entry && "given" in entry ? entry.given : undefined;
+  if (known === undefined || given === undefined || known === given) return undefined;
+  return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
+}
+
+/** @throws Error of the cancellation if the thread does not know of it yet. Nothing interrupts undoing */
+export function tell({ phase }: Run, thread: Thread): void {
+  const { reason } = thread.cancellation;
+  if (phase.is === "undoing" || phase.is === "undoingBeside" || !reason || !thread.cancellation.isUntold(thread))
+    return;
+  thread.knowsOfEnd = true;
+  throw reason;
+}
+
+/** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
+export function addOpen(run: Run, open: Open): void {
+  (run.phase.is !== "stopping" || mayGoOn(open) ? run.open : run.stopped).set(open.op, open);
+}
+
+/** Whether this is done before a run that has failed undoes anything: protected scopes, and steps that clean up. */
+function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean {
+  return cancellation.isProtected || (kind === "step" && knowsOfEnd && cancellation.reason !== undefined);
+}
+
+/** The entry of an effect. Only one that is neither recorded nor refused is made, and goes into the next commit. */
+export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+  const known = run.journal.get(op) as Did | undefined;
+  if (known !== undefined) return known;
+  const entry = { op, is, did: run.origin.refused?.get(op) ?? (true as const), ...notes };
+  run.journal.push(entry);
+  if (entry.did === true) run.unstored.effects.set(op, make(op));
+  // No step may run ahead of a refusal: after a crash the service could accept the effect.
+  else run.unstored.hasOther = true;
+  return entry;
+}
+
+/** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
+export function use(run: Run, scope: Scope, op: string, made: { id: string; chans: readonly string[] }): void {
+  if (scope.inLoop) run.used.set(op, made);
+  if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, made.id);
+}
+
+/** The process `id` is cancelled when the operation ends. Without one it goes on. */
+export function bind({ bound }: Run, id: string, op: string | undefined): void {
+  if (op === undefined) bound.delete(id);
+  else bound.set(id, op);
+}
+
+/** The body of a `p.scope` has returned in time: what it has spawned belongs to the code around it now. */
+export function passSpawns(run: Run, part: Scope): void {
+  if (part.thread.cancellation.reason !== undefined) return;
+  for (const [id, op] of run.bound) if (op === spawnsOf(part)) bind(run, id, part.parent && spawnsOf(part.parent));
+}
+
+// ---- what is open
+
+export function isWaiting({ open, stopped }: Run, op: string): boolean {
+  return open.has(op) || stopped.has(op);
+}
+
+export function stepsOf({ open }: Run): OpenStep[] {
+  return [...open.values()].filter((one) => one.kind === "step");
+}
+
+/** Open selects that are not stored yet. */
+export function newSelects({ open, registered, takeover }: Run): SelectBody[] {
+  return [...open.values()].flatMap((one) =>
+    one.kind === "select" && one.cases.length > 0 && !registered.has(one.op)
+      ? [takeover.keepTimers({ ID: one.op, Cases: one.cases, ...(one.choice && { Choice: one.choice }) })]
+      : [],
+  );
+}
+
+/** IDs of the processes whose results the open operations await, if those go on without their caller. */
+export function callsOf({ open, bound }: Run, prefix = ""): { readonly calls?: string[] } {
+  const calls = [...open.values()].flatMap((one) => {
+    const chan = one.kind === "select" && one.op.startsWith(prefix) && onlyReceive(one);
+    const id = chan && ownerOf(String(chan));
+    return id && chan === resultChannel(id) && !bound.has(id) ? [id] : [];
+  });
+  return calls.length > 0 ? { calls } : {};
+}
+
+// ---- ending
+
+/** Takes the operation that an entry answers. Undefined if the code does not wait for it. */
+export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
+  const open = run.open.get(entry.op) ?? run.stopped.get(entry.op);
+  if (open === undefined) return undefined;
+  run.open.delete(entry.op);
+  run.stopped.delete(entry.op);
+  run.registered.delete(entry.op);
+  // The cancellation has ended the step, or was told in the loop.
+  if ((open.kind === "step" && open.aborted && "error" in entry) || ("told" in entry && entry.told))
+    open.thread.knowsOfEnd = true;
+  return open;
+}
+
+/** Ends a select before the service does, unless the code is about to get its result. */
+export function interruptSelect(run: Run, { op }: Named): boolean {
+  if (!run.open.has(op) || run.arrived.has(op) || run.journal.get(op) !== undefined) return false;
+  run.open.delete(op);
+  withdraw(run, op);
+  run.unstored.interrupted.add(op);
+  return true;
+}
+
+/** Tells the threads whose cancellation has begun with `error`: open selects throw, steps go on to their end. */
+export function interrupt(run: Run, error: Error): Answer[] {
+  const answers: Answer[] = [];
+  for (const open of [...run.open.values()]) {
+    const { op, is, thread } = open;
+    if (thread.cancellation.reason !== error) continue;
+    if (open.kind === "step") abortStep(run, open, error);
+    else if (open.kind === "select" && interruptSelect(run, open)) {
+      thread.knowsOfEnd = true;
+      answers.push({ open, error });
+    } else if (open.kind === "loop" && open.untilCancelled !== undefined) {
+      run.open.delete(op);
+      if (open.untilCancelled === true) thread.knowsOfEnd = true;
+      answers.push({ open, entry: { op, is, value: null } });
+    }
+  }
+  return answers;
+}
+
+/** The run has failed: its selects are withdrawn, and its steps aborted. */
+export function stopThreads(run: Run, error: Error): void {
+  for (const open of run.open.values()) {
+    if (mayGoOn(open)) continue;
+    if (open.kind === "step") abortStep(run, open, error);
+    else leave(run, open);
+  }
+}
+
+/** Ends an operation and everything inside: selects are withdrawn, steps and calls aborted. @param path empty for all */
+export function endOperation(run: Run, path: string): void {
+  const inside = path && `${path}.`;
+  for (const [op, open] of run.open) {
+    if (op !== path && !op.startsWith(inside)) continue;
+    if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
+    leave(run, open);
+  }
+  for (const [id, op] of run.bound) if (op.startsWith(inside) && run.bound.delete(id)) run.unstored.bound.add(id);
+}
+
+export function endScope(run: Run, scope: Scope): void {
+  scope.ended = true;
+  endOperation(run, scope.path);
+}
+
+function leave(run: Run, open: Open): void {
+  run.open.delete(open.op);
+  run.stopped.set(open.op, open);
+  withdraw(run, open.op);
+}
+
+/** No further attempt of the step begins. */
+function abortStep(run: Run, step: OpenStep, error: Error): void {
+  step.aborted ??= error;
+  if (step.state !== "sleeping") return;
+  withdraw(run, step.op);
+  step.state = "due";
+}
+
+/** Removes the select of an operation. */
+function withdraw({ retries, ended, registered, unstored }: Run, op: string): void {
+  const retry = retries.get(op);
+  const select = retry === undefined ? op : retrySelect(op, retry.attempts);
+  retries.delete(op);
+  ended.delete(op);
+  unstored.timers.delete(select);
+  if (registered.delete(select)) unstored.cancels.add(select);
+}

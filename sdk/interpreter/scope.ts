@@ -1,0 +1,64 @@
+/**
+ * The names of operations.
+ *
+ * An operation is named by its place in the code: `3` is the third operation of the main function, `3.2` the second one
+ * in the thread that `3` started, and `4@17.1` the first one in iteration 17 of the loop `4`. So the operations of an
+ * old iteration can be found by their names, and dropped.
+ */
+import { SlctError } from "../values/errors.js";
+import type { Thread } from "./cancellation.js";
+
+/** A part of the code that numbers its own operations: the main function, a thread, or an iteration of a loop. */
+export interface Scope {
+  /** Prefix of the names of its operations. Empty for the main function. */
+  readonly path: string;
+  readonly parent: Scope | undefined;
+  /** Number of operations so far. */
+  count: number;
+  /** Its iteration or thread is over. Operations that it still asks for never end. */
+  ended: boolean;
+  readonly inLoop: boolean;
+  /** The loop that runs in this scope. Until it ends, only the body of the loop may ask for operations. */
+  loop: string | undefined;
+  readonly thread: Thread;
+  /** It is the body of a `p.scope`. */
+  isPart?: true;
+}
+
+/** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
+const opLengthMax = 240;
+
+export function newScope(path: string, thread: Thread, parent?: Scope): Scope {
+  return { path, parent, count: 0, ended: false, inLoop: path.includes("@"), loop: undefined, thread };
+}
+
+/** From now on `scope` is the body of a `p.scope`. */
+export function beginPart(scope: Scope): void {
+  scope.isPart = true;
+}
+
+export function hasEnded({ ended, parent }: Scope): boolean {
+  return ended || (parent !== undefined && hasEnded(parent));
+}
+
+export function isInPart({ isPart, parent }: Scope): boolean {
+  return isPart ?? (parent !== undefined && isInPart(parent));
+}
+
+/** The operation under which the nearest `p.scope` keeps what is spawned here. A loop in between would forget it. */
+export function spawnsOf({ isPart, path, parent }: Scope): string | undefined {
+  if (isPart) return `${path}.spawned`;
+  return parent && !/@\d+$/.test(path) ? spawnsOf(parent) : undefined;
+}
+
+/** The name of the next operation. @throws SlctError `not_durable` */
+export function nextOp(scope: Scope): string {
+  scope.count += 1;
+  const op = lastOp(scope);
+  if (op.length <= opLengthMax) return op;
+  throw new SlctError("not_durable", `threads and loops are nested too deeply: operation ${op}`);
+}
+
+export function lastOp({ path, count }: Scope): string {
+  return path === "" ? String(count) : `${path}.${count}`;
+}

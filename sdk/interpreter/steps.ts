@@ -1,0 +1,165 @@
+/**
+ * The life of a step: which attempt may begin, what follows its end, and what a worker that died has cost it.
+ *
+ * ```
+ * due → running → its entry in the journal
+ *  ↑       ↓
+ *  └─ sleeping        until its timer fires, or it is aborted
+ * ```
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { JournalEntry, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
+import { durationMs, limitMs } from "../values/duration.js";
+import { Failure, readError, writeError } from "../values/errors.js";
+import { retrySelect } from "./journal.js";
+import { stepsOf } from "./operations.js";
+import { inRound, keySeed, Random } from "./random.js";
+import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";
+
+/** An attempt that the worker is to run. */
+export interface DueStep {
+  readonly step: OpenStep;
+  readonly attempt: number;
+  /** The result, if the step ended in an earlier run of the code that could not be stored. It does not run again. */
+  readonly known: StepResult | undefined;
+  /** The last details that the previous attempt reported and that were stored. */
+  readonly lastDetails: Json | undefined;
+}
+
+/** How an attempt ended. */
+export type StepResult =
+  | (Stored & { readonly lost?: string })
+  | { readonly thrown: unknown; readonly details?: Json; readonly next?: NextAttempt };
+
+/** When the next attempt begins, if the failed one has set it. */
+export type NextAttempt = { readonly After: number } | { readonly At: number };
+
+const defaults = { attempts: 10, first: "1s", max: "1m", factor: 2 } as const;
+/** For a policy without a longest pause. The service takes no timer of more than a thousand years. */
+const pauseMaxMs = 365 * 86_400_000;
+/** Random part of a pause, so that steps that failed together do not all come back together. */
+const jitter = 0.2;
+
+export function newStep({ retries, registered }: Run, named: Named, name: string, policy: Policy): OpenStep {
+  const retry = retries.get(named.op);
+  const state = retry && registered.has(retrySelect(named.op, retry.attempts)) ? "sleeping" : "due";
+  return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false };
+}
+
+/** The same for every attempt of a step, and different for all other steps of all runs. */
+export function idempotencyKey({ data: { seed, retried } }: Run, op: string): string {
+  return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
+}
+
+/** Steps whose results are not known. */
+export function unfinished(run: Run, state?: OpenStep["state"]): OpenStep[] {
+  return isOver(run)
+    ? []
+    : stepsOf(run).filter((step) => !run.ended.has(step.op) && step.state === (state ?? step.state));
+}
+
+/** Takes the steps that may begin. They count as running from now on. */
+export function takeDue(run: Run): readonly DueStep[] {
+  const due = stepsOf(run).filter(({ state }) => state === "due");
+  return due.map((step) => {
+    step.state = "running";
+    const { attempts = 0, lost = 0, details } = run.retries.get(step.op) ?? {};
+    const ended = run.ended.get(step.op);
+    // Mended code may ask for another step there.
+    const known = ended?.is === step.is ? resultIn(ended) : undefined;
+    return { step, attempt: attempts + lost + 1, known, lastDetails: details };
+  });
+}
+
+function resultIn(entry: JournalEntry): StepResult {
+  if (!("value" in entry)) return { thrown: readError("error" in entry ? entry.error : undefined) };
+  const { value, none, dates, lost } = entry;
+  return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
+}
+
+/**
+ * Decides what follows an attempt. The end of one that nobody waits for any more is ignored.
+ * @returns the journal entry of the step, unless it will be tried again
+ */
+export function endAttempt(run: Run, op: string, result: StepResult, isFinal: boolean): JournalEntry | undefined {
+  const step = run.open.get(op);
+  if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
+  const { is } = step;
+  if ("value" in result) return { op, is, ...result };
+  const { thrown, details, next } = result;
+  const error = writeError(thrown);
+  const { attempts: before = 0, lost } = run.retries.get(op) ?? {};
+  if (isFinal || !mayRetry(run, step, thrown)) {
+    // Only a Failure says that nothing was done, and only for its own attempt.
+    const isRefusal = thrown instanceof Failure && !step.aborted && before === 0 && lost === undefined;
+    return { op, is, error: isRefusal ? error : { ...error, maybeDone: true } };
+  }
+  step.state = "sleeping";
+  const attempts = before + 1;
+  // A replay gets the same pause.
+  const chance = new Random(run.data.seed, `retry ${op} ${attempts}`).next();
+  const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
+  run.retries.set(op, { is, attempts, error, ...more });
+  const time = next ?? { After: delayMs(attempts, chance, step.policy) };
+  run.unstored.timers.set(retrySelect(op, attempts), { Op: 3, ...time });
+  return undefined;
+}
+
+/** Whether the step has another attempt after this error. */
+export function mayRetry({ retries }: Run, { op, aborted, policy }: OpenStep, thrown: unknown): boolean {
+  const attempts = (retries.get(op)?.attempts ?? 0) + 1;
+  return !aborted && !(thrown instanceof Failure) && attempts < (policy.attempts ?? defaults.attempts);
+}
+
+/** The timer after so many attempts has fired. */
+export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string; attempts: number }): void {
+  const step = open.get(op);
+  if (step?.kind === "step" && step.state === "sleeping" && retries.get(op)?.attempts === attempts) step.state = "due";
+}
+
+/**
+ * Counts an attempt whose worker died. The next one begins at once. It does not use up the attempts of the policy, unless
+ * there is only one: such a step runs at most once.
+ * @returns the journal entry of the step if it may not be tried again
+ */
+export function loseAttempt({ retries, unstored }: Run, step: OpenStep): JournalEntry | undefined {
+  if (isAtMostOnce(step)) return lostEntry(step);
+  const before = retries.get(step.op);
+  retries.set(step.op, lostRetry(step, (before?.attempts ?? 0) + (before?.lost ?? 0) + 1, before));
+  unstored.hasOther = true;
+  return undefined;
+}
+
+export function isAtMostOnce({ policy }: OpenStep): boolean {
+  return policy.attempts === 1;
+}
+
+/** Steps that run at most once, and run now or are about to. The service must know of them first. */
+export function atMostOnce(run: Run): readonly OpenStep[] {
+  return unfinished(run).filter((step) => isAtMostOnce(step) && (step.state === "running" || !step.aborted));
+}
+
+/** How a step that runs at most once ends if its result is never stored. */
+export function lostEntry({ op, is }: OpenStep): JournalEntry {
+  return { op, is, error: { ...died(is, 1), maybeDone: true } };
+}
+
+/** The record of a step whose attempts up to this one have begun. */
+export function lostRetry({ is }: OpenStep, attempt: number, before: StepRetry | undefined): StepRetry {
+  const attempts = before?.attempts ?? 0;
+  return { ...before, is, attempts, lost: attempt - attempts, error: died(is, attempt) };
+}
+
+function died(is: string, attempt: number): WrittenError {
+  return { message: `the worker died during attempt ${attempt} of ${is}`, code: "worker_died" };
+}
+
+/**
+ * The pause after the attempt number `attempts`.
+ * @param chance in [0, 1)
+ */
+function delayMs(attempts: number, chance: number, policy: Policy): number {
+  const { first = defaults.first, max = defaults.max, factor = defaults.factor } = policy;
+  const pause = Math.min(durationMs(first) * factor ** (attempts - 1), limitMs(max), pauseMaxMs);
+  return Math.round(pause * (1 - jitter * chance));
+}

@@ -1,0 +1,247 @@
+/**
+ * What every `p` of one run shares: the promises, signals and functions that stand for the interpreter's records.
+ *
+ * Nothing here is stored. A replay depends on the order of microtasks within a turn, so the number of `await`s between an
+ * answer and the code must stay as it is.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { labelOf, type Operation } from "../../protocol/operation.js";
+import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../protocol/run.js";
+import type { Cancellation } from "../interpreter/cancellation.js";
+import { step } from "../interpreter/interpreter.js";
+import { addEffect, addOpen, interrupt, misfitOf, mustStop, nameOperation, tell } from "../interpreter/operations.js";
+import type { Answer, Did } from "../interpreter/operations.js";
+import { brokenBy, newRun, outcomeOf } from "../interpreter/run.js";
+import type { Effect, Named, Open, OpenSelect, OpenStep, Run } from "../interpreter/run.js";
+import type { Scope } from "../interpreter/scope.js";
+import { newStep } from "../interpreter/steps.js";
+import type { StandardSchema } from "../values/channel.js";
+import { readError, SlctError } from "../values/errors.js";
+import type * as web from "../values/web.js";
+import { acceptInput, type RawInput } from "./accepts.js";
+import { causedBy, causesOf } from "./causes.js";
+import type { LoopContext, StepOptions } from "./context.js";
+import { callSite, placeOf } from "./guard.js";
+import type { Settings } from "./settings.js";
+import { never, valueOf, type StepCode } from "./step.js";
+import { Turns } from "./turn.js";
+import { Values } from "./values.js";
+
+/** `p` as it is made. The SDK's own processes need more than users do. */
+export interface OwnContext extends LoopContext {
+  readonly program: Instance;
+  /** An object must answer a message whose handler is still in a loop. */
+  readonly leaveLoop: () => void;
+  /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
+  readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
+}
+
+/** The end of a warning about something that will never be done. */
+export const endsWithout = "the process ends without it";
+/** The most unused sends that are remembered. */
+const unusedMax = 100;
+
+interface Waiter {
+  readonly resolve: (entry: JournalEntry) => void;
+  readonly reject: (error: unknown) => void;
+  readonly code: StepCode | undefined;
+}
+
+interface ThreadError {
+  readonly error: unknown;
+  readonly isAwaited: () => boolean;
+  readonly handle: Instance["onError"];
+}
+
+export class Instance {
+  readonly run: Run;
+  readonly settings: Settings;
+  readonly turns: Turns;
+  readonly values: Values;
+  /** What `p.defer` has registered. */
+  readonly undos: (() => PromiseLike<unknown>)[] = [];
+  /** Labels of the steps that the code has asked for in this turn. */
+  readonly newSteps: string[] = [];
+  /** Sends that are neither awaited nor selected yet, with their labels. */
+  readonly unusedSends = new Map<object, string>();
+  /** See {@link Settings.isTraced}. */
+  readonly trace: { readonly op: string; readonly is: string; readonly place: string }[] = [];
+  /**
+   * Gets what would end the run: a refusal by the service, and the errors that nobody awaits of threads that start from now
+   * on. An object fails only its message.
+   */
+  onError: ((error: unknown) => void) | undefined;
+  /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
+  callers: readonly string[] | undefined;
+  /** The code has asked for a signal. */
+  hasInbox = false;
+  /** How many workers have taken the run since it was last put back. */
+  attempt = 1;
+  /** Weak, so that these go when the interpreter drops a record. */
+  readonly #waiters = new WeakMap<Open, Waiter>();
+  readonly #controllers = new WeakMap<Cancellation, AbortController>();
+  #threadErrors: ThreadError[] = [];
+
+  constructor(settings: Settings) {
+    this.settings = settings;
+    this.run = newRun(settings);
+    this.turns = new Turns(this.run, settings);
+    this.values = new Values(this.run, settings);
+  }
+
+  // ---- operations
+
+  /** @throws SlctError `not_durable`, `journal_mismatch` */
+  name(scope: Scope, operation: Operation, given?: string): Named {
+    const is = labelOf(operation);
+    this.turns.admit(is);
+    const named = nameOperation(this.run, scope, operation, is);
+    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite().stack) });
+    const misfit = misfitOf(this.run, named, given);
+    if (misfit) throw this.turns.misfit(misfit);
+    return named;
+  }
+
+  async select(
+    scope: Scope,
+    { cases, choice }: Pick<OpenSelect, "cases" | "choice">,
+    onOpen: (open: OpenSelect) => void,
+  ): Promise<JournalEntry> {
+    if (mustStop(this.run, scope)) return never();
+    const open: OpenSelect = { kind: "select", ...this.name(scope, { kind: "select", cases }), cases, choice };
+    tell(this.run, scope.thread);
+    const answer = this.wait(open);
+    onOpen(open);
+    return answer;
+  }
+
+  async step(scope: Scope, name: string, run: StepCode["run"], options: StepOptions): Promise<Json | undefined> {
+    if (mustStop(this.run, scope)) return never();
+    const named = this.name(scope, { kind: "step", name });
+    tell(this.run, scope.thread);
+    const open = newStep(this.run, named, name, options.retry ?? {});
+    const entry = await this.wait(open, { run, options });
+    try {
+      return valueOf(entry);
+    } catch (error) {
+      throw causedBy(error, ...causesOf(open.aborted));
+    }
+  }
+
+  /**
+   * @param notes for its entry in the journal, which is checked for the same `given`
+   * @throws SlctError if the service refuses the effect. That shows when the run is put back; then the code runs again up
+   * to here
+   */
+  effect(scope: Scope, operation: Operation, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+    const entry = addEffect(this.run, this.name(scope, operation, notes.given), make, notes);
+    if (entry.did !== true) throw refusal(entry.did);
+    return entry;
+  }
+
+  wait(open: Open, code?: StepCode): Promise<JournalEntry> {
+    addOpen(this.run, open);
+    return new Promise((resolve, reject) => this.#waiters.set(open, { resolve, reject, code }));
+  }
+
+  codeOf(open: OpenStep): StepCode {
+    return this.#waiters.get(open)?.code as StepCode;
+  }
+
+  /** Must be called in a turn. */
+  answer(answer: Answer): void {
+    const waiter = this.#waiters.get(answer.open);
+    if ("error" in answer) waiter?.reject(answer.error);
+    else waiter?.resolve("value" in answer.entry ? this.values.visible(answer.entry) : answer.entry);
+  }
+
+  /** Applies a schema between two turns. @param op the receive of the message; undefined for the input of the run */
+  accept(schema: StandardSchema, given: RawInput, op?: string): Promise<Partial<StoredInput>> {
+    return this.turns.between(async () => {
+      const input = await acceptInput(schema, given);
+      step(this.run, { kind: "accepted", op, input });
+      return input ?? given;
+    });
+  }
+
+  // ---- cancellations and threads
+
+  /** Made when the code first asks for it. */
+  signalOf(cancellation: Cancellation): web.AbortSignal {
+    const known = this.#controllers.get(cancellation);
+    if (known) return known.signal;
+    const controller = new AbortController();
+    this.#controllers.set(cancellation, controller);
+    if (cancellation.reason) controller.abort(cancellation.reason);
+    return controller.signal;
+  }
+
+  /** Tells the code of cancellations that have begun with `error`. Must be called in a turn. */
+  interrupt(begun: readonly Cancellation[], error: Error): void {
+    for (const one of begun) this.#controllers.get(one)?.abort(error);
+    for (const answer of interrupt(this.run, error)) this.answer(answer);
+  }
+
+  /**
+   * Starts a thread. Its error goes to the code that awaits it. If nobody does, it ends the run, unless a cancellation has
+   * ended the thread.
+   */
+  go<T>(run: () => PromiseLike<T>, isCancelled: () => boolean): PromiseLike<T> {
+    let isAwaited = false;
+    const handle = this.onError;
+    const thread = (async () => run())();
+    thread.catch((error: unknown) => {
+      if (!isCancelled()) this.#threadErrors.push({ error, isAwaited: () => isAwaited, handle });
+    });
+    return {
+      then: (onValue, onError) => {
+        isAwaited = true;
+        return thread.then(onValue, onError);
+      },
+    };
+  }
+
+  /** Takes the first error of a thread that nobody awaits. The others are dropped. */
+  takeError(): ThreadError | undefined {
+    return this.#threadErrors.splice(0).find(({ isAwaited }) => !isAwaited());
+  }
+
+  /** Called at the end of a turn. A send that is still unused most likely lacks an `await`. */
+  warnOfUnused(): void {
+    const { id, warn } = this.settings;
+    const isDone = "value" in (outcomeOf(this.run) ?? {});
+    const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
+    for (const is of unused) warn(`process ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
+    this.newSteps.length = 0;
+    if (unused.length > unusedMax) this.unusedSends.clear();
+  }
+
+  // ---- for the SDK's own processes
+
+  setHeaders(headers: ProcessHeaders = {}): void {
+    for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];
+    Object.assign(this.run.headers, headers);
+  }
+
+  /** For code that undoes its work in its own way, and so cannot be retried. */
+  set keepsRun(_: false) {
+    step(this.run, { kind: "noRetry" });
+  }
+
+  get broken(): SlctError | undefined {
+    return brokenBy(this.run);
+  }
+}
+
+function refusal(error: WrittenError): Error {
+  if (error.code === "deadlock") return readError(error);
+  return new SlctError(error.code === "exists" || error.code === "not_durable" ? error.code : "closed", error.message);
+}
+
+/** `p` with other members. Its getters stay: their values change, and to read `signal` counts as being told. */
+export function extended<P extends object, Own extends object>(p: P, own: Own): P & Own {
+  return Object.defineProperties({} as P & Own, {
+    ...Object.getOwnPropertyDescriptors(p),
+    ...Object.getOwnPropertyDescriptors(own),
+  });
+}

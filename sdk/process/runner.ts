@@ -1,0 +1,177 @@
+/**
+ * The driver of the interpreter: it gives it what has happened, and runs the code in the turns that follow from that.
+ *
+ * It decides nothing that is stored, and sends no request: worker/activation.ts stores the run, and runs its steps.
+ */
+import type { ResultOut } from "../../protocol/answers.js";
+import type { WrittenError } from "../../protocol/run.js";
+import { takeTurn, type Turn } from "../interpreter/agenda.js";
+import type { Commit } from "../interpreter/commit.js";
+import { step } from "../interpreter/interpreter.js";
+import type { Rewind } from "../interpreter/refusals.js";
+import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
+import { mayRetry, type StepResult } from "../interpreter/steps.js";
+import { restartIteration } from "../interpreter/takeover.js";
+import { readError, SlctError, writeError } from "../values/errors.js";
+import { inputOf } from "../values/input.js";
+import { intercept } from "../values/intercept.js";
+import { bugOf, isOutcome } from "./bug.js";
+import { causesOf } from "./causes.js";
+import { Instance } from "./instance.js";
+import { makeContext } from "./make-context.js";
+import type { Settings } from "./settings.js";
+import { isNeverRetried } from "./step.js";
+
+export class Runner {
+  readonly run: Run;
+  readonly instance: Instance;
+  #beginUndo: () => void = () => undefined;
+
+  private constructor(settings: Settings) {
+    this.instance = new Instance(settings);
+    this.run = this.instance.run;
+  }
+
+  /** Runs the code with all entries of its journal. New code that does not fit may begin an iteration again. */
+  static async open(settings: Settings): Promise<Runner> {
+    const runner = new Runner(settings);
+    await settings.log.replay(() => runner.#takeTurns());
+    const { migrating, left = [] } = settings;
+    const broken = brokenBy(runner.run);
+    if (migrating === undefined || broken?.code !== "journal_mismatch") return runner;
+    const again = restartIteration(broken.details["Op"] as string, runner.run.data, migrating);
+    return again ? Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) }) : runner;
+  }
+
+  /** A new runner, whose code knows what the service has refused. */
+  async rewind({ origin, error, results }: Rewind): Promise<Runner> {
+    const again = await Runner.open({ ...this.instance.settings, ...origin });
+    again.instance.attempt = this.instance.attempt;
+    if (error) await again.#turn(() => again.#refuse(error));
+    await again.deliver(results);
+    return again;
+  }
+
+  /** @param isRepeated a worker that died had them before */
+  deliver(results: readonly ResultOut[], isRepeated = false): Promise<void> {
+    step(this.run, { kind: "results", results, isRepeated });
+    return this.#takeTurns();
+  }
+
+  /** @returns whether the step will be tried again */
+  async endStep(op: string, result: StepResult): Promise<boolean> {
+    const open = this.run.open.get(op);
+    if (open?.kind !== "step" || isOver(this.run)) return false;
+    const isFinal =
+      "thrown" in result &&
+      mayRetry(this.run, open, result.thrown) &&
+      isNeverRetried(this.instance.codeOf(open), result.thrown);
+    step(this.run, { kind: "attemptEnded", op, result, isFinal });
+    const isRetried = open.state === "sleeping";
+    await this.#takeTurns();
+    return isRetried;
+  }
+
+  /** To be called when the service has stored `commit`. */
+  stored(commit: Commit): void {
+    step(this.run, { kind: "stored", commit });
+    this.instance.settings.log.stored();
+  }
+
+  async #takeTurns(): Promise<void> {
+    const { run, instance } = this;
+    for (let next = takeTurn(run); next; next = takeTurn(run)) {
+      const turn = next;
+      if (turn.kind === "misfit") instance.turns.misfit(turn.misfit);
+      else await this.#turn(() => this.#begin(turn));
+      const between = instance.turns.takeBetween();
+      if (between) await this.#turn(await between);
+      for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
+        const { error, handle } = thrown;
+        await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
+      }
+    }
+  }
+
+  async #turn(begin: () => void): Promise<void> {
+    await this.instance.turns.run(begin);
+    this.instance.warnOfUnused();
+    this.#checkVars();
+  }
+
+  #begin(turn: Exclude<Turn, { kind: "misfit" }>): void {
+    switch (turn.kind) {
+      case "start":
+        return this.#launch();
+      case "answer":
+        return this.instance.answer(turn.answer);
+      case "cancel":
+        return this.instance.interrupt(turn.aborted, turn.error);
+      case "undo":
+        return this.#beginUndo();
+    }
+  }
+
+  #launch(): void {
+    const { run, instance } = this;
+    const { id, process, interceptors } = instance.settings;
+    const p = makeContext(run.main, instance);
+    // A replay shows that an input from code was right, also if the schema has changed. A task checks it in its step.
+    const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !process.task);
+    const schema = mustAccept ? process.accepts : undefined;
+    // A message leaves its input to the object.
+    if (schema === undefined && (!isPlumbing(process) || process.task)) step(run, { kind: "accepted" });
+    void this.#main(async () => {
+      if (schema) await instance.accept(schema, run.data);
+      const input = inputOf(run.data) as never;
+      const call = { id, name: process.name, input, p, headers: run.headers, isReplay: run.isReplay };
+      return intercept(isPlumbing(process) ? [] : interceptors, "process", call, () => process.run(p, input));
+    });
+  }
+
+  async #main(code: () => PromiseLike<unknown>): Promise<void> {
+    const { turns, values } = this.instance;
+    try {
+      turns.end(values.stored(await code(), "the result of the process"));
+    } catch (error) {
+      await this.#fail(error, true);
+    }
+  }
+
+  async #fail(error: unknown, isMain: boolean): Promise<void> {
+    const { run, instance } = this;
+    const isFirst = run.phase.is === "running";
+    if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
+    let written = writeError(error);
+    step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
+    if (!isFirst) return;
+    if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginUndo = resolve));
+    for (const undo of instance.undos.reverse()) {
+      if (brokenBy(run)) return;
+      try {
+        await undo();
+      } catch (second) {
+        written = { ...written, message: `${written.message}; undoing it: ${writeError(second).message}` };
+      }
+    }
+    instance.turns.end({ error: written });
+  }
+
+  /** The service refuses to store what the code did. */
+  #refuse(error: WrittenError): void {
+    const { onError, turns } = this.instance;
+    if (onError) onError(readError(error));
+    else turns.end({ error: { ...error, maybeDone: true } });
+  }
+
+  /** An object checks its variables itself, and fails only the message. */
+  #checkVars(): void {
+    const { run, turns, values } = this.instance;
+    if (run.isReplay || brokenBy(run) || isPlumbing(run.origin.process)) return;
+    try {
+      values.checkVars(run.vars);
+    } catch (cause) {
+      turns.break(new SlctError("not_durable", `${(cause as Error).message} (found ${turns.last})`, { cause }));
+    }
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * One run with the least of a service and a worker around it. The test decides when anything happens.
+ */
+import type { Json, ResultOut } from "../../../protocol/answers.js";
+import { labelOfBodies } from "../../../protocol/operation.js";
+import type { CaseBody } from "../../../protocol/requests.js";
+import { layouts, type ProcessData, type RunningData } from "../../../protocol/run.js";
+import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
+import { takeReady } from "../../../sdk/interpreter/interpreter.js";
+import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";
+import { outcomeOf, type Origin } from "../../../sdk/interpreter/run.js";
+import type { DueStep, StepResult } from "../../../sdk/interpreter/steps.js";
+import { Script, type Threads } from "./script.js";
+
+const head = { id: "order/1", process: { name: "order", version: "1" } };
+const first = { slct: layouts.whole, process: "order", version: "1", seed: "0".repeat(32), input: null };
+
+export type Happening =
+  | { readonly kind: "started"; readonly due: DueStep }
+  | { readonly kind: "stored"; readonly commit: Commit; readonly keepsLock: boolean }
+  | { readonly kind: "refused"; readonly refusal: Refusal["kind"]; readonly remedy: string }
+  | { readonly kind: "broken"; readonly message: string };
+
+export class World {
+  // ---- the service
+  data: ProcessData = { ...first, turn: 0, journal: [] };
+  readonly selects = new Map<string, readonly CaseBody[]>([
+    ["start", [{ Op: 4 }]],
+    ["cancel", [{ Op: 1, Chan: "cancel" }]],
+  ]);
+  /** Of those selects, in the order in which they fired. */
+  readonly results = new Map<string, ResultOut>();
+  readonly closed = new Set<string>();
+  #nowMs = 0;
+  // ---- the worker
+  threads: Threads;
+  script: Script;
+  /** Operations of the attempts that run. */
+  readonly running = new Set<string>();
+
+  constructor(threads: Threads) {
+    this.threads = threads;
+    this.script = this.replay();
+    this.fire("start");
+  }
+
+  /** The code with what the service has stored. */
+  replay(): Script {
+    const registered = new Map([...this.selects].map(([id, cases]) => [id, labelOfBodies(cases)]));
+    const origin: Origin = { ...head, data: this.data as RunningData, vars: {}, registered };
+    return new Script(origin, this.threads);
+  }
+
+  /** The service chooses the only case of a select. */
+  fire(Select: string, Data?: Json): void {
+    const [{ Op, Chan } = { Op: 4 }] = this.selects.get(Select) ?? [];
+    const more = { ...(Chan && { Chan }), ...(Data !== undefined && { Data }) };
+    this.results.set(Select, { Select, Case: 0, Op, Ok: true, At: ++this.#nowMs, Index: 0, ...more } as ResultOut);
+  }
+
+  deliver(results = [...this.results.values()], isRepeated = false): void {
+    this.script.step({ kind: "results", results, isRepeated });
+  }
+
+  endAttempt(op: string, result: StepResult): void {
+    this.running.delete(op);
+    this.script.step({ kind: "attemptEnded", op, result });
+  }
+
+  /** The worker dies, and another one takes the run. */
+  crash(): void {
+    this.running.clear();
+    this.script = this.replay();
+    this.deliver(undefined, true);
+  }
+
+  commit(): Commit {
+    return commitOf(this.script.run, { published: new Map() });
+  }
+
+  /** Does the one thing that is ready. */
+  advance(): Happening[] {
+    const ready = takeReady(this.script.run);
+    if (ready.kind === "broken") return [{ kind: "broken", message: ready.error.message }];
+    if (ready.kind === "store") return this.#store(ready.keepsLock);
+    const fresh = ready.start.filter(({ step, known }) => !known && !this.running.has(step.op));
+    for (const { step } of fresh) this.running.add(step.op);
+    for (const { step, known } of ready.start) if (known) this.endAttempt(step.op, known);
+    return fresh.map((due) => ({ kind: "started", due }));
+  }
+
+  #store(keepsLock: boolean): Happening[] {
+    const { run } = this.script;
+    const commit = this.commit();
+    const happened: Happening[] = [];
+    const kept = new Set<string>();
+    for (const refusal of this.#refusals(commit)) {
+      const remedy = remedyFor(run, commit, refusal);
+      happened.push({ kind: "refused", refusal: refusal.kind, remedy: remedy.kind });
+      if (remedy.kind === "rewind") {
+        this.script = new Script({ ...head, ...remedy.rewind.origin }, this.threads);
+        this.deliver([...remedy.rewind.results]);
+        return happened;
+      }
+      if (remedy.kind !== "keepSelect") throw new Error(`no refusal of this service leads to ${remedy.kind}`);
+      if (outcomeOf(run)) this.deliver([remedy.result]);
+      kept.add(remedy.result.Select);
+    }
+    const gone = [...run.unstored.results.map(({ Select }) => Select), ...commit.cancel.filter((id) => !kept.has(id))];
+    for (const id of gone) for (const map of [this.selects, this.results]) map.delete(id);
+    for (const { ID = "", Cases } of commit.add) this.selects.set(ID, Cases ?? []);
+    for (const effect of commit.effects) if (effect.kind === "close") this.closed.add(String(effect.close.Chan));
+    const { data, begun } = commit;
+    this.data = "result" in data || begun.length === 0 ? data : { ...data, ended: [...(data.ended ?? []), ...begun] };
+    this.script.step({ kind: "stored", commit });
+    return [...happened, { kind: "stored", commit, keepsLock }];
+  }
+
+  #refusals({ cancel, effects }: Commit): Refusal[] {
+    const chans = effects.flatMap((effect) => (effect.kind === "close" ? [String(effect.close.Chan)] : []));
+    const closed = chans.filter((chan) => this.closed.has(chan));
+    const resolved = cancel.flatMap((id) => this.results.get(id) ?? []);
+    return [
+      ...closed.map((chan): Refusal => ({ kind: "channel", chan, error: { message: `${chan} is closed` } })),
+      ...resolved.map((result): Refusal => ({ kind: "resolved", result })),
+    ];
+  }
+}
