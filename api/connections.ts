@@ -31,10 +31,6 @@ export class Connections {
   /** Idle before their first request. */
   readonly #unused = new Set<Socket>();
 
-  /**
-   * `Server.maxConnections` cannot be used: node:cluster offers a refused connection to the next worker, in an endless circle when all
-   * are full.
-   */
   constructor(server: Server, limits: ConnectionLimits) {
     this.#server = server;
     this.#limits = limits;

@@ -67,7 +67,7 @@ export interface Reply {
 }
 
 /** Returns undefined if it has written the answer itself. */
-export type Handler = (exchange: Exchange) => Promise<Reply | undefined>;
+export type Handler = (exchange: Exchange) => Reply | Promise<Reply | undefined>;
 
 // --------------------------------------------------------------------------------------------------------- answers
 

@@ -133,9 +133,12 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
     warnIgnored(res, ignored);
     const params = req.params as Readonly<Record<string, string>>;
     const exchange = { api: apiFor(api, caller), caller, req, res, params, query };
-    const reply = await handler(exchange).finally(() => {
+    let reply;
+    try {
+      reply = await handler(exchange);
+    } finally {
       if (api.drain.begun) res.shouldKeepAlive = false;
-    });
+    }
     if (reply && isChange) audit(exchange, reply);
     if (reply) sendReply(res, reply);
   } catch (error) {

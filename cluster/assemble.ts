@@ -37,8 +37,6 @@ export interface NodeHooks {
   readonly version: string;
   readonly logger: Logger;
   readonly registry: Registry;
-  /** Prometheus text of the node, other processes of it included; default: of `registry`. */
-  readonly scrape?: () => Promise<string>;
   /** The files that the program reads again while the node runs. */
   readonly files?: () => FileStatus;
   /** Wire JSON of a hand-out, for callbacks. */

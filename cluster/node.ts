@@ -1,6 +1,5 @@
 /**
- * A node as `api/` sees it: commands go in, answers come out. Production: replica.ts; it may run in another process than the API
- * (api/workers/).
+ * A node as `api/` sees it: commands go in, answers come out. Production: restarting-node.ts.
  */
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
@@ -11,7 +10,7 @@ import type { MembershipRequest, NodeStatus } from "./links.js";
 
 export interface Node {
   readonly id: NodeId;
-  /** The index that this node has applied; in another process it may be a little behind, never behind an answer. */
+  /** The index that this node has applied. */
   readonly appliedIndex: Index;
   /**
    * Replicates `command` and waits until this node has applied it.
@@ -68,16 +67,16 @@ export interface Node {
    * A worker is alive. When its pulses stop, it loses the leases of states that begin with one of `prefixes`.
    * @throws SlctError `overloaded`, `no_leader`
    */
-  pulse(worker: string, prefixes: readonly string[]): void | Promise<void>;
-  /** The connection of its last pulse was closed, so the worker has less time for the next one. @throws SlctError `no_leader` */
-  hangUp(worker: string): void | Promise<void>;
+  pulse(worker: string, prefixes: readonly string[]): void;
+  /** The connection of its last pulse was closed, so the worker has less time for the next one. */
+  hangUp(worker: string): void;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */
   change(request: MembershipRequest): Promise<{ readonly index: Index; readonly changed: boolean }>;
   /** Local, as of the applied index: call {@link fresh} first. @throws SlctError `overloaded` */
   backup(): Promise<Backup>;
-  ready(): boolean | Promise<boolean>;
+  ready(): boolean;
   /** Prometheus text of the node's registry. */
   metrics(): Promise<string>;
 }

@@ -128,7 +128,7 @@ export class RestartingNode implements Node {
   }
 
   hangUp(worker: string): void {
-    this.#serving().requests.pulses.onHangUp(worker);
+    this.#replica?.requests.pulses.onHangUp(worker);
   }
 
   /** It knows a leader, has applied what is committed, and the cluster has its settings. */

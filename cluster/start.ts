@@ -39,7 +39,7 @@ export function serveNode(config: NodeConfig, hooks: NodeHooks, openLinks?: Open
   return RestartingNode.open({
     id: config.id,
     open: (onRestart) => openNode(config, { ...hooks, onRestart }, openLinks),
-    scrape: hooks.scrape ?? (() => hooks.registry.metrics()),
+    scrape: () => hooks.registry.metrics(),
     onFatal: hooks.onFatal,
   });
 }

@@ -28,7 +28,6 @@ import { security } from "../tools/bench/runs/security.js";
 import { steps } from "../tools/bench/runs/steps.js";
 import { soak } from "../tools/bench/runs/soak.js";
 import { suite } from "../tools/bench/runs/suite.js";
-import { ingress } from "../tools/bench/runs/ingress.js";
 import { SlctCluster, type SlctOptions } from "../tools/bench/slct.js";
 import { targetRows, updateRows } from "../tools/bench/targets.js";
 import { projectDir } from "../src/cli/local/project.js";
@@ -84,8 +83,6 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return onCluster(options, (cluster) => deployments(cluster, options, found));
     case "budget":
       return onCluster(options, (cluster, dir) => budget(cluster, dir, options, found));
-    case "ingress":
-      return inDirectory(options, (dir) => ingress(dir, options.workers, options, found));
     case "security":
       return inDirectory(options, (dir) => security(dir, options, found));
     case "guard":

@@ -18,7 +18,7 @@ export interface Config {
   readonly api: ApiConfig;
   readonly logLevel: Values["logLevel"];
   readonly logFormat: Values["logFormat"];
-  /** Values that the node lowers, for its log. */
+  /** Values that the node lowers or ignores, for its log. */
   readonly warnings: readonly string[];
 }
 
@@ -30,8 +30,6 @@ export interface ApiConfig {
   readonly tokensFile?: string;
   /** Files of the certificate and its key. Absent: plain HTTP. */
   readonly tls?: readonly [cert: string, key: string];
-  /** Extra processes that serve the API; 0: the node serves it itself. */
-  readonly workers: number;
   /** How long a node that a balancer watches goes on after SIGTERM. */
   readonly drainMs: number;
 }
@@ -92,9 +90,11 @@ function readSecretsFile(values: Partial<Values>, problems: string[]): void {
 const entryOptions = ["bodyBytesMax", "callbackResponseBytesMax"] as const;
 
 function warningsOf(values: Values): string[] {
-  return entryOptions
+  const lowered = entryOptions
     .filter((name) => values[name] > entryBytesMax)
     .map((name) => `--${flagOf(name)} is ${values[name]}, but an entry of the log has at most ${entryBytesMax} bytes`);
+  const ignored = values.ingressWorkers > 0 ? ["--ingress-workers has no effect: the node serves HTTP itself"] : [];
+  return [...lowered, ...ignored];
 }
 
 /** Problems between values. A value that is wrong itself is absent here, and reported already. */
@@ -199,7 +199,6 @@ function assemble(values: Values, areCallbacksCounted: boolean): Config {
       allowHosts: values.allowHost,
       ...(values.tlsCert !== undefined && { tls: [values.tlsCert, values.tlsKey ?? ""] }),
       ...(values.tokensFile !== undefined && { tokensFile: values.tokensFile }),
-      workers: values.ingressWorkers,
       drainMs: values.drainMs,
       limits: {
         ...pick(values, [

@@ -1,8 +1,7 @@
 /**
- * Functions for all processes of a node: the log on stderr, the exit after a fatal error, and inherited files.
+ * The process of a node: its log on stderr, and its exit after a fatal error.
  */
-import { closeSync, existsSync, fstatSync, readdirSync, readlinkSync, realpathSync } from "node:fs";
-import { join } from "node:path";
+import { fstatSync } from "node:fs";
 import { pino, type Logger } from "pino";
 import { JoinedChanges } from "./joined-changes.js";
 import { PipeLog } from "./pipe-log.js";
@@ -38,27 +37,4 @@ export function stopOn(logger: Logger, what: string): (error: unknown) => never 
   process.on("uncaughtException", onFatal);
   process.on("unhandledRejection", onFatal);
   return onFatal;
-}
-
-const openFiles = "/proc/self/fd";
-
-/**
- * Closes the files in `dir` that this process inherited, except descriptors up to `lastFd`. Child processes inherit the
- * open files of LevelDB, and the disk space of a deleted file is free only when all processes have closed it. Linux only.
- */
-export function closeInherited(dir: string, lastFd: number): void {
-  if (!existsSync(openFiles)) return;
-  const inside = `${realpathSync(dir)}/`;
-  for (const fd of readdirSync(openFiles).map(Number)) {
-    if (fd > lastFd && targetOf(fd).startsWith(inside)) closeSync(fd);
-  }
-}
-
-/** Empty if the descriptor is already closed, like the one that was used to list them. */
-function targetOf(fd: number): string {
-  try {
-    return readlinkSync(join(openFiles, String(fd)));
-  } catch {
-    return "";
-  }
 }

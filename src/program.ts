@@ -4,39 +4,30 @@
  * Exit codes: 0 after SIGTERM or SIGINT, and after the node was removed from the cluster; 70 after a failed start, a
  * storage error or a broken invariant; 78 for a wrong configuration. Log lines go to stderr.
  */
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import type { AddressInfo } from "node:net";
-import { fileURLToPath } from "node:url";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { urlHost } from "../api/addresses.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
-import { Drain } from "../api/drain.js";
-import type { ApiOptions } from "../api/server.js";
 import type { NodeHooks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import { serveNode, StartError } from "../cluster/start.js";
-import { WorkerPool } from "../api/workers/pool.js";
-import type { Node } from "../cluster/node.js";
-import { Acceptors } from "./acceptors.js";
-import { createApi } from "./create-api.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
 import { openLog, stopOn } from "./process.js";
 import { idleSignals, onSignal } from "./signals.js";
+import { serveApi } from "./serve-api.js";
 import { parseSettings } from "./settings-file.js";
-import { closeServer, drain, shutDown, type Listener } from "./shutdown.js";
+import { drain, shutDown } from "./shutdown.js";
 import { hideSecrets } from "../sdk/values/secrets.js";
 
 const exitConfig = 78;
 
-const workerFile = fileURLToPath(new URL("./worker.js", import.meta.url));
 const packageFile = new URL("../../package.json", import.meta.url);
 const { version } = JSON.parse(readFileSync(packageFile, "utf8")) as { version: string };
 
-/** Moves `--settings FILE` from the arguments into the environment, where the processes of the API find it too. */
+/** Moves `--settings FILE` from the arguments into the environment. */
 function takeSettings(): void {
   const at = process.argv.findIndex((word) => /^--settings(=|$)/.test(word));
   if (at === -1) return;
@@ -64,14 +55,12 @@ function readConfig(): Config {
 }
 
 async function run(config: Config, logger: Logger, onFatal: (error: unknown) => never): Promise<void> {
-  const { host, port, workers } = config.api;
   const registry = new Registry();
   const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
   const credentials = new Credentials(config.api, logger);
   const { tokens } = credentials;
   measureCertificate(registry, credentials);
   const removal = new AbortController();
-  const pool = new WorkerPool({ file: workerFile, args: process.argv.slice(2), size: workers, registry, logger });
   const hooks: NodeHooks = {
     version,
     logger,
@@ -83,17 +72,13 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
       return renderHandOut(handOut);
     },
     onRemoved: () => removal.abort(),
-    ...(workers > 0 && { scrape: () => pool.metrics() }),
     parseReturned: async (state, body) => tokens.checkAnswer(parseReturned(state, body, rules), state, await starting),
   };
   const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));
   const node = await starting;
-  const listener =
-    workers === 0
-      ? await serve(node, config, credentials, { ...rules, logger, registry })
-      : await pool.open(node, port);
-  const api = `http${config.api.tls ? "s" : ""}://${urlHost(host)}:${listener.port}`;
-  logger.info({ event: "serving", api, workers, pid: process.pid, version }, "serving");
+  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry });
+  const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
+  logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
 
   const hurry = new AbortController();
   let stopping = false;
@@ -111,27 +96,6 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   else removal.signal.addEventListener("abort", leave);
   // A node that the cluster script started has an IPC channel. It stops when the script has ended.
   process.on("disconnect", () => stop("parent is gone"));
-}
-
-/** Serves the API in this process, without workers. */
-async function serve(
-  node: Node,
-  { api }: Config,
-  credentials: Credentials,
-  options: ApiOptions,
-): Promise<Listener & { readonly port: number }> {
-  const drain = new Drain();
-  const server = createApi(node, api, credentials, { ...options, drain });
-  const acceptors = new Acceptors(server, (err) =>
-    options.logger.warn({ event: "acceptors", err }, "new connections may wait for long while this node is busy"),
-  );
-  server.listen(api.port, api.host);
-  await once(server, "listening");
-  return {
-    port: (server.address() as AddressInfo).port,
-    beginDrain: () => drain.begin(),
-    close: () => closeServer(server, acceptors),
-  };
 }
 
 process.umask(0o077);

@@ -23,8 +23,8 @@ const stopMs = 4500;
 
 /** The HTTP side of a node. */
 export interface Listener {
-  /** Tells clients that the node will stop. Resolves with true if the node should wait until a load balancer notices it. */
-  beginDrain(): boolean | Promise<boolean>;
+  /** Tells clients that the node will stop. Returns true if the node should wait until a load balancer notices it. */
+  beginDrain(): boolean;
   /** Accepts no more requests. Resolves within two seconds, when the running ones have ended or were aborted. */
   close(): Promise<void>;
 }
@@ -38,7 +38,7 @@ interface Ending {
 
 /** Continues to serve for `drainMs`, so that a load balancer notices that this node will stop. A second signal ends the wait. */
 export async function drain(listener: Listener, drainMs: number, hurry: AbortSignal): Promise<void> {
-  if (await listener.beginDrain()) await pause(drainMs, undefined, { signal: hurry }).catch(() => undefined);
+  if (listener.beginDrain()) await pause(drainMs, undefined, { signal: hurry }).catch(() => undefined);
 }
 
 /** Resolves within 4.5 s, closed or not. */
@@ -73,7 +73,7 @@ async function quietTurn(): Promise<void> {
   }
 }
 
-/** {@link Listener.close} for a server in this process. */
+/** Does what {@link Listener.close} promises. */
 export async function closeServer(server: Server, acceptors?: Pick<Listener, "close">): Promise<void> {
   const closed = once(server, "close");
   await quietTurn();

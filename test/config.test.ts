@@ -96,6 +96,13 @@ describe("values", () => {
     expect(parseConfig({ argv: required, env: {} }).warnings).toEqual([]);
   });
 
+  test("--ingress-workers and its variable are accepted, and have no effect but a warning", () => {
+    const plain = parseConfig({ argv: required, env: {} });
+    const warned = { ...plain, warnings: [expect.stringContaining("--ingress-workers has no effect")] };
+    expect(parseConfig({ argv: [...required, "--ingress-workers", "2"], env: {} })).toEqual(warned);
+    expect(parseConfig({ argv: required, env: { SLCT_INGRESS_WORKERS: "2" } })).toEqual(warned);
+  });
+
   test("members are separated by commas or white space", () => {
     const { node } = parseConfig({ argv: [...required, "--members", members], env: {} });
     expect(node.members).toEqual([

@@ -85,8 +85,7 @@ export const tiers: readonly Tier[] = [
     name: "e2e",
     runs: "alone",
     paths: [
-      ...["e2e/", "deploy/packages"],
-      ...below("api", "backup", "workers/behaviour"),
+      ...["e2e/", "deploy/packages", "api/backup"],
       ...below("cluster", "peers/peers", "store/store"),
       ...below("sdk", "client/endpoints", "commonjs"),
     ],

@@ -88,13 +88,11 @@ function namedWorkerOf(req: Exchange["req"]): string {
 }
 
 /** A node that is not ready could not end the leases in time, so it sends the worker to another one. */
-export async function takePulse({ api, req }: Exchange): Promise<Reply> {
+export function takePulse({ api, req }: Exchange): Reply {
   const worker = namedWorkerOf(req);
-  await api.node.pulse(worker, [""]);
-  const hangUp = async () => api.node.hangUp(worker);
-  // A node that cannot take the news has no watches either.
-  watchHangUp(req.socket, worker, () => void hangUp().catch(() => undefined));
-  if (api.drain.begun || !(await api.node.ready()))
+  api.node.pulse(worker, [""]);
+  watchHangUp(req.socket, worker, () => api.node.hangUp(worker));
+  if (api.drain.begun || !api.node.ready())
     throw new SlctError(
       "no_leader",
       "The pulse counts, but this node is not ready. Send the next one to another node.",

@@ -12,18 +12,16 @@ export async function getCluster({ api }: Exchange): Promise<Reply> {
 }
 
 /**
- * The process is alive. If the node is another process, an answer of `ready()`, even `false`, proves that it runs.
- * Clients read its readiness here, because those that keep asking `/readyz` count as balancers (drain.ts).
+ * The process is alive. Clients read its readiness here, because those that keep asking `/readyz` count as balancers (drain.ts).
  */
-export async function getHealth({ api }: Exchange): Promise<Reply> {
-  const isReady = await api.node.ready();
-  return json(200, { Alive: true }, api.node.appliedIndex, { "Slct-Ready": String(isReady) });
+export function getHealth({ api }: Exchange): Reply {
+  return json(200, { Alive: true }, api.node.appliedIndex, { "Slct-Ready": String(api.node.ready()) });
 }
 
 /** The node knows a leader and is caught up. */
-export async function getReady({ api }: Exchange): Promise<Reply> {
+export function getReady({ api }: Exchange): Reply {
   if (api.drain.begun) throw new SlctError("no_leader", "This node is about to stop.");
-  if (!(await api.node.ready())) throw new SlctError("no_leader", "This node knows no leader or is not caught up.");
+  if (!api.node.ready()) throw new SlctError("no_leader", "This node knows no leader or is not caught up.");
   api.drain.onReady();
   return json(200, { Ready: true }, api.node.appliedIndex);
 }
@@ -39,10 +37,6 @@ export async function getMetrics({ api }: Exchange): Promise<Reply> {
 
 const openapiText = Buffer.from(JSON.stringify(openapiDocument()));
 
-export function getOpenapi({ api }: Exchange): Promise<Reply> {
-  return Promise.resolve({
-    status: 200,
-    body: openapiText,
-    headers: { "Slct-Index": String(api.node.appliedIndex) },
-  });
+export function getOpenapi({ api }: Exchange): Reply {
+  return { status: 200, body: openapiText, headers: { "Slct-Index": String(api.node.appliedIndex) } };
 }

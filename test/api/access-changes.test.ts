@@ -7,7 +7,6 @@ import { describe, expect, test, vi } from "vitest";
 import { GuardedNode } from "../../api/access/guarded-node.js";
 import { hashOf } from "../../api/access/tokens.js";
 import type { State } from "../../select/types.js";
-import { fronts } from "./local-server.js";
 import { TokenFixture } from "./token-fixture.js";
 
 const ready = { Selects: [{ ID: "go", Cases: [{ Op: "default" }] }] };
@@ -17,8 +16,8 @@ const losses = [
   ["gets another prefix", { a: "write b:" }, 403],
 ] as const;
 
-describe.each(fronts)("%s", (_, front) => {
-  const api = new TokenFixture(front);
+describe("tokens that change", () => {
+  const api = new TokenFixture();
   const ask = api.ask.bind(api);
   const untilWaiting = (count: number) => vi.waitFor(() => expect(api.tokens.listeners.size).toBe(count));
 

@@ -9,13 +9,13 @@ import { readArchive } from "../../cluster/snapshots/archive.js";
 import { backupsMax } from "../../cluster/snapshots/backups.js";
 import { keys } from "../../select/keys.js";
 import { Client, expectProblem } from "./behaviour/client.js";
-import { fronts, startLocalServer } from "./local-server.js";
+import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
 
-describe.each(fronts)("%s", (_name, front) => {
+describe("a backup", () => {
   let server: LocalServer;
   beforeEach(async () => {
-    server = await startLocalServer({}, front);
+    server = await startLocalServer();
   });
   afterEach(() => server.close());
   const http = new Client(() => ({ url: server.url, attemptsMax: 1 }));
@@ -83,7 +83,7 @@ describe.each(fronts)("%s", (_name, front) => {
 
   test("a client that goes, and one that does not read, make room for others", async () => {
     await server.close();
-    server = await startLocalServer({ backupIdleMs: 200 }, front);
+    server = await startLocalServer({ backupIdleMs: 200 });
     await fill(much.states, much.bytes);
     for (let n = 0; n < backupsMax; n++) (await ask()).destroy();
     for (let n = 0; n < backupsMax; n++) await ask();

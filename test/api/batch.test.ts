@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { fronts, startLocalServer } from "./local-server.js";
+import { startLocalServer } from "./local-server.js";
 
 interface Answer {
   readonly Status: number;
@@ -30,8 +30,8 @@ async function ask(url: string, Requests: readonly object[] | string, given = {}
   };
 }
 
-describe.each(fronts)("%s", async (_, front) => {
-  const server = await startLocalServer({}, front);
+describe("a batch", async () => {
+  const server = await startLocalServer();
   afterAll(() => server.close());
   const batch = (requests: readonly object[] | string, headers = {}) => ask(server.url, requests, headers);
 

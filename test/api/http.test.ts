@@ -1,10 +1,9 @@
 /**
- * The HTTP layer under attack, on one node: what each row of the security list is answered, also when the API runs
- * in a worker.
+ * The HTTP layer under attack, on one node: what each row of the security list is answered.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Client } from "./behaviour/client.js";
-import { fronts, startLocalServer, tightOptions } from "./local-server.js";
+import { startLocalServer, tightOptions } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
 import { bodyRows } from "./rows/bodies.js";
 import { connectionRows } from "./rows/connections.js";
@@ -12,10 +11,10 @@ import { headerRows } from "./rows/headers.js";
 import { pathRows } from "./rows/paths.js";
 import type { Row, Service } from "./rows/service.js";
 
-describe.each(fronts)("%s", (_name, front) => {
+describe("one node", () => {
   let server: LocalServer;
   beforeAll(async () => {
-    server = await startLocalServer(tightOptions, front);
+    server = await startLocalServer(tightOptions);
   });
   afterAll(() => server.close());
 

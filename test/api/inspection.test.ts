@@ -8,7 +8,7 @@ import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { inspectionSchemas as schemas } from "../../api/openapi/inspection.js";
 import type { Static } from "../../api/schema.js";
 import { Client, ready, recv, select, send, statePath } from "./behaviour/client.js";
-import { fronts, startLocalServer, type LocalServer } from "./local-server.js";
+import { startLocalServer, type LocalServer } from "./local-server.js";
 
 const ajv = new Ajv({ allowUnionTypes: true });
 let server: LocalServer;
@@ -38,10 +38,10 @@ async function deadlock(a: string, b: string, ...more: object[]) {
   await next(b, recv("shop/x"), ...more);
 }
 
-describe.each(fronts)("%s", (_, front) => {
+describe("inspection", () => {
   beforeEach(async () => {
     tokens = new TokenList();
-    server = await startLocalServer({ tokens }, front);
+    server = await startLocalServer({ tokens });
   });
   afterEach(() => server.close());
 

@@ -9,9 +9,7 @@ import { Registry } from "prom-client";
 import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import type { ApiOptions } from "../../api/server.js";
-import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { behindLine } from "./workers/loop.js";
 import { openLocalNode, type LocalNode } from "./local-node.js";
 
 export interface LocalServer {
@@ -33,23 +31,11 @@ export const tightOptions = {
   },
 } satisfies Partial<ApiOptions>;
 
-/** What the API is given for the node. */
-export type Front = (node: Node) => Promise<{ readonly node: Node; close(): void }>;
-
-const itself: Front = (node) => Promise.resolve({ node, close: () => undefined });
-
-/** Where the API can be: with the node, or in a worker. */
-export const fronts: readonly (readonly [name: string, front: Front])[] = [
-  ["in the process of the node", itself],
-  ["in a worker", behindLine],
-];
-
-export async function startLocalServer(options: Partial<ApiOptions> = {}, front: Front = itself): Promise<LocalServer> {
+export async function startLocalServer(options: Partial<ApiOptions> = {}): Promise<LocalServer> {
   const registry = new Registry();
   const node = openLocalNode(() => registry.metrics());
-  const shown = await front(node);
   const logged: string[] = [];
-  const server = createServer(shown.node, {
+  const server = createServer(node, {
     limits: defaultLimits,
     logger: pino({ level: "info" }, { write: (line) => void logged.push(line) }),
     registry,
@@ -63,7 +49,6 @@ export async function startLocalServer(options: Partial<ApiOptions> = {}, front:
     ...{ node, server, port, logged, url: `http://127.0.0.1:${port}` },
     close: async () => {
       node.close();
-      shown.close();
       server.close();
       server.closeAllConnections();
       await once(server, "close");

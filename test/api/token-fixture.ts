@@ -4,7 +4,7 @@
 import { afterEach, beforeEach } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { startLocalServer, type Front, type LocalServer } from "./local-server.js";
+import { startLocalServer, type LocalServer } from "./local-server.js";
 
 export interface Answered {
   readonly status: number;
@@ -16,9 +16,9 @@ export class TokenFixture {
   server!: LocalServer;
 
   /** Starts a server for each test of the suite. */
-  constructor(front?: Front) {
+  constructor() {
     beforeEach(async () => {
-      this.server = await startLocalServer({ tokens: this.tokens }, front);
+      this.server = await startLocalServer({ tokens: this.tokens });
     });
     afterEach(() => this.server.close());
   }

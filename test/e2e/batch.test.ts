@@ -16,8 +16,8 @@ const sends = (chan: string) => [
 ];
 const entriesOf = (answers: readonly Answer[]) => new Set(answers.map(({ Index }) => Index)).size;
 
-async function open(size: number, flags: readonly string[] = []) {
-  const cluster = await TestCluster.open(size, flags);
+async function open(size: number) {
+  const cluster = await TestCluster.open(size);
   onTestFinished(() => cluster.close());
   const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
     waitFor("all answers", async () => {
@@ -50,8 +50,8 @@ test("each value is there once after a killed leader, a restart of all nodes and
   await agreedHash(cluster);
 });
 
-test("entries are shared only on request, also through ingress workers", async () => {
-  const { batch } = await open(1, ["--ingress-workers", "1"]);
+test("entries are shared only on request", async () => {
+  const { batch } = await open(1);
   expect(entriesOf(await batch("a", sends("a"), false))).toBe(301);
   expect(entriesOf(await batch("b", sends("b")))).toBeLessThan(150);
 });

@@ -70,11 +70,8 @@ async function ask(url: string): Promise<string> {
   return `${answer.statusCode} ${String((sent.socket as TLSSocket).getPeerCertificate().subject.CN)}`;
 }
 
-test.runIf(needs("openssl")).each([
-  ["of the node", []],
-  ["of its workers", ["--ingress-workers", "2"]],
-])("HTTPS %s", async (_, flags) => {
-  const api = await start(...flags);
+test.runIf(needs("openssl"))("HTTPS", async () => {
+  const api = await start();
   expect(api).toMatch(/^https:\/\/127\.0\.0\.1:/);
   await waitFor("the node", async () => (await ask(`${api}/readyz`)) === "200 one");
   await expect(fetch(api.replace("https", "http"))).rejects.toThrow();

@@ -15,7 +15,6 @@ const titles = {
   process: "One process with many steps of 4 KiB",
   deployments: "Processes during deployments: how much later than undisturbed ones",
   budget: "CPU of each step of a PUT",
-  ingress: "Ingress workers",
   security: "At the same time as an open cluster",
   guard: "Regression guard",
 };

@@ -17,7 +17,6 @@ what, one of
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
   --budget         the CPU that each step of a PUT needs
-  --workers N,N    clusters with these numbers of ingress workers per node, alternately, with three nodes and with one
   --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
   --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
   --report         measures nothing: prints the targets from all figures so far, and updates docs/performance.md
@@ -25,10 +24,10 @@ what, one of
 how
   --connections N,N  numbers of concurrent connections (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get'
-  --seconds N        duration of each measurement (8; with --peer and --workers 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --peer and --workers 1)
+  --seconds N        duration of each measurement (8; with --peer 3 per round)
+  --warmup N         seconds before each measurement that do not count (2; with --peer 1)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
-  --rounds N         with --peer, --workers, --security, --steps and --scale (5)
+  --rounds N         with --peer, --security, --steps and --scale (5)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
   --peer-cache DIR   where Restate is installed when needed (slct-peers in the directory for temporary files)
@@ -48,7 +47,6 @@ const modes = {
   process: "process",
   deployments: "deployments",
   budget: "budget",
-  workers: "ingress",
   security: "security",
   guard: "guard",
   report: "report",
@@ -60,8 +58,6 @@ export interface BenchOptions {
   /** The number given with `--rate`, `--failover`, `--scale`, `--soak` or `--process`. */
   readonly count: number;
   readonly peer: string;
-  /** Numbers of ingress workers per node. Each number has its own cluster. */
-  readonly workers: readonly number[];
   readonly connections: readonly number[];
   readonly only: readonly string[];
   readonly seconds: number;
@@ -85,13 +81,12 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   if (flags.length > 1) throw new Error("only one thing can be measured at a time: see --help");
   const [flag] = flags;
   const mode = flag === undefined ? "load" : modes[flag];
-  const inRounds = mode === "peer" || mode === "ingress";
+  const inRounds = mode === "peer";
   const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process ?? values.deployments;
   return {
     mode,
     count: count === undefined ? 0 : positive(`--${flag}`, count),
     peer: values.peer ?? "",
-    workers: values.workers?.split(",").map(workerCount) ?? [],
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
       .split(",")
       .map((one) => positive("--connections", one)),
@@ -124,7 +119,6 @@ function parseFlags(argv: readonly string[]) {
     process: text,
     deployments: text,
     budget: yes,
-    workers: text,
     security: yes,
     guard: yes,
     report: yes,
@@ -155,11 +149,6 @@ function positive(flag: string, text: string): number {
   const value = Number(text);
   if (!(value > 0 && value <= 1e9)) throw new Error(`${flag} must be a number above 0, not ${text}`);
   return value;
-}
-
-function workerCount(text: string): number {
-  if (!/^\d{1,2}$/.test(text) || Number(text) > 16) throw new Error(`--workers must be numbers in 0–16, not ${text}`);
-  return Number(text);
 }
 
 export function isChosen(name: string, only: readonly string[]): boolean {

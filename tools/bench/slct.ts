@@ -8,13 +8,12 @@ import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src
 import { Connection } from "./load/connection.js";
 import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.js";
 import { sum } from "./load/statistics.js";
-import { assertOnDisk, childrenOf, diskBytes, metric } from "./load/usage.js";
+import { assertOnDisk, diskBytes, metric } from "./load/usage.js";
 import type { Subject } from "./load/workload.js";
 
 const nodesDefault = 3;
 const readyMs = 60_000;
 
-const workersFlag = "--ingress-workers";
 /** The allowed flags: names, addresses, and flags for measuring. Any other flag could change the result. */
 const identityFlags =
   /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import)$/;
@@ -34,8 +33,6 @@ export interface SlctOptions {
   readonly dir: string;
   /** Default 3. */
   readonly nodes?: number;
-  /** Ingress workers of each node, default 0. */
-  readonly workers?: number;
   /** Flags whose cost is measured. No other setting may differ from the defaults. */
   readonly flags?: readonly string[];
   /** Sent with the load. It also needs the right `metrics`. */
@@ -85,8 +82,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   get pids(): readonly number[] {
-    const nodes = this.ids.flatMap((id) => this.#nodes.get(id)?.pid ?? []);
-    return (this.#options.workers ?? 0) === 0 ? nodes : nodes.flatMap((pid) => [pid, ...childrenOf(pid)]);
+    return this.ids.flatMap((id) => this.#nodes.get(id)?.pid ?? []);
   }
 
   open(worker: number): Promise<Connection> {
@@ -147,8 +143,7 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   get #flags(): readonly string[] {
-    const { workers = 0, flags = [] } = this.#options;
-    return workers === 0 ? flags : [workersFlag, String(workers), ...flags];
+    return this.#options.flags ?? [];
   }
 
   /** @throws Error with the end of the node's log */
@@ -174,7 +169,7 @@ export class SlctCluster implements Subject<Connection> {
     this.#nodes.clear();
   }
 
-  /** Checks the command lines and variables of the running nodes. Workers have the command line of their node. */
+  /** Checks the command lines and variables of the running nodes. */
   #assertDefaults(): void {
     for (const [id, { pid }] of this.#nodes) {
       const list = (file: string) => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");

@@ -22,7 +22,7 @@ test("labels, counts and priorities outlive a node", async () => {
   expect(counts).toMatch(/pending +2\nrunning +0\ndone +0\nfailed +1\n/);
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     await cluster.kill("n1", signal);
-    await cluster.start("n1", ["--ingress-workers", "1"]);
+    await cluster.start("n1");
   }
   expect(await state("ls", "--counts", "--type", "order")).toBe(counts);
   const filter = ["-l", "客户=甲 乙", "-l", "tier=gold", "--since", "1h", "--order", "newest"];

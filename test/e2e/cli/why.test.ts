@@ -1,5 +1,5 @@
 /**
- * `slct why`, `history`, `findings` and `timers` against a node with ingress workers, also after `kill -9`.
+ * `slct why`, `history`, `findings` and `timers` against a node, also after `kill -9`.
  */
 import { on, once } from "node:events";
 import { createServer } from "node:http";
@@ -37,12 +37,11 @@ const account = object(
 );
 const nap = durable("nap", { version: 1 }, (p) => p.sleep("3 days"));
 
-const flags = ["--ingress-workers", "1"];
 let cluster: TestCluster;
 let running: Worker;
 let client: Client;
 beforeAll(async () => {
-  cluster = await TestCluster.open(1, flags);
+  cluster = await TestCluster.open(1);
   const endpoints = cluster.member("n1").api;
   client = createClient({ endpoints, headers: { "Slct-Worker": "desk-2" } });
   running = worker({ processes: [parent, child, nap, ...account.processes], endpoints });
@@ -148,7 +147,7 @@ test("a circle of plain states and their history outlive kill -9 and a restart",
   expect(history).toMatch(/handed out +desk-2\n.*received +y z +ledger\n/);
   for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     await cluster.kill("n1", signal);
-    await cluster.start("n1", flags);
+    await cluster.start("n1");
   }
   expect(await outputOf("history", a)).toBe(history);
   expect(await outputOf("why", a)).toBe(`退款 1: waiting for N s
