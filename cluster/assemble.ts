@@ -4,10 +4,11 @@
  */
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
+import { has } from "../protocol/features.js";
 import type { Command } from "../select/command.js";
 import type { Machine } from "../select/machine.js";
 import { keys } from "../select/keys.js";
-import { versionOf } from "../select/version.js";
+import { versionIn } from "../select/version.js";
 import type { HandOut } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
@@ -110,7 +111,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     logger,
     diskFreeMin: config.diskFreeMin,
     timeoutMs: config.electionTicks * config.tickMs,
-    isOpen: () => config.isOpen === true && versionOf(store.get(keys.meta) as Meta | undefined) > 1,
+    isOpen: () => config.isOpen === true && has(versionIn(store), "openAlarm"),
     observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
     onError: (error) => host.onFatal(error),
   });

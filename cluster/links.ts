@@ -115,7 +115,7 @@ export interface ClusterMark {
   readonly seed: string;
 }
 
-/** Cluster versions (select/version.ts). */
+/** Cluster versions (protocol/features.ts). */
 export interface Versions {
   /** As far as this node has applied the log. */
   readonly inForce: number;

@@ -83,7 +83,7 @@ export interface Node {
 
 export interface ClusterStatus {
   readonly id: string;
-  /** The cluster version (select/version.ts). */
+  /** The cluster version (protocol/features.ts). */
   readonly version: number;
   readonly nodes: readonly MemberStatus[];
   /** Ids that may not be used again. */

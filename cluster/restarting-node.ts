@@ -5,11 +5,12 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../protocol/errors.js";
+import { has, type Feature } from "../protocol/features.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
-import type { Meta, Ref } from "../select/types.js";
-import { versionOf } from "../select/version.js";
+import type { Ref } from "../select/types.js";
+import { versionIn } from "../select/version.js";
 import type { MembershipRequest } from "./links.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
@@ -55,7 +56,7 @@ export class RestartingNode implements Node {
   }
 
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
-    return this.#serving().submit(this.#inVersion(command), mayShare && this.#version > 1);
+    return this.#serving().submit(this.#inVersion(command), mayShare && this.#has("sharedEntries"));
   }
 
   async submitAndWait<C extends Waitable>(
@@ -177,14 +178,14 @@ export class RestartingNode implements Node {
       .catch(this.#options.onFatal);
   }
 
-  /** Commands of cluster version 1 do not name the worker. */
+  /** A command names its worker only when all members know the field. */
   #inVersion<C extends Command>(command: C): C {
-    if (!("worker" in command) || this.#version > 1) return command;
+    if (!("worker" in command) || this.#has("workerNames")) return command;
     return Object.fromEntries(Object.entries(command).filter(([member]) => member !== "worker")) as C;
   }
 
-  get #version(): number {
-    return versionOf(this.#replica?.store.get(keys.meta) as Meta | undefined);
+  #has(feature: Feature): boolean {
+    return has(versionIn(this.#replica?.store), feature);
   }
 
   #present(): Replica {

@@ -228,7 +228,7 @@ export interface Buffered {
 /** Adds a value to the buffer. The caller has checked that there is room. */
 export function pushValue(txn: ChanTxn, chan: ChanDraft, data: Raw | undefined, from: string): void {
   const value = data === undefined ? {} : { data };
-  txn.put(keys.value(chan.id, chan.first + chan.count), txn.version > 1 ? Object.assign(value, { from }) : value);
+  txn.put(keys.value(chan.id, chan.first + chan.count), txn.has("history") ? Object.assign(value, { from }) : value);
   chan.count += 1;
   txn.values.buffered += 1;
   chan.changed = true;

@@ -44,7 +44,7 @@ export function dropChan(txn: Txn, id: ChanId): Handled {
 }
 
 export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
-  const owner = txn.version > 1 && make.owner !== undefined ? openState(txn, make.owner) : undefined;
+  const owner = txn.has("owners") && make.owner !== undefined ? openState(txn, make.owner) : undefined;
   // Its first channel gives it a life, which must be written.
   if (owner && owner.now.life === undefined) owner.quiet = true;
   return makeBuffer(txn, make) ?? (owner && ownChan(txn, owner, make.chan));
@@ -54,7 +54,7 @@ export function applyMake(txn: Txn, make: MakeSpec): Refusal | undefined {
 function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpec): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return refuse("closed", `channel ${id} is closed`, { Chan: id });
-  if (hasWaiters(chan) && !(keepWaiters && txn.version > 1))
+  if (hasWaiters(chan) && !(keepWaiters && txn.has("keepWaiters")))
     return refuse("exists", `channel ${id} has waiters`, { Chan: id });
   if (chan.explicit) {
     if (chan.buffer === buffer) return undefined;
@@ -64,7 +64,7 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
   chan.buffer = buffer;
   chan.changed = true;
   // Values of an earlier channel of this name may still have to be removed. They have lower positions.
-  if (txn.version > 1) chan.first = txn.nextSeq();
+  if (txn.has("owners")) chan.first = txn.nextSeq();
   txn.effects.push({ kind: "chan", type: "chan.made", id });
   if (!fillBuffer(txn, chan)) postpone(txn, id);
   return undefined;
@@ -79,9 +79,9 @@ export function applyClose(txn: Txn, { chan: id, value }: CloseSpec, by?: StateI
   if (chan.closed) return refuse("closed", `channel ${id} is closed already`, { Chan: id });
   chan.closed = {
     ...(value !== undefined && { value }),
-    ...(txn.version > 1 && { atMs: txn.nowMs, ...(by && { by }) }),
+    ...(txn.has("closedAt") && { atMs: txn.nowMs, ...(by && { by }) }),
   };
-  if (txn.version > 1) txn.closed += 1;
+  if (txn.has("closedAt")) txn.closed += 1;
   chan.explicit = true;
   chan.changed = true;
   txn.effects.push({ kind: "chan", type: "chan.closed", id });

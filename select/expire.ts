@@ -28,7 +28,7 @@ export function expireDeadlines(txn: Txn, keys: readonly string[]): Handled {
   for (const key of keys) {
     if (!key.startsWith(deadlinePrefix)) continue;
     if (dueOf(key) <= txn.nowMs) txn.parts.push(() => expireOne(txn, key));
-    else if (txn.version > 1) txn.parts.push(() => hasten(txn, key));
+    else if (txn.has("shorterRetention")) txn.parts.push(() => hasten(txn, key));
   }
   return done;
 }

@@ -24,7 +24,7 @@ export function applyExtras(
   { extras, selects }: { extras: Extras; selects: readonly SelectSpec[] },
 ): Reports | undefined {
   const { make = [], close = [], spawn, strict = false } = extras;
-  const { own = [], disown = [] } = txn.version > 1 ? extras : {};
+  const { own = [], disown = [] } = txn.has("owners") ? extras : {};
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
   for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));
@@ -59,8 +59,8 @@ export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
 }
 
 export function writeTraits(txn: Txn, { now }: Draft, { attemptsMax, labels, priority }: Traits): void {
-  if (txn.version === 1) return;
-  if (attemptsMax !== undefined) now.attemptsMax = attemptsMax ?? undefined;
+  if (attemptsMax !== undefined && txn.has("attemptsMax")) now.attemptsMax = attemptsMax ?? undefined;
+  if (!txn.has("labels")) return;
   if (labels !== undefined) now.labels = labels ?? undefined;
   if (priority !== undefined) now.priority = priority ?? undefined;
 }
@@ -73,7 +73,7 @@ interface Child {
 
 /** Before selects of this entry wait there. */
 function freeForChild(txn: Txn, { id, own = [] }: SpawnSpec): void {
-  if (txn.version === 1) return;
+  if (!txn.has("owners")) return;
   for (const one of own) txn.parts.push(() => (stateExists(txn, id) ? undefined : freeChan(txn, one, id)));
 }
 
@@ -86,7 +86,7 @@ function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Dra
     else if (strict) return refuse("exists", `state ${spec.id} exists`, { ID: spec.id });
     return undefined;
   });
-  for (const one of (txn.version > 1 && spec.own) || []) {
+  for (const one of (txn.has("owners") && spec.own) || []) {
     txn.parts.push(() => child.draft && (ownChan(txn, child.draft, one) ?? ownChan(txn, parent, one)));
   }
   for (const select of spec.selects) txn.parts.push(() => child.draft && register(txn, child.draft, select));

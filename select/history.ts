@@ -26,7 +26,7 @@ type About = [text?: string | null | undefined, other?: string | null | undefine
 export type Change = readonly [kind: ChangeKind, atMs: number, index: number, ...about: About];
 
 export function note(txn: Txn, { id, now, removed }: Draft, kind: ChangeKind, ...about: About): void {
-  if (txn.version === 1 || now.anonymous || removed) return;
+  if (!txn.has("history") || now.anonymous || removed) return;
   about[0] &&= about[0].slice(0, textMax);
   const count = (now.history?.count ?? 0) + 1;
   const rest = about.length === 0 ? "]" : `,${JSON.stringify(about).slice(1)}`;
@@ -51,7 +51,7 @@ export function noteResult(txn: Txn, draft: Draft, { op, ok, select, chan }: Res
   const state = nameOf(draft.id);
   txn.effects.push({ kind: "moved", chan, side: op, state, other, waitedMs: txn.nowMs - sinceMs });
   const used = txn.chans.get(chan);
-  if (txn.version > 1 && used?.buffer) {
+  if (txn.has("history") && used?.buffer) {
     used.last = { ...used.last, [op]: { state, atMs: txn.nowMs } };
     used.changed = true;
   }

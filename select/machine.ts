@@ -7,6 +7,7 @@
  */
 
 import { unreachable } from "../protocol/invariant.js";
+import { has } from "../protocol/features.js";
 import { runAnonymous } from "./anonymous.js";
 import { sealChan } from "./chan.js";
 import { closeChan, dropChan, makeChan } from "./channels.js";
@@ -114,7 +115,7 @@ export class Machine {
     const values = { sent: 0, received: 0, buffered: 0 };
     const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };
     const version = Math.max(versionOf(begun), versionOf(command));
-    const agreed = version > 1 ? { ...settings, version } : settings;
+    const agreed = has(version, "storedVersion") ? { ...settings, version } : settings;
     view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
     return { outcome: { ok: true, answer: { kind: "done" } }, effects: [] };
   }

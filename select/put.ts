@@ -28,7 +28,7 @@ export function putState(txn: Txn, command: PutCommand): Handled {
 export function patchState(txn: Txn, command: PatchCommand): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
-  if (txn.version > 1 && isCorrection(draft, command)) return correct(txn, draft, command);
+  if (txn.has("callbackCorrection") && isCorrection(draft, command)) return correct(txn, draft, command);
   return repeat(txn, draft, command) ?? putBack(txn, draft, command);
 }
 
@@ -65,7 +65,7 @@ function create(txn: Txn, command: PutCommand): Handled {
   const [unknown] = command.cancel ?? [];
   if (unknown !== undefined) return refuse("bad_request", `select ${unknown} is cancelled but unknown`);
   if (command.hold) return refuse("bad_request", "a state that is created has no lock to hold");
-  const journal = txn.version > 1 ? command.journal : undefined;
+  const journal = txn.has("journal") ? command.journal : undefined;
   const refusal = journal && checkJournal(0, journal);
   if (refusal) return refusal;
   const draft = createState(txn, command);
@@ -76,7 +76,7 @@ function create(txn: Txn, command: PutCommand): Handled {
 }
 
 function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
-  const journal = txn.version > 1 ? command.journal : undefined;
+  const journal = txn.has("journal") ? command.journal : undefined;
   const refusal =
     checkVersion(draft.now.version, command.ifVersion) ??
     checkHolder(txn, draft, command) ??
@@ -135,7 +135,7 @@ function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {
 
 /** Each put-back decides again how the state ends, if it has no selects then. */
 function noteEnd(txn: Txn, { now }: Draft, { failed }: PutBack): void {
-  now.failed = txn.version > 1 && failed === true ? true : undefined;
+  now.failed = txn.has("failed") && failed === true ? true : undefined;
 }
 
 interface Finish {
@@ -189,7 +189,7 @@ function digestOf({ kind, digest }: PutBack): string {
 
 /** A state with a callback is handed out to the callback only, so nobody can wait for it. */
 function startWait(txn: Txn, draft: Draft, command: PutBack): void {
-  const again = command.kind === "put" && txn.version > 1 ? command.again : undefined;
+  const again = command.kind === "put" && txn.has("claims") ? command.again : undefined;
   const wait = draft.now.callback ? again : command.wait;
   if (wait) txn.ownWait = { draft, wait, handedOut: false };
 }

@@ -42,7 +42,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
   const refusal = checkVersion(draft.now.version, command.ifVersion);
   if (refusal) return refusal;
   const { callback } = command;
-  if (txn.version > 1 && callback !== undefined) {
+  if (txn.has("callbackCorrection") && callback !== undefined) {
     if (draft.now.lock) return lockRefusal(draft.now, "missing", "the state is locked: its callback cannot change now");
     if (!draft.now.paused && draft.now.callback?.uri !== callback?.uri)
       return refuse("busy", "the state is not paused: its callback cannot change", { Version: draft.now.version });

@@ -5,6 +5,8 @@
  * channels as drafts (draft.ts, chan.ts), and writes each of them once, at its end.
  */
 
+import { has, type Feature } from "../protocol/features.js";
+import { versionOf } from "./version.js";
 import type { ChanDraft, ChanTxn } from "./chan.js";
 import type { Demands } from "./demand.js";
 import type { Draft, DraftTxn } from "./draft.js";
@@ -99,12 +101,12 @@ export class Txn implements DraftTxn, ChanTxn {
     this.pending = indexes.pending;
     this.demands = indexes.demands;
     this.requestKey = requestKey;
-    this.worker = this.version > 1 && "worker" in entry.command ? entry.command.worker : undefined;
+    this.worker = this.has("workerNames") && "worker" in entry.command ? entry.command.worker : undefined;
   }
 
-  /** The cluster version. */
-  get version(): number {
-    return this.settings.version ?? 1;
+  /** Whether the cluster has the feature at this entry. */
+  has(feature: Feature): boolean {
+    return has(versionOf(this), feature);
   }
 
   /** Whether the entry has done enough for one step: then the caller yields. */
@@ -165,7 +167,7 @@ export class Txn implements DraftTxn, ChanTxn {
   #meta(): Meta {
     const { nowMs, seed, settings, values, closed } = this;
     const [seq, counts] = [this.#seq, this.#counts];
-    if (this.version === 1) return { seq, nowMs, seed, settings, counts, values };
+    if (!this.has("closedAt")) return { seq, nowMs, seed, settings, counts, values };
     return { seq, nowMs, seed, settings, counts, values, closed };
   }
 }

@@ -5,7 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../api/rules.js";
-import { newestVersion } from "../select/version.js";
+import { firstVersion, newestVersion } from "../protocol/features.js";
 import {
   address,
   bytes,
@@ -47,7 +47,7 @@ export const options = {
   }),
   clusterVersionMax: integer("version", {
     default: newestVersion,
-    min: 1,
+    min: firstVersion,
     max: newestVersion,
     about:
       "newest cluster version that this node agrees to; a lower one on any node keeps the way back to an older release open ([upgrades.md](upgrades.md))",

@@ -133,6 +133,18 @@ describe("purity", () => {
   });
 });
 
+test("code asks for a feature by its name, and compares no cluster version with a number", () => {
+  // Versions of states are compared with 0 only. The simulator's model is a second opinion, so it has its own numbers.
+  const comparison = /^(.*version(Of|In)?(\(.*\))? ([<>]=?|[!=]==) [1-9]\d*|[1-9]\d* ([<>]=?|[!=]==) \S*version\S*)$/i;
+  const rule = ({ path, tree }: Source) => {
+    if (!/^(api|cluster|console|select|src|testkit)\//.test(path)) return [];
+    return [...nodesOf(tree)]
+      .filter((node) => ts.isBinaryExpression(node) && comparison.test(node.getText(tree)))
+      .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
+  };
+  check(rule, { path: "cluster/x.ts", text: `if (versionIn(store) > 1 || (await node.cluster()).version === 2) f();` });
+});
+
 describe("docs/api/errors.md", () => {
   const rows = [...readText("docs/api/errors.md").matchAll(/^\| `(\w+)` \| (\d{3}) \| (.+) \| (.+) \|$/gm)];
 

@@ -15,7 +15,8 @@ import { Machine } from "../select/machine.js";
 import type { AnswerOf } from "../select/outcome.js";
 import type { Meta, Settings } from "../select/types.js";
 import { SlctError } from "../protocol/errors.js";
-import { newestVersion, versionOf } from "../select/version.js";
+import { versionOf } from "../select/version.js";
+import { newestVersion } from "../protocol/features.js";
 import { MapView } from "../select/view.js";
 import { Sorted } from "./sorted.js";
 

@@ -4,7 +4,7 @@
 import type { Committed, Node } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import { refuse, type Answer } from "../../select/outcome.js";
-import { checkUpgraded } from "../upgraded.js";
+import { checkFeature } from "../features.js";
 import { beyond, type Budget } from "./budget.js";
 import { createdBy, hasCallback } from "./rights.js";
 import type { Token } from "./tokens.js";
@@ -32,8 +32,7 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
     const cases = command.cases.map((one) => ({ op: one.op, chan: "chan" in one ? one.chan : null }));
     return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
   }
-  if (hasCallback(command) && !token.rights.admin)
-    await checkUpgraded(node, "A token of some names can set a callback");
+  if (hasCallback(command) && !token.rights.admin) await checkFeature(node, "callbackTokens");
   return (await budget.create(token, createdBy(command), node)) ? {} : { ifVersion: 0 };
 }
 

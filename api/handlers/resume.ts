@@ -6,7 +6,7 @@ import type { CallbackBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";
-import { checkUpgraded } from "../upgraded.js";
+import { checkFeature } from "../features.js";
 import { mutation } from "../wire/commands.js";
 import { parseCallback } from "../wire/parts.js";
 import { clamp, cursorOf, cursorText, ranges } from "../wire/query.js";
@@ -55,6 +55,6 @@ async function correctionOf(
 ): Promise<{ readonly callback?: Callback | null }> {
   if (body === undefined) return {};
   const callback = body && parseCallback(body, api.rules);
-  await checkUpgraded(api.node, "A callback can be corrected");
+  await checkFeature(api.node, "callbackCorrection");
   return { callback };
 }

@@ -8,7 +8,7 @@ import { SlctError } from "../../protocol/errors.js";
 import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
 import { reachMinIndex, signalOf, submit, waitMsOf, targetOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { checkUpgraded } from "../upgraded.js";
+import { checkFeature } from "../features.js";
 import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
@@ -27,9 +27,9 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
 
 async function write(exchange: Exchange, command: PutCommand | PatchCommand): Promise<Reply> {
   const { api, query } = exchange;
-  if (command.journal) await checkUpgraded(api.node, "A state can have a Journal");
+  if (command.journal) await checkFeature(api.node, "journal");
   if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
-    await checkUpgraded(api.node, "A state can have Labels or a Priority");
+    await checkFeature(api.node, "labels");
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);

@@ -6,12 +6,13 @@
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
+import { has } from "../../protocol/features.js";
 import { keys } from "../../select/keys.js";
 import type { Machine } from "../../select/machine.js";
 import type { Applied, Effect, HandOut } from "../../select/outcome.js";
 import type { Command } from "../../select/command.js";
-import type { Meta, Ref, State } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import type { Ref, State } from "../../select/types.js";
+import { versionIn } from "../../select/version.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { Host } from "../host.js";
@@ -172,7 +173,7 @@ export class Callbacks {
   /** The cluster version never falls. */
   #followVersion(): void {
     const { store, machine } = this.#options.host;
-    if (this.#chooses || versionOf(store.get(keys.meta) as Meta | undefined) === 1) return;
+    if (this.#chooses || !has(versionIn(store), "claims")) return;
     this.#chooses = true;
     this.#slots.stop();
     this.#sign.poll();

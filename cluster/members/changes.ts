@@ -5,6 +5,7 @@
  * sent again, to the leader of that time, until its deadline. The leader joins repetitions of a change that is under way.
  */
 import { SlctError } from "../../protocol/errors.js";
+import { has } from "../../protocol/features.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, MemberChange, MemberChanged, NodeId, Term } from "../../raft/types.js";
 import { pause, type Time } from "../environment.js";
@@ -197,7 +198,9 @@ export class MemberChanges {
   // ------------------------------------------------------------------------------------------------------- asking it
 
   async #ask(leader: NodeId, request: MembershipRequest, waitMs: number): Promise<MembershipAnswer> {
-    if (request.kind === "move" && this.#options.versionOf(leader) === 1) {
+    // It is 0 while the leader is not connected.
+    const version = this.#options.versionOf(leader);
+    if (request.kind === "move" && version > 0 && !has(version, "moveMember")) {
       const message = `${leader}, which leads, runs an older release: upgrade it first`;
       return { ok: false, code: "not_ready", message };
     }

@@ -3,6 +3,7 @@
  * learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
+import { has } from "../../protocol/features.js";
 import { keys } from "../../select/keys.js";
 import type { Command } from "../../select/command.js";
 import type { Meta, Settings } from "../../select/types.js";
@@ -109,7 +110,7 @@ export class LeaderDuties {
     const meta = this.#options.store.get(keys.meta) as Meta | undefined;
     const version = this.#agreedVersion(meta);
     const { callbackRetryMs = null, ...first } = this.#options.settings;
-    const settings: Settings = version > 1 ? { ...first, callbackRetryMs, version } : first;
+    const settings: Settings = has(version, "storedVersion") ? { ...first, callbackRetryMs, version } : first;
     const same =
       meta !== undefined &&
       (Object.keys(settings) as (keyof Settings)[]).every((name) => meta.settings[name] === settings[name]);

@@ -7,9 +7,7 @@
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
 import { invariant } from "../../protocol/invariant.js";
-import { keys } from "../../select/keys.js";
-import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import { versionIn } from "../../select/version.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Address, Configuration, Index, Member, NodeId, Term } from "../../raft/types.js";
 import type { NodeConfig } from "../config.js";
@@ -143,7 +141,7 @@ export class Members {
 
   get versions(): Versions {
     const { config, store } = this.#options;
-    const inForce = versionOf(store.get(keys.meta) as Meta | undefined);
+    const inForce = versionIn(store);
     return { inForce, newest: Math.max(inForce, config.clusterVersionMax) };
   }
 

@@ -5,10 +5,9 @@
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../protocol/errors.js";
+import { has } from "../../protocol/features.js";
 import type { Command } from "../../select/command.js";
-import { keys } from "../../select/keys.js";
-import type { Meta } from "../../select/types.js";
-import { versionOf } from "../../select/version.js";
+import { versionIn } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";
 
@@ -59,8 +58,8 @@ export class Pulses {
 
   /** @throws SlctError `overloaded` */
   hear(worker: string, prefixes: readonly string[]): void {
-    // Under version 1 leases have no names of workers, and other members may not know the frame.
-    if (versionOf(this.#options.store.get(keys.meta) as Meta | undefined) === 1) return;
+    // Without the feature, leases have no names of workers, and other members may not know the frame.
+    if (!has(versionIn(this.#options.store), "pulses")) return;
     if (this.#watches.size >= watchedMax && !this.#watches.has(worker))
       throw new SlctError("overloaded", `this node watches ${watchedMax} workers already`);
     this.#untold.add(worker);

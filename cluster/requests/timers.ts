@@ -4,6 +4,7 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
+import { has } from "../../protocol/features.js";
 import type { Command } from "../../select/command.js";
 import { latestMs } from "../../select/expire.js";
 import { dueOf, keys } from "../../select/keys.js";
@@ -96,7 +97,7 @@ export class Timers {
     const { store, submit, clock, time, onError } = this.#options;
     const reign = this.#reign;
     const meta = store.get(keys.meta) as Meta | undefined;
-    if (meta === undefined || versionOf(meta) === 1) return;
+    if (meta === undefined || !has(versionOf(meta), "shorterRetention")) return;
     const isLate = (key: string, deadline: unknown) =>
       dueOf(key) > latestMs(deadline as Deadline, clock(), meta.settings);
     const lt = keys.deadline(Number.MAX_SAFE_INTEGER, 0);

@@ -11,7 +11,7 @@
 import { isUtf8 } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { encode } from "../codec.js";
-import { newestVersion } from "../../select/version.js";
+import { firstVersion, newestVersion } from "../../protocol/features.js";
 import type { Index, Term } from "../../raft/types.js";
 import { FrameError, MsgpackReader } from "../peers/msgpack-reader.js";
 import { appliedKey, checkRecord, type StoredPair } from "../store/record.js";
@@ -115,7 +115,7 @@ export function decodeHeader(body: Buffer): ArchiveHeader {
     const reader = new MsgpackReader(body.subarray(4, end));
     const fields = reader.array(5);
     const version = reader.uint();
-    if (fields !== 5 || version < 1 || version > newestVersion)
+    if (fields !== 5 || version < firstVersion || version > newestVersion)
       throw new ArchiveError(`archive format ${version}; this program knows ${newestVersion}`);
     const header = {
       version,

@@ -6,7 +6,7 @@
  */
 import { crc32 } from "node:zlib";
 import { decode, encode } from "../codec.js";
-import { newestVersion } from "../../select/version.js";
+import { newestVersion } from "../../protocol/features.js";
 import { invariant } from "../../protocol/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import type { Account } from "./value-files.js";

@@ -6,6 +6,7 @@ import type { Node } from "../../cluster/node.js";
 import { Backups } from "../../cluster/snapshots/backups.js";
 import { MemoryNode } from "../../testkit/memory-node.js";
 import { SlctError } from "../../protocol/errors.js";
+import type { Settings } from "../../select/types.js";
 import { readViewOf } from "../cluster/snapshots/read-view.js";
 
 /** The longest delay that `setTimeout` takes. A node that wakes up too early waits again. */
@@ -17,8 +18,8 @@ export interface LocalNode extends MemoryNode {
   outage: SlctError | undefined;
 }
 
-export function openLocalNode(metrics: Node["metrics"]): LocalNode {
-  const node = new MemoryNode({ time, settings: { attemptsMax: 3, retentionMs: 3_600_000 } });
+export function openLocalNode(metrics: Node["metrics"], settings: Partial<Settings> = {}): LocalNode {
+  const node = new MemoryNode({ time, settings: { attemptsMax: 3, retentionMs: 3_600_000, ...settings } });
   const backups = new Backups({
     time,
     header: () => ({ clusterId: node.id, nowMs: time.wallMs(), configuration: Buffer.alloc(0), version: 1 }),

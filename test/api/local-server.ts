@@ -10,6 +10,7 @@ import { defaultLimits } from "../../api/rules.js";
 import { createServer } from "../../api/server.js";
 import type { ApiOptions } from "../../api/server.js";
 import { SlctError } from "../../protocol/errors.js";
+import type { Settings } from "../../select/types.js";
 import { openLocalNode, type LocalNode } from "./local-node.js";
 
 export interface LocalServer {
@@ -31,9 +32,12 @@ export const tightOptions = {
   },
 } satisfies Partial<ApiOptions>;
 
-export async function startLocalServer(options: Partial<ApiOptions> = {}): Promise<LocalServer> {
+export async function startLocalServer(
+  options: Partial<ApiOptions> = {},
+  settings?: Partial<Settings>,
+): Promise<LocalServer> {
   const registry = new Registry();
-  const node = openLocalNode(() => registry.metrics());
+  const node = openLocalNode(() => registry.metrics(), settings);
   const logged: string[] = [];
   const server = createServer(node, {
     limits: defaultLimits,

@@ -2,6 +2,7 @@
  * An API with tokens that a test can change. The text of a token is its name, or `name#2` for a second one of that name.
  */
 import { afterEach, beforeEach } from "vitest";
+import type { Settings } from "../../select/types.js";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
@@ -16,9 +17,9 @@ export class TokenFixture {
   server!: LocalServer;
 
   /** Starts a server for each test of the suite. */
-  constructor() {
+  constructor(settings?: Partial<Settings>) {
     beforeEach(async () => {
-      this.server = await startLocalServer({ tokens: this.tokens });
+      this.server = await startLocalServer({ tokens: this.tokens }, settings);
     });
     afterEach(() => this.server.close());
   }

@@ -3,7 +3,7 @@
  * without faults, and the cluster must recover.
  */
 import type { NodeConfig } from "../../cluster/config.js";
-import { newestVersion } from "../../select/version.js";
+import { newestVersion } from "../../protocol/features.js";
 import { addressOf, clusterId, idOf } from "./cluster/address.js";
 import { Buggify } from "./faults/buggify.js";
 import { Clients } from "./clients.js";

@@ -1,0 +1,150 @@
+/**
+ * What a cluster can do, by its cluster version.
+ *
+ * The cluster version decides which records, commands and frames the members write, so that nodes of two releases can be in
+ * one cluster. It is a setting in the log: it rises when every member knows the next version, and never falls.
+ *
+ * Code asks {@link has} for a feature by its name, and never compares a version with a number. The API refuses in
+ * api/features.ts. The list in docs/upgrades.md is made from this table.
+ */
+
+/** That of release 0.1.0, which stores no version. */
+export const firstVersion = 1;
+/** The newest one that this program knows. */
+export const newestVersion = 2;
+
+export type FeatureRow = {
+  /** The first cluster version that has it. */
+  readonly since: number;
+  /** What a user notices until then, in Markdown. */
+  readonly without?: string;
+} & (
+  | {
+      /** A request that uses it gets `not_ready`, because an older node would drop a part of it. */
+      readonly before: "refuse";
+      readonly fields: readonly string[];
+      /** Completes "… when all nodes run the same release." */
+      readonly refusal: string;
+    }
+  | {
+      /** Logs of version 1 hold these fields, and must replay as they were applied. Fields of later versions are refused. */
+      readonly before: "ignore";
+      readonly since: 2;
+      readonly fields: readonly string[];
+    }
+  /** No field asks for it. */
+  | { readonly before: "off"; readonly without: string }
+);
+
+export const features = {
+  journal: { since: 2, before: "refuse", fields: ["Journal"], refusal: "A state can have a Journal" },
+  labels: {
+    since: 2,
+    before: "refuse",
+    fields: ["Labels", "Priority"],
+    refusal: "A state can have Labels or a Priority",
+    without: "Runs cannot have `labels` or a `priority`.",
+  },
+  callbackCorrection: {
+    since: 2,
+    before: "refuse",
+    fields: ["Callback"],
+    refusal: "A callback can be corrected",
+    without: "This applies only to a resume.",
+  },
+  callbackTokens: {
+    since: 2,
+    before: "refuse",
+    fields: ["Callback"],
+    refusal: "A token of some names can set a callback",
+    without: "This applies only to a token without the right `admin`.",
+  },
+
+  owners: {
+    since: 2,
+    before: "ignore",
+    fields: ["Own", "Disown", "Owner"],
+    without: "Channels outlive their runs. A concurrency limit does not free the slots of deleted runs.",
+  },
+  keepWaiters: {
+    since: 2,
+    before: "ignore",
+    fields: ["KeepWaiters"],
+    without: "Signals and streams need this feature and `owners`.",
+  },
+  failed: {
+    since: 2,
+    before: "ignore",
+    fields: ["Failed"],
+    without: "A failed run has the status `done`, so you can retry it only by ID.",
+  },
+  attemptsMax: { since: 2, before: "ignore", fields: ["AttemptsMax"] },
+  callbackRetry: {
+    since: 2,
+    before: "ignore",
+    fields: ["Callback.Retry"],
+    without: "A callback is tried `--attempts-max` times, not for a time.",
+  },
+  lockPaused: { since: 2, before: "ignore", fields: ["Paused"], without: "A paused state cannot be locked." },
+
+  history: {
+    since: 2,
+    before: "off",
+    without: "The service records no history of states, and no last sender or receiver of a buffered channel.",
+  },
+  closedAt: {
+    since: 2,
+    before: "off",
+    without: "Closed channels get no `ClosedAt`, and `slct_channels_closed` never counts them.",
+  },
+  workerNames: {
+    since: 2,
+    before: "off",
+    without: "A lease does not name its worker, so `GET /leases` is empty.",
+  },
+  pulses: {
+    since: 2,
+    before: "off",
+    without: "Workers send no heartbeats, and `POST /pulse` has no effect. A takeover waits for the end of the lease.",
+  },
+  shorterRetention: {
+    since: 2,
+    before: "off",
+    without: "A shorter `--retention-ms` counts only for states that end later.",
+  },
+  sharedEntries: {
+    since: 2,
+    before: "off",
+    without: "Commands do not [share an entry](decisions/035-shared-entries.md) (`ShareIndex`).",
+  },
+  inPieces: {
+    since: 2,
+    before: "off",
+    without: "A close wakes all waiters in one entry, not [in pieces](decisions/028-closing-in-pieces.md).",
+  },
+  pollBytes: { since: 2, before: "off", without: "The answer to a poll has no limit in bytes." },
+  claims: {
+    since: 2,
+    before: "off",
+    without: "Nodes do not [choose the states that they call](decisions/030-nodes-choose-callbacks.md).",
+  },
+  randomCase: {
+    since: 2,
+    before: "off",
+    without: "Of several waiting cases of a select on one channel, the first wins, not a random one.",
+  },
+  openAlarm: { since: 2, before: "off", without: "An API that is open to the network raises no alarm." },
+  moveMember: {
+    since: 2,
+    before: "off",
+    without: "`slct member move` is refused, but only while the leader runs an older release.",
+  },
+  storedVersion: { since: 2, before: "off", without: "The settings in the log do not name the cluster version." },
+} as const satisfies Record<string, FeatureRow>;
+
+export type Feature = keyof typeof features;
+export type RefusedFeature = { [F in Feature]: (typeof features)[F]["before"] extends "refuse" ? F : never }[Feature];
+
+export function has(version: number, feature: Feature): boolean {
+  return version >= features[feature].since;
+}
