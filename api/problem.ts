@@ -1,8 +1,7 @@
 /**
  * Errors as RFC 9457 problem documents. Clients see only `internal` of an error that is not a {@link SlctError}.
  */
-import { SlctError } from "../protocol/errors.js";
-import type { ErrorCode } from "../protocol/errors.js";
+import { SlctError, type ErrorCode } from "../protocol/errors.js";
 import type { Refusal } from "../select/outcome.js";
 import type { Result } from "../select/types.js";
 import type { ProblemOut } from "../protocol/answers.js";

@@ -10,9 +10,12 @@
 import { fingerprint, longFingerprint } from "./fingerprint.js";
 import type { RunningData } from "./run.js";
 
+const encoder = new TextEncoder();
+
+// ---------------------------------------------------------------------------------------------------------------- runs
+
 /** Leaves room for the names of the process' channels, which have at most 256 bytes. */
 export const idBytesMax = 180;
-const encoder = new TextEncoder();
 
 /** Letters, digits, `_`, `-` and `.`. A slash separates the name from the key. */
 export function isProcessName(name: string): boolean {
@@ -35,8 +38,31 @@ export function prefixOf(name: string): string {
   return `${name}/`;
 }
 
+/** Each message to the object `name` is a run of the process with this name. */
+export function messageName(name: string): string {
+  return `${name}.message`;
+}
+
+export function isMessage(id: string): boolean {
+  return /^[^/]+\.message\//.test(id);
+}
+
+/** Each schedule is an object with this name. */
+export const scheduleName = "slct.schedule";
+
+// ------------------------------------------------------------------------------------------------------ their channels
+
 export function resultChannel(id: string): string {
   return `${id}/result`;
+}
+
+export function cancelChannel(id: string): string {
+  return `${id}/cancel`;
+}
+
+/** The channels that every process has. They belong to its state, and go with it. */
+export function ownChannels(id: string): readonly string[] {
+  return [cancelChannel(id), resultChannel(id)];
 }
 
 /** An inbox of a process. An object receives its messages in the one without a name. */
@@ -46,6 +72,10 @@ export function inboxChannel(id: string, name?: string): string {
 
 export function inboxPrefix(id: string): string {
   return `${id}/~in/`;
+}
+
+export function isInboxOf(id: string, chan: string): boolean {
+  return chan.startsWith(inboxPrefix(id));
 }
 
 /** The channel that is closed with the values of a stream from `offset` on. */
@@ -58,17 +88,22 @@ export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 
-const partBytesMax = 48;
-
-/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
-export function partOf(text: string): string {
-  const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
-  return isPlain ? text : longFingerprint(text);
+export function isPromiseOf(id: string, chan: string): boolean {
+  return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
 }
 
 /** The channel for heartbeats of an activity that is completed from outside by its token. */
 export function heartbeatChannel(token: string): string {
   return `${token}/heartbeat`;
+}
+
+export function isHeartbeatOf(id: string, chan: string): boolean {
+  return chan.startsWith(id) && /^\/p\/.+\/heartbeat$/.test(chan.slice(id.length));
+}
+
+/** A promise or a private channel: others know its name only if the process has passed it on. */
+export function isPrivateTo(id: string, chan: string): boolean {
+  return chan.startsWith(`${id}/p/`) || chan.startsWith(`${id}/c/`);
 }
 
 /** All channel names that a process uses, with its ID in front. */
@@ -79,28 +114,33 @@ export function ownerOf(chan: string): string | undefined {
   return own.exec(chan)?.[1];
 }
 
-export function cancelChannel(id: string): string {
-  return `${id}/cancel`;
+const partBytesMax = 48;
+
+/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
+export function partOf(text: string): string {
+  const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
+  return isPlain ? text : longFingerprint(text);
 }
 
-/** The channels that every process has. They belong to its state, and go with it. */
-export function ownChannels(id: string): readonly string[] {
-  return [cancelChannel(id), resultChannel(id)];
-}
-
-export function isInboxOf(id: string, chan: string): boolean {
-  return chan.startsWith(inboxPrefix(id));
-}
-
-export function isPromiseOf(id: string, chan: string): boolean {
-  return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
-}
+// ---------------------------------------------------------------------------------------------------------- namespaces
 
 const namespace = /^[\w.-]{1,40}:/;
+
+/** 1 to 40 letters, digits, `_`, `-` and `.`. */
+export function isNamespace(name: string): boolean {
+  return namespaceOf(`${name}:`) === `${name}:`;
+}
 
 /** With its colon; empty if the name has none. */
 export function namespaceOf(name: string): string {
   return name.includes(":") ? (namespace.exec(name)?.[0] ?? "") : "";
+}
+
+/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
+export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
+  const space = namespaceOf(wholeId);
+  if (space === "" || space === wholeId) return { namespace: undefined, id: wholeId };
+  return { namespace: space.slice(0, -1), id: wholeId.slice(space.length) };
 }
 
 /** The prefixes of a name that have their own lists and counts, the widest first: all names, its namespace, its type. */

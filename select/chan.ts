@@ -8,6 +8,7 @@
  */
 
 import { invariant } from "../protocol/invariant.js";
+import type { Feature } from "../protocol/features.js";
 import { lifeOf, type DraftTxn } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm, disarm, type TimerTxn } from "./timer.js";
@@ -45,7 +46,7 @@ export interface ChanTxn extends DraftTxn, TimerTxn {
   /** Opened channels in the order in which they were opened. */
   readonly chans: Map<ChanId, ChanDraft>;
   readonly values: { -readonly [K in keyof ValueCounts]: ValueCounts[K] };
-  readonly version: number;
+  has(feature: Feature): boolean;
   removed: number;
   closed: number;
 }
@@ -219,7 +220,7 @@ export function oldestWaiterMs(txn: ChanTxn, chan: ChanDraft): number | undefine
   return heads.length === 0 ? undefined : Math.min(...heads);
 }
 
-/** A value in a buffer. Its sender `from`: from cluster version 2 on. */
+/** A value in a buffer. Its sender `from`: with the feature `history`. */
 export interface Buffered {
   readonly data?: Raw;
   readonly from?: string;

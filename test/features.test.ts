@@ -32,9 +32,12 @@ describe("the API", () => {
     const detail = `${features[feature].refusal} when all nodes run the same release.`;
     expect(await api.ask(token, request, body)).toMatchObject({ status: 409, body: { code: "not_ready", detail } });
 
+    // The version has risen, and this node learns it with its next fresh read.
     const { node } = api.server;
     const { seed, settings } = node.view.get(keys.meta) as Meta;
-    await node.submit({ kind: "configure", seed, settings: { ...settings, version: features[feature].since } });
+    node.fresh = async () => {
+await node.submit({ kind: "configure", seed, settings: { ...settings, version: features[feature].since } });
+};
     expect((await api.ask(token, request, body)).status).toBeLessThan(300);
   });
 });

@@ -98,8 +98,9 @@ describe("purity", () => {
       /^(Date|performance|process|Promise|fetch|set(Timeout|Interval|Immediate)|queueMicrotask|console|crypto)$/;
     const rule = ({ path, tree }: Source) => {
       if (!/^(protocol|raft|select|sdk\/(interpreter|session))\//.test(path)) return [];
+      const parsesTime = ({ parent }: ts.Node) => path.startsWith("protocol/") && parent.getText(tree) === "Date.parse";
       const isImpure = (node: ts.Node) =>
-        (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node)) ||
+        (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node) && !parsesTime(node)) ||
         (ts.isPropertyAccessExpression(node) && node.getText(tree) === "Math.random") ||
         ts.isAwaitExpression(node) ||
         node.kind === ts.SyntaxKind.AsyncKeyword;

@@ -3,6 +3,7 @@
  */
 import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../../protocol/requests.js";
+import { isOutOfAttempts } from "../../protocol/run.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";
@@ -12,9 +13,6 @@ import { parseCallback } from "../wire/parts.js";
 import { clamp, cursorOf, cursorText, ranges } from "../wire/query.js";
 import { namePrefix } from "../wire/values.js";
 import { change } from "./lease.js";
-
-/** Reasons of states that the service has paused itself. */
-const failures: ReadonlySet<string> = new Set(["attempts", "callback"]);
 
 export async function resumeState(exchange: Exchange): Promise<Reply> {
   const { id, given } = targetOf(exchange);
@@ -44,7 +42,7 @@ export async function resumeStates(exchange: Exchange): Promise<Reply> {
 
 function isWanted({ callback, lastError, paused }: State, { URI, Error, Reason }: BodyOf<"ResumeAllBody">): boolean {
   const reason = paused?.reason ?? "";
-  if (Reason == null ? !failures.has(reason) : reason !== Reason) return false;
+  if (Reason == null ? !isOutOfAttempts(reason) : reason !== Reason) return false;
   return (callback?.uri ?? "").startsWith(URI ?? "") && (lastError ?? "").includes(Error ?? "");
 }
 

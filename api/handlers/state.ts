@@ -5,9 +5,24 @@ import type { PatchCommand, PutCommand } from "../../select/command.js";
 import { isReached, type Acceptance, type AnswerOf, type Until } from "../../select/outcome.js";
 import { statuses, type State } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
-import { accepted, bodyOf, chunks, etag, freshnessOf, giveWay, idOf, json, neededBodyOf } from "../exchange.js";
-import { reachMinIndex, signalOf, submit, waitMsOf, targetOf } from "../exchange.js";
-import type { Exchange, Reply } from "../exchange.js";
+import {
+  accepted,
+  bodyOf,
+  chunks,
+  etag,
+  freshnessOf,
+  giveWay,
+  idOf,
+  json,
+  neededBodyOf,
+  reachMinIndex,
+  signalOf,
+  submit,
+  targetOf,
+  waitMsOf,
+  type Exchange,
+  type Reply,
+} from "../exchange.js";
 import { checkFeature } from "../features.js";
 import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";

@@ -18,9 +18,12 @@ import {
   fail,
   readKey,
   readString,
+  skipNumber,
+  skipSpace,
+  skipString,
+  skipWord,
+  type Scan,
 } from "./json-tokens.js";
-import { skipNumber, skipSpace, skipString, skipWord } from "./json-tokens.js";
-import type { Scan } from "./json-tokens.js";
 import { judgeNames, type Field, type Fields } from "./fields.js";
 import type { ApiLimits } from "../rules.js";
 

@@ -4,8 +4,7 @@
  *
  * Each function moves the {@link Scan} forward or refuses the body.
  */
-import { SlctError } from "../../protocol/errors.js";
-import type { ErrorCode } from "../../protocol/errors.js";
+import { SlctError, type ErrorCode } from "../../protocol/errors.js";
 
 export interface Scan {
   readonly bytes: Buffer;

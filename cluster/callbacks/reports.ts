@@ -2,6 +2,7 @@
  * Tells the operator, in the log of the node, which receivers cannot be reached and whose states were paused.
  */
 import type { Logger } from "pino";
+import { isOutOfAttempts } from "../../protocol/run.js";
 import type { State } from "../../select/types.js";
 import type { Cancel, Time } from "../environment.js";
 import { receiverOf } from "./receivers.js";
@@ -39,7 +40,7 @@ export class Reports {
   /** Only states that failed: others were paused by a client. */
   onPaused(state: State): void {
     const { callback, paused, lastError = "" } = state;
-    if (callback === undefined || (paused?.reason !== "attempts" && paused?.reason !== "callback")) return;
+    if (callback === undefined || !isOutOfAttempts(paused?.reason)) return;
     const { host } = receiverOf(state);
     const known = this.#paused.get(host);
     if (known === undefined) this.#paused.set(host, { count: 1, id: state.id, error: lastError });

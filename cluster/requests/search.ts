@@ -4,8 +4,16 @@
  */
 import { isFull } from "../../select/inspect/findings.js";
 import { compareKeys, keys, pad } from "../../select/keys.js";
-import { anyLabel, minuteMs, readCount, readSummary, rowKeys, timePosition } from "../../select/rows.js";
-import { writeChanges, type Summary } from "../../select/rows.js";
+import {
+  anyLabel,
+  minuteMs,
+  readCount,
+  readSummary,
+  rowKeys,
+  timePosition,
+  writeChanges,
+  type Summary,
+} from "../../select/rows.js";
 import { scopesOf } from "../../protocol/names.js";
 import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";

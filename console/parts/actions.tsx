@@ -1,16 +1,13 @@
 /** What a person can do to processes and channels. A token gets no button for which it has no right. */
 import type { ResultOut, StateOut } from "../../protocol/answers.js";
-import { cancelChannel, isPromiseOf, ownerOf } from "../../protocol/names.js";
-import { bugReason, isProcessData } from "../../protocol/run.js";
+import { cancelChannel, isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { gaveUp, isProcessData } from "../../protocol/run.js";
 import { readJson } from "../data/json.js";
 import { channelPath, client, mayWrite, post } from "../data/session.js";
 import { question, report, toast } from "./dialog.js";
 import { Button } from "./page.js";
 import { count } from "./time.js";
 
-/** It is paused, and no person has asked for that. */
-export const gaveUp = ({ PausedReason: reason = "" }: StateOut) =>
-  reason === "attempts" || reason === "callback" || reason.startsWith(bugReason);
 /** Lists have no data. There only the ID tells a process of the SDK. */
 const mayBeProcess = ({ ID, Data }: StateOut) => (Data === undefined ? ID.includes("/") : isProcessData(Data));
 const isCancellable = ({ ID, Selects }: StateOut) =>
@@ -21,12 +18,12 @@ type Action = { effect: string; asks?: true; fits(state: StateOut): boolean; run
 const actions: Record<string, Action> = {
   Retry: {
     effect: "Work goes on where it failed.",
-    fits: (state) => gaveUp(state) || (state.Status === "failed" && mayBeProcess(state)),
+    fits: (state) => gaveUp(state.PausedReason) || (state.Status === "failed" && mayBeProcess(state)),
     run: ({ ID, Status }) => (Status === "paused" ? client.resumeState(ID) : client.retry(ID)),
   },
   Resume: {
     effect: "Work goes on.",
-    fits: (state) => state.Status === "paused" && !gaveUp(state),
+    fits: (state) => state.Status === "paused" && !gaveUp(state.PausedReason),
     run: ({ ID }) => client.resumeState(ID),
   },
   Pause: {
@@ -73,8 +70,9 @@ export function askToSend(chan: string): void {
   async function run(text: string) {
     const value = readJson(text);
     // The SDK wraps the values of inboxes and promises. A promise gets its value by a close.
-    const Data = chan.startsWith(`${ownerOf(chan)}/~in/`) ? { value } : value;
-    if (isPromiseOf(ownerOf(chan) ?? "", chan)) await post(`${channelPath(chan)}/close`, { Value: { value } });
+    const owner = ownerOf(chan) ?? "";
+    const Data = isInboxOf(owner, chan) ? { value } : value;
+    if (isPromiseOf(owner, chan)) await post(`${channelPath(chan)}/close`, { Value: { value } });
     else if (!(await post<ResultOut>(`${channelPath(chan)}/send`, { Data })).Ok) throw new Error("It is closed.");
     toast.set(`Sent to ${chan}.`);
   }

@@ -1,7 +1,7 @@
 /** The past of a process: the history that slct keeps, and the journal that its code keeps. */
 import { useState } from "preact/hooks";
 import type { JournalOut, StateOut } from "../../protocol/answers.js";
-import { isProcessData } from "../../protocol/run.js";
+import { isProcessData, runOf } from "../../protocol/run.js";
 import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { pace, useLive, type Get } from "../data/live.js";
@@ -67,7 +67,7 @@ function briefOf(entry: unknown): string | undefined {
 /** The SDK keeps a short journal in `Data`. */
 export function Journal({ state: { ID, Data, JournalLength, Version } }: { state: StateOut }) {
   const data: unknown = Data;
-  const kept: unknown = isProcessData(data) && ("result" in data ? data.run : data)?.journal;
+  const kept: unknown = isProcessData(data) && runOf(data)?.journal;
   const inData: unknown[] = Array.isArray(kept) ? kept : [];
   const length = JournalLength || inData.length;
   const [chosen, choose] = useState(Infinity);

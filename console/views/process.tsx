@@ -1,6 +1,6 @@
 /** One process: why it waits, its selects, its past and its values. */
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
-import { cancelSelect, isProcessData } from "../../protocol/run.js";
+import { cancelSelect, isDoneData, isProcessData } from "../../protocol/run.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
@@ -79,7 +79,7 @@ function values({ Vars: Variables, LastDetails, Data }: StateOut) {
   const data: unknown = Data;
   // Most of the data of an SDK process is bookkeeping, so it is folded.
   const parts = isProcessData(data)
-    ? { ...("result" in data ? { Result: data.result } : { Input: data.input }), Data: { stored: data } }
+    ? { ...(isDoneData(data) ? { Result: data.result } : { Input: data.input }), Data: { stored: data } }
     : { Data };
   return Object.entries({ Variables, "Last heartbeat": LastDetails, ...parts })
     .filter(([, value]) => value != null)

@@ -1,5 +1,6 @@
 /** What fires next: timers and schedules. */
 import type { StateOut } from "../../protocol/answers.js";
+import { namespaceOf, prefixOf, scheduleName } from "../../protocol/names.js";
 import { schedules, type Timetable } from "../../sdk/schedules.js";
 import type { TimerOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
@@ -14,7 +15,7 @@ import { Countdown, hourMs, moment, number } from "../parts/time.js";
 
 const timers = { path: "/timers", member: "Timers" };
 const chartedMax = 500;
-const schedulePrefix = "slct.schedule/";
+const schedulePrefix = prefixOf(scheduleName);
 const reasons = {
   time: "select",
   notBefore: "a late case of",
@@ -69,7 +70,7 @@ const scheduleColumns: Columns<StateOut> = {
 export function Timers() {
   const { next, hasMore } = useTimers(chartedMax);
   const first = next?.[0] && ["The next timer fires in ", <Countdown at={next[0].At} />];
-  const namespaces = new Set(scopes().map((prefix) => /^[\w.-]+:/.exec(prefix)?.[0] ?? ""));
+  const namespaces = new Set(scopes().map(namespaceOf));
   const plans = {
     path: "/state",
     member: "States",

@@ -1,11 +1,11 @@
 /** Why a process does not go on, and what helps. */
 import type { StateOut } from "../../protocol/answers.js";
-import { isProcessData } from "../../protocol/run.js";
+import { gaveUp, isOutOfAttempts, isProcessData } from "../../protocol/run.js";
 import type { PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
-import { askToReceive, askToSend, gaveUp } from "../parts/actions.js";
+import { askToReceive, askToSend } from "../parts/actions.js";
 import { Channel, Nobody, Party, Process, WaitLine } from "../parts/names.js";
 import { Button, Link } from "../parts/page.js";
 import { count, Countdown, duration, moment, now } from "../parts/time.js";
@@ -28,7 +28,8 @@ export function Why({ state, why }: { state: StateOut; why: WhyOut }) {
   const waits = why.Waits.filter(({ Routine }) => !Routine);
   const atChannels = waits.filter(({ Chan }) => Chan).slice(0, waitsMax);
   const isFound = useFinding(({ Kind, Members }) => Kind !== "failed" && Members.includes(why.ID));
-  const isStuck = why.Status === "waiting" ? isFound || why.Circle : why.Status === "failed" || gaveUp(state);
+  const isStuck =
+    why.Status === "waiting" ? isFound || why.Circle : why.Status === "failed" || gaveUp(state.PausedReason);
   const helps = atChannels.map(helpWith).filter(Boolean);
   return (
     <div class={`box why ${isStuck ? "stuck" : ""}`}>
@@ -52,8 +53,8 @@ function sentence(state: StateOut, why: WhyOut, whileWaiting: string) {
     case "running":
       return [`Is with ${Worker}, whose lease ends in `, <Countdown at={LeaseUntil} />, "."];
     case "paused":
-      if (reason === "attempts" || reason === "callback") return `Gave up after ${count(why.Attempt, "attempt")}.`;
-      return `${gaveUp(state) ? "Gave up" : "Was paused"}${reason ? `: ${reason}` : "."}`;
+      if (isOutOfAttempts(reason)) return `Gave up after ${count(why.Attempt, "attempt")}.`;
+      return `${gaveUp(state.PausedReason) ? "Gave up" : "Was paused"}${reason ? `: ${reason}` : "."}`;
     case "failed":
       return "Has failed.";
     case "done": {

@@ -2,9 +2,9 @@
  * Namespaces. The state `order/17` of the namespace `shop` is `shop:order/17` in the service, and channels are named in
  * the same way. Requests get the prefix and answers lose it, so no other code of the SDK sees it.
  */
+import { isNamespace } from "../../protocol/names.js";
 import { SlctError } from "../values/errors.js";
 
-const validName = /^[\w.-]{1,40}$/;
 /** Members with names of states or channels. The service ignores the letter case of members. */
 const names = /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type)$/i;
 /** Members with values of users. */
@@ -13,12 +13,6 @@ const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|cal
 const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */
 const lists = /^\/(state|channel|events|findings|waits|timers|leases)$/;
-
-/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
-export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
-  const [, namespace, id = wholeId] = /^([\w.-]{1,40}):(.+)/s.exec(wholeId) ?? [];
-  return { namespace, id };
-}
 
 interface Request {
   readonly method: string;
@@ -35,7 +29,7 @@ export class Namespace {
   /** @throws SlctError `bad_request` */
   constructor(name: string | undefined) {
     const rule = "A namespace has 1 to 40 letters, digits, dots, dashes or underscores";
-    if (name !== undefined && !validName.test(name))
+    if (name !== undefined && !isNamespace(name))
       throw new SlctError("bad_request", `${rule}: ${JSON.stringify(name)}`);
     this.#prefix = name === undefined ? "" : `${name}:`;
   }

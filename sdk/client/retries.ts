@@ -7,7 +7,7 @@ import { decode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "../../protocol/names.js";
-import { splitId } from "./namespace.js";
+import { splitId } from "../../protocol/names.js";
 import {
   isProcessData,
   layouts,

@@ -1,16 +1,18 @@
 /**
- * New processes, as clients and other processes start them.
+ * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
-import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { CallbackBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { storedInput } from "./input.js";
-import { cancelChannel, ownChannels } from "../../protocol/names.js";
-import { cancelSelect, layouts, startSelect, type ProcessHeaders, type RunningData } from "../../protocol/run.js";
+import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
+import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type NewRun } from "../../protocol/start.js";
 import type { ProcessRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
+
+export { interruption, startNow } from "../../protocol/start.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {
@@ -35,10 +37,7 @@ export const runKinds: KindsOf<RunOptions> = {
 };
 
 /** A process to start. */
-export interface Spawn extends Pick<RunOptions, "labels" | "priority"> {
-  readonly id: string;
-  readonly data: RunningData;
-  readonly startAt?: number | string;
+export interface Spawn extends NewRun {
   /** Where a message is sent in the moment in which it is stored, so that messages keep their order. */
   readonly to?: Recipient | undefined;
 }
@@ -70,57 +69,29 @@ export function external<Output>(process: ProcessRef<never, Output>): ProcessRef
 export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
   const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
-  const head = { slct: layouts.whole, process: name, version, seed, ...(task && { task }) };
-  return { ...head, ...stored, ...(!isChecked && { raw: isExternal ? "outside" : true }), turn: 0, journal: [] };
+  const raw = isChecked ? undefined : isExternal ? "outside" : true;
+  return firstData({ process: name, version, seed, task }, stored, raw);
 }
 
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const limit = isLimit(timeout) && { slct: layouts.extended, timeoutMs: durationMs(timeout) };
+  const limit = isLimit(timeout) && timeLimitOf(durationMs(timeout));
   const time = startAt !== undefined && { startAt: instant(startAt) };
   return { id, data: { ...data, ...limit, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
 }
 
-const headersLengthMax = 8192;
-
 /** @throws SlctError `too_large` */
 export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?: ProcessHeaders } {
-  if (Object.keys(headers).length === 0) return {};
-  if (JSON.stringify(headers).length <= headersLengthMax) return { headers: { ...headers } };
+  const stored = headersOf(headers);
+  if (stored !== undefined) return stored;
   throw new SlctError("too_large", `headers have at most ${headersLengthMax} characters`);
-}
-
-export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: 4 }] };
-
-/** The select that interrupts a process: by its cancellation, or at the end of its time. */
-export function interruption({ id, data: { timeoutMs }, startAt }: Spawn): SelectBody {
-  const Cases: CaseBody[] = [{ Op: 1, Chan: cancelChannel(id) }];
-  if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
-  const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
-  return { ID: cancelSelect, Cases: [...Cases, { Op: 3, ...end }] };
-}
-
-function msOf(time: number | string): number {
-  if (typeof time === "number") return time;
-  // The service also takes the name of a zone in brackets, and an offset without minutes.
-  return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
 }
 
 /** The state of a new process, and that of the object to which it is sent. */
 export async function newStates(spawn: Spawn, codecs: Codecs, Callback?: CallbackBody | null): Promise<SpawnBody[]> {
-  const { id, startAt, to, labels, priority } = spawn;
-  const start: SelectBody = startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: 3, At: startAt }] };
+  const { id, startAt, to } = spawn;
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
-  const { data, select } = sent ?? { ...spawn, select: start };
-  const state = {
-    ID: id,
-    Data: await encode(codecs, data),
-    Selects: [select, interruption(spawn)],
-    Own: ownChannels(id),
-    ...(labels && { Labels: labels }),
-    ...(priority && { Priority: priority }),
-    ...(Callback && { Callback }),
-  };
+  const state = firstState(spawn, await encode(codecs, (sent ?? spawn).data), Callback, sent?.select);
   return [state, ...(sent ? await newStates(sent.object, codecs, Callback) : [])];
 }

@@ -5,6 +5,7 @@ import { isEnded } from "../draft.js";
 import type { Steps } from "../txn.js";
 import type { Chan, State } from "../types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
+import { gaveUp } from "../../protocol/run.js";
 import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
@@ -14,8 +15,6 @@ import { groupOf } from "./traffic.js";
 
 /** Senders that a finding names. */
 const membersMax = 10;
-/** Reasons of a pause that no person asked for: of the engine, and of the SDK (`bugReason`). */
-const gaveUp = /^(attempts$|callback$|its code threw )/;
 
 export interface Survey {
   readonly prefix: string;
@@ -27,7 +26,7 @@ export interface Survey {
 export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
   const { id, status, paused } = state;
   const lastError = errorOf(reader, state) ?? paused?.reason;
-  if (status === "failed" || gaveUp.test(paused?.reason ?? ""))
+  if (status === "failed" || gaveUp(paused?.reason))
     return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...(lastError && { Error: lastError }) };
   if (status !== "waiting") return undefined;
   const circle = circleOf(reader, yield* reachOf(reader, state, false), id);

@@ -1,13 +1,20 @@
 /**
  * Finds who could serve a waiting case. The log does not know the code of a process, so each partner comes with its
  * evidence, and only the strongest kind of evidence counts.
- *
- * The names of the SDK's channels are part of the protocol: protocol/names.ts.
  */
 import { dataOf } from "../data.js";
 import { entriesOf } from "../journal.js";
 import { keys } from "../keys.js";
-import { namespaceOf } from "../../protocol/names.js";
+import {
+  cancelChannel,
+  inboxChannel,
+  isHeartbeatOf,
+  isMessage,
+  isPrivateTo,
+  namespaceOf,
+  ownerOf,
+  resultChannel,
+} from "../../protocol/names.js";
 import type { State, Waiter } from "../types.js";
 import type { PartnerOut } from "../../protocol/inspection.js";
 import type { Reader } from "./reader.js";
@@ -34,18 +41,18 @@ export function partnersOf(reader: Reader, state: State, place: Place): readonly
 /** Whether this is a case that the SDK keeps open without needing a value. */
 export function isRoutine(reader: Reader, { id }: State, { chan, side }: Place): boolean {
   if (side === "send" || !chan.startsWith(id)) return false;
-  const rest = chan.slice(id.length);
-  return rest === "/cancel" || /^\/p\/.+\/heartbeat$/.test(rest) || (rest === "/in" && isProcess(reader, id));
+  return chan === cancelChannel(id) || isHeartbeatOf(id, chan) || (chan === inboxChannel(id) && isProcess(reader, id));
 }
 
 function isProcess(reader: Reader, id: string): boolean {
-  return reader.get(keys.chan(`${id}/cancel`)) !== undefined;
+  return reader.get(keys.chan(cancelChannel(id))) !== undefined;
 }
 
 /** A process closes its result, and receives from its inbox. */
 function byProcess(reader: Reader, _: State, { chan, side }: Place): PartnerOut[] {
-  const id = (side === "recv" ? /^(.+)\/result$/ : /^(.+)\/in$/).exec(chan)?.[1];
-  return id !== undefined && isProcess(reader, id) ? existing(reader, [id], "process") : [];
+  const id = ownerOf(chan);
+  if (id === undefined || chan !== (side === "recv" ? resultChannel(id) : inboxChannel(id))) return [];
+  return isProcess(reader, id) ? existing(reader, [id], "process") : [];
 }
 
 function byEarlierUse(reader: Reader, state: State, { chan, side }: Place): PartnerOut[] {
@@ -86,13 +93,13 @@ function userOut(reader: Reader, { state, atMs, count }: User, Because: PartnerO
 
 /** A process passes the name of a promise or of a private channel on: to a child, or in a value that it sends. */
 function byHolder(reader: Reader, state: State, { chan }: Place): PartnerOut[] {
-  if (!chan.startsWith(`${state.id}/p/`) && !chan.startsWith(`${state.id}/c/`)) return [];
+  if (!isPrivateTo(state.id, chan)) return [];
   const told = reader
     .changes(state)
     .flatMap(([kind, , , , other]) => (other && (kind === "sent" || kind === "spawned") ? other : []));
   const ids = [...new Set(told)].slice(0, usersMax);
   // A message has one promise, and gives it to its object.
-  if (/^[^/]+\.message\//.test(state.id)) return existing(reader, ids, "holder");
+  if (isMessage(state.id)) return existing(reader, ids, "holder");
   const holders = ids.filter((id) => mentions(reader, id, chan));
   return existing(reader, holders, "holder");
 }

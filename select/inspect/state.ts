@@ -7,6 +7,7 @@ import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
 import type { State, Waiter } from "../types.js";
 import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { errorMessageOf } from "../../protocol/run.js";
 import { circleOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
@@ -49,9 +50,7 @@ export function errorOf(reader: Reader, state: State): string | undefined {
   const data = state.status === "failed" ? dataOf(reader, state) : undefined;
   reader.spend(data?.length);
   if (data === undefined || data.length > dataBytesMax) return state.lastError;
-  const ended = JSON.parse(new TextDecoder().decode(data)) as { result?: { error?: { message?: unknown } } } | null;
-  const message = ended?.result?.error?.message;
-  return typeof message === "string" ? message.slice(0, messageMax) : state.lastError;
+  return errorMessageOf(JSON.parse(new TextDecoder().decode(data)))?.slice(0, messageMax) ?? state.lastError;
 }
 
 /** Since when the state has its status. A pending state counts from its oldest result. */

@@ -16,8 +16,8 @@ const sends = (chan: string) => [
 ];
 const entriesOf = (answers: readonly Answer[]) => new Set(answers.map(({ Index }) => Index)).size;
 
-async function open(size: number) {
-  const cluster = await TestCluster.open(size);
+async function open(size: number, flags: readonly string[] = []) {
+  const cluster = await TestCluster.open(size, flags);
   onTestFinished(() => cluster.close());
   const batch = (id: string, Requests: readonly object[], ShareIndex = true) =>
     waitFor("all answers", async () => {

@@ -2,6 +2,7 @@
  * The answer of `slct why` in sentences.
  */
 import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
+import { inboxChannel, isPromiseOf } from "../../../protocol/names.js";
 import { since } from "../describe.js";
 import { ageText, visible } from "../text.js";
 
@@ -25,7 +26,7 @@ const evidence = {
 
 export function whyText(why: WhyOut): string {
   const { ID, Status, Waits, Circle, Callback, Worker = Callback ?? "a worker", LeaseUntil, DelayedUntil } = why;
-  const waits = Waits.filter(({ Routine, Chan }) => !Routine || Chan === `${ID}/in` || Waits.length === 1);
+  const waits = Waits.filter(({ Routine, Chan }) => !Routine || Chan === inboxChannel(ID) || Waits.length === 1);
   const links = why.Links.filter((link) => link.ID !== ID).slice(0, linksMax);
   const lines = [
     `${ID}: ${Status} for ${since(why.Since)}`,
@@ -69,6 +70,6 @@ function nextStep({ ID, Status, Callback, Waits, Links, Circle }: WhyOut): strin
   if (link?.Because === "process" || link?.Because === "holder") return typed("cancel", link.ID);
   const { Op, Chan } = link ?? Waits.find((wait) => wait.Chan && !wait.Routine) ?? {};
   if (Status === "running" || !Chan) return typed("history", ID);
-  if (Chan.startsWith(`${ID}/p/`)) return `${typed("close", Chan)} '{"value":VALUE}'`;
+  if (isPromiseOf(ID, Chan)) return `${typed("close", Chan)} '{"value":VALUE}'`;
   return Op === "recv" ? `${typed("send", Chan)} VALUE` : typed("recv", Chan);
 }

@@ -3,8 +3,19 @@
  */
 import { randomBytes } from "node:crypto";
 import { expect } from "vitest";
-import type { ChannelOut, ChannelsOut, ClusterOut, EventsOut, Json, LeaseOut } from "../../../protocol/answers.js";
-import type { ResultOut, ResumedOut, SpawnedOut, StateOut, StatesOut } from "../../../protocol/answers.js";
+import type {
+  ChannelOut,
+  ChannelsOut,
+  ClusterOut,
+  EventsOut,
+  Json,
+  LeaseOut,
+  ResultOut,
+  ResumedOut,
+  SpawnedOut,
+  StateOut,
+  StatesOut,
+} from "../../../protocol/answers.js";
 
 /** The service under test. */
 export interface Target {

@@ -1,0 +1,78 @@
+/**
+ * A new run: its first data, and the state that holds it. The caller brings the ID (`runId` in names.ts) and a random seed,
+ * and applies codecs to the data.
+ */
+import { cancelChannel, ownChannels } from "./names.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
+import { cancelSelect, layouts, startSelect, type ProcessHeaders, type RunningData, type StoredInput } from "./run.js";
+
+export interface NewRun {
+  readonly id: string;
+  readonly data: RunningData;
+  /** Unix ms, or RFC 3339. Default: now. */
+  readonly startAt?: number | string;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly priority?: number | undefined;
+}
+
+export function firstData(
+  { process, version, seed, task }: Pick<RunningData, "process" | "version" | "seed"> & { task?: true | undefined },
+  input: StoredInput,
+  raw: RunningData["raw"],
+): RunningData {
+  const head = { slct: layouts.whole, process, version, seed, ...(task && { task }) };
+  return { ...head, ...input, ...(raw && { raw }), turn: 0, journal: [] };
+}
+
+/** The members of the data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
+export function timeLimitOf(timeoutMs: number): Pick<RunningData, "slct" | "timeoutMs"> {
+  return { slct: layouts.extended, timeoutMs };
+}
+
+/** Characters of the headers of a run or a message, as JSON. */
+export const headersLengthMax = 8192;
+
+/** The member that holds these headers. @returns undefined if they are too long */
+export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers"> | undefined {
+  if (Object.keys(headers).length === 0) return {};
+  return JSON.stringify(headers).length <= headersLengthMax ? { headers: { ...headers } } : undefined;
+}
+
+/**
+ * The state of a new run: the body of a PUT, or an item of `Spawn`.
+ * @param Data `run.data` as it is stored
+ * @param first the select that the run waits for first, if it is not its start
+ */
+export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = start(run)): SpawnBody {
+  const { id, labels, priority } = run;
+  return {
+    ID: id,
+    Data,
+    Selects: [first, interruption(run)],
+    Own: ownChannels(id),
+    ...(labels && { Labels: labels }),
+    ...(priority && { Priority: priority }),
+    ...(Callback && { Callback }),
+  };
+}
+
+export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: 4 }] };
+
+function start({ startAt }: NewRun): SelectBody {
+  return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: 3, At: startAt }] };
+}
+
+/** The select that interrupts a run: by its cancellation, or at the end of its time. */
+export function interruption({ id, data: { timeoutMs }, startAt }: NewRun): SelectBody {
+  const Cases: CaseBody[] = [{ Op: 1, Chan: cancelChannel(id) }];
+  if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
+  const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
+  return { ID: cancelSelect, Cases: [...Cases, { Op: 3, ...end }] };
+}
+
+function msOf(time: number | string): number {
+  if (typeof time === "number") return time;
+  // The service also takes the name of a zone in brackets, and an offset without minutes.
+  // eslint-disable-next-line no-restricted-globals -- it reads no clock
+  return Date.parse(time.replace(/^\s+|(\[.*)?\s*$/g, "").replace(/[+-]\d\d$/, "$&:00"));
+}
