@@ -12,21 +12,20 @@
 import { invariant } from "../../protocol/invariant.js";
 import type { Changes } from "../../select/view.js";
 import type { Index, Term } from "../../raft/types.js";
-import type { DirectoryLock } from "../disk/lock.js";
+import { lockDirectory, type DirectoryLock } from "../disk/lock.js";
 import { storageErrorOf } from "../disk/storage-error.js";
+import type { ReadView, Store } from "../storage.js";
 import { flushOverlay } from "./flush.js";
 import { FullCheck } from "./full-check.js";
 import { fileBytes } from "./level.js";
-import type { FileSizes, LevelRecords } from "./level-records.js";
+import { LevelRecords, type FileSizes } from "./level-records.js";
 import { cleanSlot, Overlay, storedOf } from "./overlay.js";
 import { mergePages } from "./range.js";
 import type { AppliedMark } from "./record.js";
-import { endRun, markChecked, markSuspect } from "./run-mark.js";
-import { SearchIndex } from "./search-index.js";
-import { openFiles, type StoreFiles } from "./store-files.js";
+import { beginRun, endRun, markChecked, markSuspect } from "./run-mark.js";
+import { openIndex, SearchIndex, type IndexFiles } from "./search-index.js";
 import { LevelView } from "./view.js";
 import { Collector } from "./value-collector.js";
-import type { ReadView, Store } from "../storage.js";
 
 export interface LevelStoreOptions extends FileSizes {
   readonly dir: string;
@@ -287,5 +286,31 @@ export class LevelStore implements Store {
       this.#onError(this.#failure);
     }
     return this.#failure;
+  }
+}
+
+interface StoreFiles {
+  readonly lock: DirectoryLock;
+  readonly records: LevelRecords;
+  readonly index: IndexFiles;
+  readonly flushed: AppliedMark;
+  /** The last run did not close the store properly. */
+  readonly isSuspect: boolean;
+}
+
+/** @throws StorageError when the directory is in use or damaged */
+async function openFiles(dir: string, sizes: FileSizes): Promise<StoreFiles> {
+  const lock = await lockDirectory(dir);
+  try {
+    const endedEarly = await beginRun(dir);
+    const { records, applied } = await LevelRecords.open(dir, sizes);
+    const index = await openIndex(dir, applied.index).catch(async (error: unknown) => {
+      await records.close();
+      throw error;
+    });
+    return { lock, records, index, flushed: applied, isSuspect: endedEarly || !applied.closed };
+  } catch (error) {
+    await lock.release();
+    throw error;
   }
 }

@@ -9,23 +9,25 @@ import type { NodeHooks, Opened, OpenLinks } from "../../../cluster/assemble.js"
 import { Replica } from "../../../cluster/replica.js";
 import { RestartingNode } from "../../../cluster/restarting-node.js";
 import { StorageError } from "../../../cluster/disk/storage-error.js";
-import type { Store } from "../../../cluster/storage.js";
+import type { LogStore, Store } from "../../../cluster/storage.js";
 import { loadIndexes } from "../../../cluster/store/load-indexes.js";
 import type { NodeConfig } from "../../../cluster/config.js";
 import type { Raft } from "../../../raft/raft.js";
 import type { NodeId } from "../../../raft/types.js";
+import type { SimConfig } from "../config.js";
+import { settle } from "../loop.js";
+import { drawAt, exponential, mix, Random, streamSeed } from "../../random.js";
+import type { PeersHandler } from "../../../cluster/links.js";
+import { Violation } from "../checks/violation.js";
+import type { Watched } from "../checks/watched.js";
 import { clusterId, noMark } from "./address.js";
 import { NodeClock } from "./clock.js";
-import type { SimConfig } from "../config.js";
 import { Disk, SimLog } from "./disk.js";
-import { recordsHostOf } from "./records-host.js";
-import { settle } from "../loop.js";
 import { WatchedMachine } from "./machine.js";
 import { peersOf } from "./peers.js";
-import { mix, Random, streamSeed } from "../../random.js";
 import type { RunContext } from "./run-context.js";
 import { timeOf } from "./time.js";
-import type { PeersHandler } from "../../../cluster/links.js";
+import type { RecordsHost } from "./disk-records.js";
 
 const silence = () => undefined;
 const logger = { info: silence, warn: silence, error: silence, debug: silence } as unknown as Logger;
@@ -280,4 +282,35 @@ export class SimNode {
     this.crash({ write: "lost", polite: true });
     this.onExit();
   }
+}
+
+interface Owner extends Watched {
+  readonly number: number;
+  enter(life: number, run: () => void): void;
+}
+
+function recordsHostOf(
+  node: Owner,
+  { life, log }: { readonly life: number; readonly log: LogStore },
+  { loop, config, reference, buggify, verdict, checks }: RunContext,
+): RecordsHost {
+  const latency = (name: string, meanMs: number): (() => number) => {
+    const seed = streamSeed(mix(config.seed, node.number), `${name} ${life}`);
+    let writes = 0;
+    return () => exponential(meanMs, drawAt(seed, ++writes));
+  };
+  return {
+    ...{ loop, log, flushEntries: config.disk.flushEntries },
+    flushMs: latency("store", 5 * config.disk.latencyMeanMs),
+    writeMs: latency("incoming", config.disk.latencyMeanMs),
+    complete: (run) => node.enter(life, run),
+    onAdvanced: (index, term, writes) => {
+      verdict.guard(() => {
+        checks().applying(node, index, term);
+        reference.compare(node.id, index, writes);
+      });
+    },
+    onDamage: (error) => verdict.report(new Violation("the disk keeps the records", `${node.id}: ${String(error)}`)),
+    isCongested: () => buggify.fires("congested", node.number),
+  };
 }
