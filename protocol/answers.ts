@@ -1,5 +1,5 @@
 /**
- * Answers, as types. contract.ts has their schemas, and test/api/types.test.ts checks that both say the same.
+ * Answers, as types. api/contract.ts has their schemas, and test/api/types.test.ts checks that both say the same.
  *
  * They are written out because users of the SDK read them, and compile them. Times are unix milliseconds.
  */

@@ -1,7 +1,7 @@
 /**
  * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
  *
- * This file imports nothing, so the SDK and the console can use it. The schemas: api/openapi/inspection.ts.
+ * The schemas: api/openapi/inspection.ts.
  */
 
 type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
