@@ -16,11 +16,12 @@ export interface NewRun {
 }
 
 export function firstData(
-  { process, version, seed, task }: Pick<RunningData, "process" | "version" | "seed"> & { task?: true | undefined },
+  run: Pick<RunningData, "process" | "version" | "seed"> & { task?: true | undefined },
   input: StoredInput,
   raw: RunningData["raw"],
 ): RunningData {
-  const head = { slct: layouts.whole, process, version, seed, ...(task && { task }) };
+  const { version, seed, task } = run;
+  const head = { slct: layouts.whole, process: run.process, version, seed, ...(task && { task }) };
   return { ...head, ...input, ...(raw && { raw }), turn: 0, journal: [] };
 }
 
