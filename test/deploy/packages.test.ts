@@ -20,6 +20,9 @@ const inApp = (name: string, program: string, ...args: string[]) =>
 
 beforeAll(async () => {
   for (const ending of ["js", "d.ts"]) writeFileSync(builtFile(`sdk/client/orphan.${ending}`), "");
+  // The build of an older release had this folder.
+  mkdirSync(builtFile("cli"), { recursive: true });
+  writeFileSync(builtFile("cli/orphan.js"), "");
   await run("npm", ["run", "packages"], { cwd: projectDir });
   const files = readdirSync(builtFile("packages"));
   const install = async (name: string) => {
@@ -42,9 +45,7 @@ test("slct has the manual and the production files, and no tests or leftovers of
 
 test("slct-sdk has no service and no dependencies", () => {
   expect(readdirSync(join(dir, "slct-sdk/node_modules"))).toEqual([".package-lock.json", "slct-sdk"]);
-  // The types of the answers of inspections have no code.
-  const files = installed("slct-sdk").filter((file) => !/\/select\/inspect(\/answers\.d\.ts)?$/.test(file));
-  expect(files.filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
+  expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
 });
 
 test.each(names)("import and require find the same modules of %s", (name) => expectModules(name, name));
