@@ -98,8 +98,9 @@ describe("purity", () => {
       /^(Date|performance|process|Promise|fetch|set(Timeout|Interval|Immediate)|queueMicrotask|console|crypto)$/;
     const rule = ({ path, tree }: Source) => {
       if (!/^(protocol|raft|select|sdk\/(interpreter|session))\//.test(path)) return [];
+      const parsesTime = ({ parent }: ts.Node) => path.startsWith("protocol/") && parent.getText(tree) === "Date.parse";
       const isImpure = (node: ts.Node) =>
-        (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node)) ||
+        (ts.isIdentifier(node) && banned.test(node.text) && !isMemberName(node) && !parsesTime(node)) ||
         (ts.isPropertyAccessExpression(node) && node.getText(tree) === "Math.random") ||
         ts.isAwaitExpression(node) ||
         node.kind === ts.SyntaxKind.AsyncKeyword;
@@ -131,6 +132,18 @@ describe("purity", () => {
         .map((node) => `${path}:${lineOf(tree, node)}`);
     check(rule, { path: "test/x.test.ts", text: `test.${"skip"}("a", () => {});` });
   });
+});
+
+test("code asks for a feature by its name, and compares no cluster version with a number", () => {
+  // Versions of states are compared with 0 only. The simulator's model is a second opinion, so it has its own numbers.
+  const comparison = /^(.*version(Of|In)?(\(.*\))? ([<>]=?|[!=]==) [1-9]\d*|[1-9]\d* ([<>]=?|[!=]==) \S*version\S*)$/i;
+  const rule = ({ path, tree }: Source) => {
+    if (!/^(api|cluster|console|select|src|testkit)\//.test(path)) return [];
+    return [...nodesOf(tree)]
+      .filter((node) => ts.isBinaryExpression(node) && comparison.test(node.getText(tree)))
+      .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
+  };
+  check(rule, { path: "cluster/x.ts", text: `if (versionIn(store) > 1 || (await node.cluster()).version === 2) f();` });
 });
 
 describe("docs/api/errors.md", () => {

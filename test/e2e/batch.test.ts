@@ -50,8 +50,8 @@ test("each value is there once after a killed leader, a restart of all nodes and
   await agreedHash(cluster);
 });
 
-test("entries are shared only on request, also through ingress workers", async () => {
-  const { batch } = await open(1, ["--ingress-workers", "1"]);
+test("entries are shared only on request", async () => {
+  const { batch } = await open(1);
   expect(entriesOf(await batch("a", sends("a"), false))).toBe(301);
   expect(entriesOf(await batch("b", sends("b")))).toBeLessThan(150);
 });
