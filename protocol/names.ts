@@ -88,6 +88,16 @@ export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 
+/** A channel that the operation `op` of the process has made. */
+export function privateChannel(id: string, op: string): string {
+  return `${id}/c/${op}`;
+}
+
+/** @param secret 32 hex digits, so that nobody can guess the name */
+export function promiseChannel(id: string, op: string, secret: string): string {
+  return `${id}/p/${op}/${secret}`;
+}
+
 export function isPromiseOf(id: string, chan: string): boolean {
   return chan.startsWith(`${id}/p/`) && !chan.endsWith("/heartbeat");
 }

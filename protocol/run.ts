@@ -89,6 +89,11 @@ export interface DoneData {
   readonly run?: StoredData & { readonly undone?: true };
 }
 
+/** What `Data` has of a process that goes on. */
+export function storedData({ journal, ...rest }: RunningData): StoredData {
+  return rest.slct === layouts.apart ? rest : Object.assign(rest, { journal });
+}
+
 export function isProcessData(data: unknown): data is ProcessData {
   if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
   return Object.values<unknown>(layouts).includes(data.slct);

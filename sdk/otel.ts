@@ -67,7 +67,7 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
       if (!isReplay) unwatched(start);
       const result = next();
       const mark = (thrown?: { readonly error: unknown }) => {
-        const { broken } = (p as OwnContext).program;
+        const { broken } = (p as OwnContext).instance;
         // A bug pauses a run. In the handler of an object, it ends the message.
         const isPaused = broken !== undefined || (thrown && name === p.info.name && !isOutcome(thrown.error));
         const span = begin(`${isPaused ? "pause" : "end"} ${name}`, id, parentOf(headers));

@@ -58,6 +58,7 @@ export const tiers: readonly Tier[] = [
         "features/once-crash",
         "flow/crash",
         "flow/undo-crash",
+        "takeover/everywhere",
         "testing/survival",
       ),
       ...below("sdk/process", "endless", "messages", "selecting-crash", "threads-crash"),

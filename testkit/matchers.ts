@@ -6,7 +6,7 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { labelOfBodies } from "../protocol/operation.js";
 import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
-import { cancelSelect, isProcessData, type WrittenError } from "../protocol/run.js";
+import { cancelSelect, isDoneData, type WrittenError } from "../protocol/run.js";
 
 /** Cases of a select in which a process waits. */
 export interface Blocked {
@@ -93,7 +93,7 @@ export function waitsText(selects: StateOut["Selects"]): string {
 
 function endOf({ ID, Status, Data }: StateOut) {
   const data: unknown = Data;
-  const end: { value?: Json; error?: WrittenError } = isProcessData(data) && "result" in data ? data.result : {};
+  const end: { value?: Json; error?: WrittenError } = isDoneData(data) ? data.result : {};
   const told =
     "value" in end
       ? `has returned ${JSON.stringify(end.value)}`

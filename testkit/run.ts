@@ -1,7 +1,7 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isProcessData } from "../protocol/run.js";
+import { isDoneData, isProcessData } from "../protocol/run.js";
 import type { ProcessContext } from "../sdk/process/context.js";
 import { extended } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
@@ -53,7 +53,7 @@ export class Run {
     if (method === "PUT" && worker === undefined) this.#started.add(id);
     if (method !== "PATCH" || worker === undefined) return undefined;
     const { Data, Journal } = JSON.parse(body) as { Data: unknown; Journal?: { Add: { is: string }[] } };
-    const isOver = isProcessData(Data) && "result" in Data;
+    const isOver = isDoneData(Data);
     const journal = isProcessData(Data) && "journal" in Data ? Data.journal : Journal?.Add;
     const label = this.#done.get(id) ?? (isOver ? "end" : journal?.at(-1)?.is);
     this.#done.delete(id);

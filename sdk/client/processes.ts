@@ -15,7 +15,7 @@ import { copyOfInput } from "../values/input.js";
 import { restore, store } from "../values/json.js";
 import { cancelChannel, heartbeatChannel, ownerOf, resultChannel } from "../../protocol/names.js";
 import { processId } from "../values/ids.js";
-import { bugReason, isProcessData } from "../../protocol/run.js";
+import { bugReason, isDoneData, isProcessData } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { forget, retryCalls } from "./retries.js";
@@ -151,7 +151,7 @@ function runs({ calls, codecs, clock, interceptors }: Access) {
       const id = typeof process === "string" ? process : process.id;
       const state = await ended(calls, clock, id, options);
       const data: unknown = await decode(codecs, state.Data);
-      if (!isProcessData(data) || !("result" in data)) {
+      if (!isDoneData(data)) {
         throw new SlctError("bad_answer", `state ${id} is not that of a process`);
       }
       if ("error" in data.result) throw readError(data.result.error);

@@ -2,23 +2,14 @@
  * Calls about processes that have ended: retry the failed ones, and free an ID for a new start.
  */
 import type { StateOut } from "../../protocol/answers.js";
+import { planRetry, repairTimer, retriedData, retriedSelects } from "../../protocol/retry.js";
 import type { Access } from "./access.js";
 import { decode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { isPromiseOf, ownChannels, ownerOf, permitChannel, resultChannel } from "../../protocol/names.js";
-import { splitId } from "../../protocol/names.js";
-import {
-  isProcessData,
-  layouts,
-  repairSelect,
-  startSelect,
-  type DoneData,
-  type RunningData,
-} from "../../protocol/run.js";
+import { ownChannels, splitId } from "../../protocol/names.js";
+import { isDoneData, type DoneData } from "../../protocol/run.js";
 import type { CallOptions } from "./request.js";
-import { rollBack } from "../../protocol/rollback.js";
-import { interruption, startNow } from "../values/start.js";
 import type { StateFilter } from "./states.js";
 import { rewritten, withJournal } from "../values/stored.js";
 
@@ -108,14 +99,13 @@ async function whenEnded(access: Access, id: string, options: CallOptions, chang
 
 async function endOf({ codecs }: Access, { Data }: StateOut): Promise<DoneData | undefined> {
   const data: unknown = await decode(codecs, Data);
-  return isProcessData(data) && "result" in data ? data : undefined;
+  return isDoneData(data) ? data : undefined;
 }
 
 /** Locks a process that has ended, and deletes its closed channels, so that others can wait there again. */
 async function reopen({ calls }: Access, { ID, Version }: StateOut, more: readonly string[], options: CallOptions) {
   const { Lock = "", Selects } = await calls.takeLock(ID, { ...options, ifVersion: Version, for: holdMs });
-  // If this client dies, the timer fires, and a worker closes the result again.
-  const timer = { ID: `${repairSelect} ${Version}`, Cases: [{ Op: 3 as const, After: 2 * holdMs }] };
+  const timer = repairTimer(Version, 2 * holdMs);
   const earlier = Selects.filter(({ Result }) => Result === undefined).map((select) => select.ID);
   await calls.patchState(ID, { Lock, Hold: true, Add: [timer], Cancel: earlier }, options);
   for (const chan of [...more, ...ownChannels(ID)])
@@ -132,36 +122,15 @@ async function revive(access: Access, state: StateOut, { failed, run, result }: 
     throw new SlctError("bad_request", `process ${id} has kept no journal: start it again`, { status: 400 });
   const { undone, ...stored } = run;
   const old = await withJournal(stored, codecs, async () => (await calls.getJournal(state, options)) ?? []);
-  const rollback = rollBack(old, result.error, from ?? undone);
-  if (rollback === undefined)
+  const plan = planRetry({ id, data: old, error: result.error, undone }, from);
+  if (plan === undefined)
     throw new SlctError("bad_request", `the journal has no step or call ${JSON.stringify(from)}`, { status: 400 });
-  const { at, awaited, journal, loops, calls: others } = rollback;
   const children: Record<string, boolean> = {};
-  for (const chan of (from ?? undone) ? [] : awaited) {
-    const child = ownerOf(chan);
-    if (child !== undefined && chan === resultChannel(child)) children[child] = await goesOn(access, child, options);
-  }
-  for (const child of (from ?? undone) ? [] : others) await goesOn(access, child, options);
-  const { round = 0, keys = 0 } = old.retried ?? {};
-  const data: RunningData = {
-    ...old,
-    ...(old.slct === layouts.whole && { slct: layouts.extended }),
-    ...(undone && from === undefined && { seed: access.newSeed() }),
-    ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
-    // The schema has refused the input, and a replay would not check it again.
-    journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
-    loops,
-    retried: {
-      round: round + 1,
-      keys: from === undefined ? keys : round + 1,
-      at: clock.now(),
-      attempts: old.lastAttempt ?? 0,
-    },
-    gaps: { at, children },
-  };
-  const patch = { ...(await rewritten(data, old.journal, codecs)), Add: [startNow, interruption({ id, data })] };
-  const promises = awaited.filter((chan) => isPromiseOf(id, chan));
-  const held = await reopen(access, state, [permitChannel(id, old), ...promises], options);
+  for (const child of plan.children) children[child] = await goesOn(access, child, options);
+  for (const child of plan.calls) await goesOn(access, child, options);
+  const data = retriedData(plan, children, { nowMs: clock.now(), newSeed: access.newSeed });
+  const patch = { ...(await rewritten(data, old.journal, codecs)), Add: retriedSelects(id, data) };
+  const held = await reopen(access, state, plan.channels, options);
   await calls.patchState(id, { ...patch, ...held, Own: ownChannels(id) }, options);
   return true;
 }

@@ -23,7 +23,7 @@ export const commandProcess: ProcessDefinition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {
-    (p as OwnContext).program.keepsRun = false;
+    (p as OwnContext).instance.forbidRetry();
     const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
     const promise = p.promise<null>();
     const over = p.result(flow);

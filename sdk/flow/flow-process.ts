@@ -52,7 +52,7 @@ export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
   flowRef.name,
   { version: 2, migrate },
   async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
-    (p as OwnContext).program.keepsRun = false;
+    (p as OwnContext).instance.forbidRetry();
     const first: FlowRun = {
       request,
       status: "running",
@@ -93,7 +93,7 @@ export const commandProcess: ProcessDefinition<CommandInput, null> = process(
   commandRef.name,
   { version: commandRef.version },
   async (p, { flow, command }) => {
-    (p as OwnContext).program.keepsRun = false;
+    (p as OwnContext).instance.forbidRetry();
     const checked = command.do === "append" ? { ...command, steps: readSteps(command.steps) } : command;
     const promise = p.promise<null>();
     const over = p.result(flow);

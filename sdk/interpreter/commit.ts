@@ -5,7 +5,7 @@ import type { SelectBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { storedHeaders } from "../values/start.js";
-import { storedData } from "../values/stored.js";
+import { storedData } from "../../protocol/run.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { keepsDates } from "./earlier.js";
 import type { JournalChange } from "./journal.js";

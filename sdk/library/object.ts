@@ -12,7 +12,7 @@ import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "..
 import { intercept } from "../values/intercept.js";
 import { restore } from "../values/json.js";
 import { labelOf } from "../../protocol/operation.js";
-import { inboxChannel } from "../../protocol/names.js";
+import { inboxChannel, messageName } from "../../protocol/names.js";
 import { checkProcessName, processId } from "../values/ids.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
@@ -109,7 +109,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     const { id } = p.spawn(own, null, { id: key });
     const answer = p.promise();
     try {
-      const { raw } = (p as OwnContext).program.run.origin.data;
+      const { raw } = (p as OwnContext).instance.run.origin.data;
       const more = { ...(raw && { raw }), ...storedHeaders(p.headers) };
       await p.send<Delivered>(inboxChannel(id), { handler, ...sent(input), reply: answer.id, version, ...more });
     } catch (error) {
@@ -118,7 +118,7 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
     }
     return answer;
   };
-  const messages = { ...process(`${name}.message`, options, run), mustEnd: true as const };
+  const messages = { ...process(messageName(name), options, run), mustEnd: true as const };
   const { version } = messages;
   /** The first turn of a message. It leaves the input to the select. */
   const send: Recipient["send"] = (id, data) => {
@@ -180,17 +180,17 @@ async function receive<State>(
   state: State,
   handlers: { readonly [name: string]: ObjectHandler<State> },
 ): Promise<State> {
-  const { program, leaveLoop, accept } = p as OwnContext;
+  const { instance, leaveLoop, accept } = p as OwnContext;
   // An error of a thread that nobody awaits fails the message, not the object. So does a refusal by the service.
-  const failure = new Promise<never>((_, reject) => (program.onError = reject));
+  const failure = new Promise<never>((_, reject) => (instance.onError = reject));
   failure.catch(() => undefined);
   const message: unknown = await p.recv(inboxChannel(p.info.id));
   // Anyone can send to the channel, and the object must outlive it.
   if (!isDelivered(message)) return state;
   const { handler: name, reply, version = p.info.version, callers = [], raw } = message;
   // A replay has those that were stored, with the changes of interceptors.
-  if (!program.run.isReplay) program.setHeaders(message.headers);
-  program.callers = [...callers, p.info.id];
+  if (!instance.run.isReplay) instance.setHeaders(message.headers);
+  instance.callers = [...callers, p.info.id];
   const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;
   if (handler === undefined && version !== p.info.version) {
     throw new SlctError("unknown_process", `${p.info.id} in version ${p.info.version} has no handler ${name}`);
@@ -199,17 +199,17 @@ async function receive<State>(
   const o: ObjectContext<State> = extended(p, own);
   try {
     if (handler === undefined) throw new Failure(`${p.info.name} has no handler ${name}`, { code: "unknown_handler" });
-    const schema = raw && !program.run.isReplay && handler.accepts;
+    const schema = raw && !instance.run.isReplay && handler.accepts;
     const input = inputOf(schema ? await accept(schema, message) : message);
     // It may have failed already.
     await Promise.race([failure, Promise.resolve()]);
-    const { headers, isReplay } = program.run;
+    const { headers, isReplay } = instance.run;
     const call = { id: p.info.id, name: `${p.info.name}.${name}`, input, p: o, headers, isReplay };
-    const handled = intercept(program.settings.interceptors, "process", call, () => handler(o, input as never));
+    const handled = intercept(instance.settings.interceptors, "process", call, () => handler(o, input as never));
     const value = await Promise.race([failure, handled]);
     // Checked here, so that a state that cannot be stored fails the message.
-    const next = restore(program.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;
-    program.values.checkVars(o.vars);
+    const next = restore(instance.values.stored(o.state ?? null, `the state of ${p.info.id}`)) as State;
+    instance.values.checkVars(o.vars);
     unlessClosed(() => p.resolve(reply, value));
     return next;
   } catch (error) {

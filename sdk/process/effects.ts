@@ -11,7 +11,7 @@ import { Failure, isSlctError, readError, SlctError, writeError } from "../value
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import { cancelChannel, ownChannels, resultChannel } from "../../protocol/names.js";
+import { cancelChannel, ownChannels, privateChannel, promiseChannel, resultChannel } from "../../protocol/names.js";
 import { processId } from "../values/ids.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
@@ -123,7 +123,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
 
   return {
     chan: <T>(buffer = 0, schema?: StandardSchema<unknown, T>): Channel<T> => {
-      const name = `${id}/c/${instance.name(scope, { kind: "chan" }).op}`;
+      const name = privateChannel(id, instance.name(scope, { kind: "chan" }).op);
       if (buffer > 0) make(name, buffer);
       return schema === undefined ? channel<T>(name) : channel<T>(name, schema);
     },
@@ -143,7 +143,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
 
 /** The ID of the promise that operation `op` of the process `id` makes. */
 export function promiseId(id: string, seed: string, op: string): string {
-  return `${id}/p/${op}/${secret(seed, "promise", op)}`;
+  return promiseChannel(id, op, secret(seed, "promise", op));
 }
 
 /** A name that only those can guess who know the seed. */

@@ -29,7 +29,7 @@ import { Values } from "./values.js";
 
 /** `p` as it is made. The SDK's own processes need more than users do. */
 export interface OwnContext extends LoopContext {
-  readonly program: Instance;
+  readonly instance: Instance;
   /** An object must answer a message whose handler is still in a loop. */
   readonly leaveLoop: () => void;
   /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
@@ -224,7 +224,7 @@ export class Instance {
   }
 
   /** For code that undoes its work in its own way, and so cannot be retried. */
-  set keepsRun(_: false) {
+  forbidRetry(): void {
     step(this.run, { kind: "noRetry" });
   }
 

@@ -47,7 +47,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     headers: run.headers,
     info: infoOf(instance),
     log: instance.settings.log.lines,
-    program: instance,
+    instance,
     leaveLoop: () => leaveLoop(scope),
     accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
   };

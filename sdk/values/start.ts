@@ -12,8 +12,6 @@ import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type N
 import type { ProcessRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
-export { interruption, startNow } from "../../protocol/start.js";
-
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {
   /** When the process starts: unix ms, a date, or RFC 3339. Default: now. */

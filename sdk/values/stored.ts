@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { decode, encode, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
-import { layouts, type JournalEntry, type RunningData, type StoredData } from "../../protocol/run.js";
+import { layouts, storedData, type JournalEntry, type RunningData, type StoredData } from "../../protocol/run.js";
 
 /**
  * The data of a process with its journal, wherever that is.
@@ -23,11 +23,6 @@ export async function withJournal(
   }
   const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
   return { ...data, journal: entries as unknown as readonly JournalEntry[] };
-}
-
-/** What `Data` has of a process that goes on. */
-export function storedData({ journal, ...rest }: RunningData): StoredData {
-  return rest.slct === layouts.apart ? rest : Object.assign(rest, { journal });
 }
 
 /** Stores a process whose journal was `before`. */

@@ -6,7 +6,7 @@
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, type Stored } from "../../protocol/run.js";
+import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
 import { commitOf, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
@@ -17,7 +17,6 @@ import { Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { decode, encode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { storedData } from "../values/stored.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt } from "./attempt.js";
 import type { Holder, Patch } from "./holder.js";

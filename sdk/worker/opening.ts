@@ -7,7 +7,7 @@ import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { ownChannels, resultChannel } from "../../protocol/names.js";
 import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../../protocol/run.js";
-import { startNow } from "../values/start.js";
+import { startNow } from "../../protocol/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
 import { closeGaps } from "../interpreter/gaps.js";

@@ -5,7 +5,7 @@ import type { StateOut } from "../../protocol/answers.js";
 import { encode, type Codecs } from "../values/codec.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../values/start.js";
-import { storedData } from "../values/stored.js";
+import { storedData } from "../../protocol/run.js";
 import type { Commit } from "../interpreter/commit.js";
 import { ownership } from "../interpreter/ownership.js";
 import type { Patch } from "./holder.js";

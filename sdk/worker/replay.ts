@@ -10,7 +10,7 @@ import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { WholeState } from "../client/states.js";
-import { isProcessData, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { isProcessData, runOf, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { Runner } from "../process/runner.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { entryOf } from "../interpreter/journal.js";
@@ -121,7 +121,7 @@ export async function replay(
 async function runningData(state: WholeState, codecs: Codecs): Promise<RunningData> {
   const found = (await decode(codecs, state.Data)) as unknown;
   if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a process`);
-  const data = "result" in found ? found.run : found;
+  const data = runOf(found);
   if (data === undefined) {
     throw new SlctError("bad_request", `process ${state.ID} has ended: its result is kept, its journal is not`);
   }

@@ -94,5 +94,5 @@ export async function lookAt(p: ProcessContext, id: string): Promise<Sight> {
 }
 
 function exists(p: ProcessContext, id: string): Promise<boolean | null> {
-  return p.step("look", () => (p as OwnContext).program.settings.hasState?.(id) ?? null).catch(() => null);
+  return p.step("look", () => (p as OwnContext).instance.settings.hasState?.(id) ?? null).catch(() => null);
 }

@@ -6,6 +6,7 @@ import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/input.js";
 import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
+import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../process/effects.js";
 import type { OwnContext } from "../../process/instance.js";
@@ -45,7 +46,7 @@ export interface Handlers {
   readonly due: (o: Schedule, at: number) => Promise<void>;
 }
 
-export const objectName = "slct.schedule";
+export const objectName = scheduleName;
 /** A run that begins later than this was missed. */
 const graceMs = 60_000;
 /** The headers of the common propagators of traces. With them, all runs would be one endless trace. */
@@ -227,5 +228,5 @@ function miss(o: Schedule, count: number, why: string): void {
 }
 
 function setHeaders(o: Schedule, headers: ProcessHeaders | undefined): void {
-  (o as Schedule & OwnContext).program.setHeaders(headers);
+  (o as Schedule & OwnContext).instance.setHeaders(headers);
 }
