@@ -3,7 +3,14 @@ import { OptionDefaults } from "typedoc";
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
   name: "slct",
-  entryPoints: ["sdk/client.ts", "sdk/sdk.ts", "sdk/otel.ts", "sdk/schedules.ts", "testkit/testing.ts", "sdk/eslint.ts"],
+  entryPoints: [
+    "sdk/client.ts",
+    "sdk/sdk.ts",
+    "sdk/otel.ts",
+    "sdk/schedules.ts",
+    "testkit/testing.ts",
+    "sdk/eslint.ts",
+  ],
   readme: "none",
   skipErrorChecking: true,
   treatValidationWarningsAsErrors: true,

@@ -21,6 +21,7 @@ import { isOutcome } from "./process/bug.js";
 import { unwatched } from "./process/guard.js";
 import type { OwnContext } from "./process/instance.js";
 import type { Interceptor, StepCall } from "./process/interceptor.js";
+import { brokenBy } from "./interpreter/run.js";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
 const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);
@@ -67,7 +68,7 @@ export function tracing(tracer: Tracer = trace.getTracer("slct")): Interceptor {
       if (!isReplay) unwatched(start);
       const result = next();
       const mark = (thrown?: { readonly error: unknown }) => {
-        const { broken } = (p as OwnContext).instance;
+        const broken = brokenBy((p as OwnContext).instance.run);
         // A bug pauses a run. In the handler of an object, it ends the message.
         const isPaused = broken !== undefined || (thrown && name === p.info.name && !isOutcome(thrown.error));
         const span = begin(`${isPaused ? "pause" : "end"} ${name}`, id, parentOf(headers));

@@ -5,8 +5,7 @@
  */
 import type { Client } from "./client.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
-import { processId } from "./values/ids.js";
-import type { ProcessRef } from "./values/reference.js";
+import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
 import { holderName } from "./library/schedules/runs.js";
 import { messages, objectName, runKey, type Plan } from "./library/schedules/scheduler.js";

@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { parseTokens, type Token } from "../api/access/tokens.js";
 import type { Certificate } from "../api/http.js";
 import { parsePeerKeys, type PeerKey } from "../cluster/peers/keys.js";
-import { hideSecrets } from "../sdk/values/secrets.js";
+import { hideSecrets } from "../sdk/values/errors.js";
 
 export interface Reading<T> {
   readonly value: T;

@@ -20,7 +20,7 @@ import { idleSignals, onSignal } from "./signals.js";
 import { serveApi } from "./serve-api.js";
 import { parseSettings } from "./settings-file.js";
 import { drain, shutDown } from "./shutdown.js";
-import { hideSecrets } from "../sdk/values/secrets.js";
+import { hideSecrets } from "../sdk/values/errors.js";
 
 const exitConfig = 78;
 

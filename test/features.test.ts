@@ -36,8 +36,8 @@ describe("the API", () => {
     const { node } = api.server;
     const { seed, settings } = node.view.get(keys.meta) as Meta;
     node.fresh = async () => {
-await node.submit({ kind: "configure", seed, settings: { ...settings, version: features[feature].since } });
-};
+      await node.submit({ kind: "configure", seed, settings: { ...settings, version: features[feature].since } });
+    };
     expect((await api.ask(token, request, body)).status).toBeLessThan(300);
   });
 });

@@ -126,7 +126,7 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
       } catch (error) {
         // Nobody awaits a generator, so a rejection would go unseen.
         if (generators.includes(name)) throw error;
-        return Promise.reject(error as Error);
+        return Promise.reject(error);
       }
       return run?.(...args);
     };

@@ -2,10 +2,9 @@
  * Turns answers with an error status into errors.
  */
 import type { ProblemOut } from "../../protocol/answers.js";
-import { SlctError } from "../values/errors.js";
+import { SlctError, hideSecrets } from "../values/errors.js";
 import type { Answer } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
-import { hideSecrets } from "../values/secrets.js";
 
 export function refusal(endpoint: string, answer: Answer, namespace: Namespace): SlctError {
   const { status, headers, text } = answer;

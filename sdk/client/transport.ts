@@ -8,14 +8,13 @@ import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
-import { isSlctError, SlctError } from "../values/errors.js";
+import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
 import { answerOf, exchangeBy, isOk } from "./exchange.js";
 import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
-import { hideSecrets } from "../values/secrets.js";
 import type { Target } from "./target.js";
 import type * as web from "../values/web.js";
 

@@ -10,8 +10,7 @@
  */
 import type { Duration } from "../values/duration.js";
 import { Failure } from "../values/errors.js";
-import { checkProcessName } from "../values/ids.js";
-import type { ProcessRef } from "../values/reference.js";
+import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { storedLimits, type Activity } from "../library/activity.js";
 import type { RetryPolicy } from "../process/context.js";
 import type { StepInput } from "./message.js";

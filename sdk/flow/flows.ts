@@ -6,7 +6,7 @@ import type { Client } from "../client.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, SlctError, unless } from "../values/errors.js";
 import { prefixOf } from "../../protocol/names.js";
-import { processId } from "../values/ids.js";
+import { processId } from "../values/reference.js";
 import { startSelect } from "../../protocol/run.js";
 import type { ResultOptions } from "../client/processes.js";
 import { object } from "../library/object.js";

@@ -1,7 +1,7 @@
 /**
  * The changes of a process that the worker stores when it puts the state back.
  */
-import type { SelectBody } from "../../protocol/requests.js";
+import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { storedHeaders } from "../values/start.js";
@@ -12,6 +12,7 @@ import type { JournalChange } from "./journal.js";
 import { newSelects } from "./operations.js";
 import { hasFailed, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
 import { atMostOnce, lostEntry } from "./steps.js";
+import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
@@ -134,4 +135,32 @@ function textOf(vars: Vars): string {
   } catch (cause) {
     throw new SlctError("not_durable", `p.vars is no JSON: ${(cause as Error).message}`, { cause });
   }
+}
+
+/** The service takes so many at once. Others stay until `client.collect`. */
+const namesMax = 1024;
+
+/**
+ * The channels that the service deletes together with the process `id`: its result, its cancellation, its promises, the
+ * buffers that it made, its inboxes and streams, and the closed inbox of an object.
+ */
+export function ownership(
+  id: string,
+  { data, add, effects, disown, published }: Commit,
+): Pick<PatchBody, "Own" | "Disown"> {
+  const awaited = add.flatMap(({ Cases }) => (Cases ?? []).flatMap(({ Op, Chan }) => (Op === 1 && Chan ? [Chan] : [])));
+  const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
+  const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close.Chan] : []));
+  const own = new Set([
+    ...awaited.filter((chan) => typeof chan === "string" && (isPromiseOf(id, chan) || isInboxOf(id, chan))),
+    ...published.keys(),
+    ...made.filter((chan) => chan.startsWith(`${id}/`)),
+    ...closed.filter((chan) => chan === inboxChannel(id)),
+    // Older clients do not say it when they start a process.
+    ...("result" in data ? ownChannels(id) : []),
+  ]) as ReadonlySet<string>;
+  return {
+    ...(own.size > 0 && { Own: [...own].slice(0, namesMax) }),
+    ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
+  };
 }

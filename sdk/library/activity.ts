@@ -10,9 +10,8 @@ import { durationMs, isLimit, limitMs, type Duration } from "../values/duration.
 import { Failure } from "../values/errors.js";
 import { store } from "../values/json.js";
 import { heartbeatChannel } from "../../protocol/names.js";
-import { checkProcessName } from "../values/ids.js";
+import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
 import { applyToInput, checkInput, checkResult } from "../process/accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";

@@ -7,15 +7,13 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
-import { inputOf, storedInput } from "../values/input.js";
+import { inputOf, storedInput, restore } from "../values/json.js";
 import { startSelect, type Raw, type StoredInput, type ProcessHeaders } from "../../protocol/run.js";
 import { intercept } from "../values/intercept.js";
-import { restore } from "../values/json.js";
 import { labelOf } from "../../protocol/operation.js";
 import { inboxChannel, messageName } from "../../protocol/names.js";
-import { checkProcessName, processId } from "../values/ids.js";
+import { checkProcessName, processId, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
 import { isOutcome } from "../process/bug.js";

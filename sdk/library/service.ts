@@ -4,7 +4,7 @@
  * Each handler is a process called `service.handler`, so it is durable and can be started, called, delayed and
  * deduplicated.
  */
-import { checkProcessName } from "../values/ids.js";
+import { checkProcessName } from "../values/reference.js";
 import type { Accepting, HandlerInput, HandlerOutput } from "../process/accepts.js";
 import type { ProcessContext } from "../process/context.js";
 import { process, type ProcessDefinition, type ProcessOptions } from "../process/definition.js";

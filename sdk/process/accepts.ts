@@ -7,9 +7,8 @@
 import type { Json } from "../../protocol/answers.js";
 import { checked, type Checked, type StandardSchema } from "../values/channel.js";
 import { Failure, isSlctError, type SlctError } from "../values/errors.js";
-import { inputOf } from "../values/input.js";
+import { inputOf, checkPlain, copyOf, isDate, store } from "../values/json.js";
 import type { Raw, StoredInput, Path } from "../../protocol/run.js";
-import { checkPlain, copyOf, isDate, store } from "../values/json.js";
 import { wrapping } from "./wrapping.js";
 
 /** What the caller of a handler gives. */

@@ -2,9 +2,8 @@
  * Definition of a process: a name, a version, and an async function.
  */
 import type { Json } from "../../protocol/answers.js";
-import { checkProcessName } from "../values/ids.js";
+import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
-import type { ProcessRef } from "../values/reference.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";

@@ -11,8 +11,16 @@ import type { Cancellation } from "../interpreter/cancellation.js";
 import { step } from "../interpreter/interpreter.js";
 import { addEffect, addOpen, interrupt, misfitOf, mustStop, nameOperation, tell } from "../interpreter/operations.js";
 import type { Answer, Did } from "../interpreter/operations.js";
-import { brokenBy, newRun, outcomeOf } from "../interpreter/run.js";
-import type { Effect, Named, Open, OpenSelect, OpenStep, Run } from "../interpreter/run.js";
+import {
+  newRun,
+  outcomeOf,
+  type Effect,
+  type Named,
+  type Open,
+  type OpenSelect,
+  type OpenStep,
+  type Run,
+} from "../interpreter/run.js";
 import type { Scope } from "../interpreter/scope.js";
 import { newStep } from "../interpreter/steps.js";
 import type { StandardSchema } from "../values/channel.js";
@@ -226,10 +234,6 @@ export class Instance {
   /** For code that undoes its work in its own way, and so cannot be retried. */
   forbidRetry(): void {
     step(this.run, { kind: "noRetry" });
-  }
-
-  get broken(): SlctError | undefined {
-    return brokenBy(this.run);
   }
 }
 

@@ -13,7 +13,7 @@ import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
 import { mayRetry, type StepResult } from "../interpreter/steps.js";
 import { restartIteration } from "../interpreter/takeover.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
-import { inputOf } from "../values/input.js";
+import { inputOf } from "../values/json.js";
 import { intercept } from "../values/intercept.js";
 import { bugOf, isOutcome } from "./bug.js";
 import { causesOf } from "./causes.js";

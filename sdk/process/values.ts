@@ -2,9 +2,8 @@
  * Checks the values that the code of one process gives to be stored, at the line that gives them.
  */
 import type { Json } from "../../protocol/answers.js";
-import { copyOfInput } from "../values/input.js";
+import { copyOfInput, checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import { checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
 import { keepsDates, letsValuesPass } from "../interpreter/earlier.js";
 import { step } from "../interpreter/interpreter.js";
 import type { Run, Vars } from "../interpreter/run.js";

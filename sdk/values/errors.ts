@@ -7,7 +7,6 @@
 import type { Json, ProblemOut } from "../../protocol/answers.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../protocol/run.js";
-import { hideSecrets } from "./secrets.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =
@@ -194,4 +193,13 @@ function joinCopies(own: abstract new (...args: never) => object, name: string):
       return isSame || Function.prototype[Symbol.hasInstance].call(this as () => void, value);
     },
   });
+}
+
+/** Messages often repeat what was given in the wrong place. This removes tokens, secrets, keys and the passwords of URLs. */
+export function hideSecrets(text: string): string {
+  return text
+    .replace(/slct_[\w-]{20,}/g, "slct_…")
+    .replace(/whsec_[\w+/=-]{20,}/g, "whsec_…")
+    .replace(/(-----BEGIN [A-Z ]*PRIVATE KEY-----)[^-]*/g, "$1…")
+    .replace(/(:\/\/[^\s/:]*:)[^\s/]*@/g, "$1…@");
 }

@@ -4,10 +4,10 @@
  * As in JSON, properties that are undefined or functions are left out, `undefined` elsewhere is null, and `toJSON` is
  * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where.
  */
-import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
-import type { Path, Stored } from "../../protocol/run.js";
+import type { Path, Stored, StoredInput } from "../../protocol/run.js";
+import type { Json } from "../../protocol/answers.js";
 
 /** JSON has no form for these. It would make `{}` of them. */
 const lossy = [Map, Set, WeakMap, WeakSet, Promise, ArrayBuffer, RegExp] as const;
@@ -123,4 +123,20 @@ export function checkPlain(json: unknown, what: string, depthLeft = depthMax): v
   if (typeof json !== "object" || json === null) return;
   if (depthLeft === 0) throw new SlctError("not_durable", `${what} is nested deeper than ${depthMax} levels`);
   for (const member of Object.values(json)) checkPlain(member, what, depthLeft - 1);
+}
+
+/** An input as its process will get it. @throws SlctError as {@link store} */
+export function copyOfInput(given: unknown, what = "the input of a process", code?: Code): unknown {
+  return restore(store(given, what, code));
+}
+
+/** @param copy made by {@link copyOfInput} */
+export function storedInput(copy: unknown): StoredInput {
+  const { value: input, ...rest } = store(copy, "an input");
+  return { input, ...rest };
+}
+
+/** A new copy of a stored input. */
+export function inputOf({ input, none, dates }: Partial<StoredInput>): unknown {
+  return restore({ value: copyOf(input) as Json, none, dates });
 }

@@ -1,9 +1,11 @@
 /**
- * What callers know of a process: its name, its version, and the types of its input and result.
+ * What callers know of a process: its name, its version, the IDs of its runs, and the types of its input and result.
  */
 import type { Json } from "../../protocol/answers.js";
 import type { StandardSchema } from "./channel.js";
 import type { Duration } from "./duration.js";
+import { idBytesMax, isProcessName, runId } from "../../protocol/names.js";
+import { SlctError } from "./errors.js";
 
 /** Identifies a process to those who start or call it. `Input` and `Output` exist only as types. */
 export interface ProcessRef<Input, Output> {
@@ -26,4 +28,18 @@ export interface ProcessRef<Input, Output> {
   readonly priority?: number;
   /** Never set. It carries the types. */
   readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };
+}
+
+/** With a `prefix`, as messages have, a long key is replaced by its fingerprint. @throws SlctError `bad_id` */
+export function processId(name: string, key: string, prefix = ""): string {
+  checkProcessName(name);
+  const id = runId(name, key, prefix);
+  if (id !== undefined) return id;
+  const given = JSON.stringify(`${name}/${prefix}${key}`);
+  throw new SlctError("bad_id", `the ID of a process has a key and at most ${idBytesMax} bytes: ${given}`);
+}
+
+/** @throws SlctError `bad_id` */
+export function checkProcessName(name: string): void {
+  if (!isProcessName(name)) throw new SlctError("bad_id", `not a name of a process: ${JSON.stringify(name)}`);
 }

@@ -6,7 +6,7 @@ import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { storedInput } from "./input.js";
+import { storedInput } from "./json.js";
 import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
 import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type NewRun } from "../../protocol/start.js";
 import type { ProcessRef } from "./reference.js";

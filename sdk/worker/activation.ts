@@ -19,12 +19,13 @@ import { decode, encode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt } from "./attempt.js";
-import type { Holder, Patch } from "./holder.js";
+import type { Holder } from "./holder.js";
+import type { Patch } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
-import { explained, warnOfSize } from "./oversize.js";
-import { batchesOf, patchOf } from "./patch.js";
+import { explained, warnOfSize, batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
+import { hasJournals } from "./journals.js";
 
 /**
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
@@ -178,7 +179,9 @@ class Activation {
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
     const isLarge = !run.journal.isApart && run.journal.isLarge;
-    if (isLarge && (await this.#holder.journal?.isKnown())) step(run, { kind: "journalMoved" });
+    const { client } = this.#holder;
+    if (isLarge && client && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
+      step(run, { kind: "journalMoved" });
     const outgoing = this.#outbox.outgoing(this.#state.ID);
     const commit = commitOf(run, outgoing);
     if (!(await this.#send(commit, keepsLock))) return false;

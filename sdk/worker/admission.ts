@@ -7,16 +7,17 @@
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import { encode } from "../values/codec.js";
-import { inputOf } from "../values/input.js";
+import { inputOf } from "../values/json.js";
 import { permitChannel } from "../../protocol/names.js";
-import { processId } from "../values/ids.js";
+import { processId } from "../values/reference.js";
 import { layouts, prioritySelect, startSelect, type StoredData } from "../../protocol/run.js";
 import { newData, newStates } from "../values/start.js";
 import { bugOf } from "../process/bug.js";
 import { secret } from "../process/effects.js";
 import { gate, priorityChannel, queueChannel, type Ticket } from "../library/gate.js";
-import type { Patch } from "./holder.js";
+import type { Patch } from "../session/types.js";
 import type { Runtime } from "./runtime.js";
+import { carriedBy } from "../values/options.js";
 
 /** A process that has to wait is put back. The code of another may run, with its input as the limits have seen it. */
 export type Admission = { readonly putBack: Patch } | { readonly data: StoredData };
@@ -29,6 +30,7 @@ export async function admission(state: StateOut, stored: StoredData, runtime: Ru
   const data = await runtime.registry.acceptForLimits(stored);
   if (data === undefined) return { data: stored };
   const limits = limitsFor(data, runtime);
+  for (const warning of limits.flatMap(carriedBy)) runtime.warn(warning);
   const isRated = String(start.Chan).startsWith(`${gate.name}/rate/`);
   const next = start.Op === 2 ? limits.find(({ periodMs }) => periodMs !== undefined && !isRated) : limits[0];
   if (next === undefined) return { data };

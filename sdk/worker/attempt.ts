@@ -6,14 +6,13 @@ import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
-import { checkPlain, lostKind, store, toPlainJson } from "../values/json.js";
+import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import type { StepContext, StepOptions } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
 import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
 import { idempotencyKey, type NextAttempt, type StepResult } from "../interpreter/steps.js";
-import { inputOf } from "../values/input.js";
 import type { Subject } from "./logger.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
@@ -118,11 +117,12 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
 
 function intercepted(step: OpenStep, context: StepContext, { runtime, runner, process }: Attempt): unknown {
   const code = runner.instance.codeOf(step);
-  if (runtime.interceptors.length === 0) return code.run(context);
+  const { interceptors } = runtime.surroundings;
+  if (interceptors.length === 0) return code.run(context);
   const { name } = step;
   const task = taskOf(runner.run, name);
   const call = { ...context, id: process.processId, name, input: task?.input };
-  return intercept(runtime.interceptors, task ? "activity" : "step", call, () => code.run(context));
+  return intercept(interceptors, task ? "activity" : "step", call, () => code.run(context));
 }
 
 /** Undefined unless the run is a task of this activity. */

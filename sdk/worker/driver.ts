@@ -100,7 +100,7 @@ export class Driver {
 
   #open(handOut: HandOut, state: StateOut): void {
     const send = (event: RunEvent) => this.step({ kind: "run", handOut, event });
-    const holder = new Holder(state, this.#client, this.#runtime.clock, send);
+    const holder = new Holder(state, this.#client, send);
     this.#holders.set(handOut, holder);
     activate(state, holder, this.#runtime).then(
       () => send({ kind: "closed" }),

@@ -3,13 +3,9 @@
  */
 import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import type { Clock } from "../client/clock.js";
 import type { Patch, RunEffect, RunEvent, Step } from "../session/types.js";
 import type { StepEnd } from "./attempt.js";
-import { journalOf, type JournalAccess } from "./journals.js";
 import { subjectOf, type Subject } from "./logger.js";
-
-export type { Patch };
 
 /** A step has ended, or results have come while steps ran. */
 export type Arrival = StepEnd | readonly ResultOut[];
@@ -19,7 +15,6 @@ export class Holder {
   subject: Subject;
   /** For reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
-  readonly journal: JournalAccess | undefined;
   /** To be set before the code throws, if attempts have begun whose end is not stored. */
   rescue: Patch | undefined;
   readonly send: (event: RunEvent) => void;
@@ -29,10 +24,9 @@ export class Holder {
   #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(state: StateOut, client: Client | undefined, clock: Clock, send: Holder["send"]) {
+  constructor(state: StateOut, client: Client | undefined, send: Holder["send"]) {
     this.subject = subjectOf(state.ID);
     this.client = client;
-    this.journal = client && journalOf(state, { client, clock }, this.signal);
     this.send = send;
   }
 

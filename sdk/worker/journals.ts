@@ -7,14 +7,6 @@ import type { Clock } from "../client/clock.js";
 import { SlctError } from "../values/errors.js";
 import type { JournalHead } from "../client/states.js";
 
-/** How a holder of a state gets to its journal. */
-export interface JournalAccess {
-  /** Whether the service has journals: all its nodes run a release that knows them. */
-  readonly isKnown: () => Promise<boolean>;
-  /** All entries. */
-  readonly read: () => Promise<readonly Json[]>;
-}
-
 /** While the service has no journals, it is asked again after this time. */
 const askAgainMs = 60_000;
 /** A process waits for the answer. */
@@ -22,23 +14,15 @@ const answerMsMax = 2000;
 /** When the service was asked last, by its client. Infinity: it has journals, and will not lose them. */
 const askedMs = new WeakMap<Client, number>();
 
-export function journalOf(
-  state: JournalHead,
-  { client, clock }: { readonly client: Client; readonly clock: Clock },
-  signal: AbortSignal,
-): JournalAccess {
-  return {
-    isKnown: () => hasJournals(state.ID, client, clock),
-    async read() {
-      const entries = await client.getJournal(state, { signal });
-      if (entries === undefined) throw new SlctError("lock_error", `state ${state.ID} was changed by somebody else`);
-      return entries;
-    },
-  };
+/** @throws SlctError `lock_error` */
+export async function readJournal(state: JournalHead, client: Client, signal: AbortSignal): Promise<readonly Json[]> {
+  const entries = await client.getJournal(state, { signal });
+  if (entries === undefined) throw new SlctError("lock_error", `state ${state.ID} was changed by somebody else`);
+  return entries;
 }
 
-/** Histories came with journals, and every token that may run a process may read its history. */
-async function hasJournals(id: string, client: Client, clock: Clock): Promise<boolean> {
+/** Whether all nodes know journals. Histories came with them, and every token that may run a process may read its history. */
+export async function hasJournals(id: string, client: Client, clock: Clock): Promise<boolean> {
   const lastMs = askedMs.get(client) ?? -Infinity;
   if (lastMs === Infinity) return true;
   if (clock.now() - lastMs < askAgainMs) return false;

@@ -13,7 +13,10 @@ import { Runner } from "../process/runner.js";
 import { closeGaps } from "../interpreter/gaps.js";
 import type { Settings } from "../process/settings.js";
 import { brokenBy } from "../interpreter/run.js";
-import type { Holder, Patch } from "./holder.js";
+import type { Holder } from "./holder.js";
+import type { Patch } from "../session/types.js";
+import { readJournal } from "./journals.js";
+import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
 import type { Runtime } from "./runtime.js";
 
@@ -52,27 +55,23 @@ export async function endedAgain(state: StateOut, data: DoneData, { client }: Ho
 }
 
 async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Settings> {
-  const { registry, guard, warn, foreignMs, interceptors } = runtime;
-  const { ID: id, Vars: vars = {}, Selects } = state;
-  const { isMigrated, ...found } = registry.find(await withJournal(data, runtime.codecs, holder.journal?.read));
+  const { client, signal } = holder;
+  const read = client && (() => readJournal(state, client, signal));
+  const found = runtime.registry.find(await withJournal(data, runtime.codecs, read));
   const lack = found.process.lacks?.(found.data.input);
   if (lack !== undefined && isNew(state, runtime)) throw new SlctError("unknown_process", lack);
-  const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
-  const onBroken = (error: SlctError) => !data.gaps && runtime.isKept(id) && runtime.onLate(id, error);
-  const migrating = isMigrated && Selects;
-  const log = runtime.reports.logOf(subjectOf(id, found.process.version));
-  const hasState = holder.client?.hasState.bind(holder.client);
-  const around = {
-    guard,
-    warn,
-    log,
-    foreignMs,
-    onBroken,
-    interceptors,
-    hasState,
-    isEncoded: runtime.codecs.length > 0,
+  return {
+    ...originOf(state, found),
+    ...runtime.surroundings,
+    log: runtime.reports.logOf(subjectOf(state.ID, found.process.version)),
+    onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
+    hasState: client?.hasState.bind(client),
   };
-  return { id, ...found, vars, registered, migrating, ...around };
+}
+
+export function originOf({ ID: id, Vars: vars = {}, Selects }: StateOut, { process, data, isMigrated }: Found) {
+  const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
+  return { id, process, data, vars, registered, migrating: isMigrated && Selects };
 }
 
 /** During a deployment another worker may be able to run the process already, or still. */

@@ -1,14 +1,17 @@
 /**
- * The request that stores what a process has changed.
+ * The request that stores what a process has changed, and what a worker says if it is too much for the service. Operators set
+ * these limits, so only the service can tell.
  */
 import type { StateOut } from "../../protocol/answers.js";
 import { encode, type Codecs } from "../values/codec.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../values/start.js";
 import { storedData } from "../../protocol/run.js";
-import type { Commit } from "../interpreter/commit.js";
-import { ownership } from "../interpreter/ownership.js";
-import type { Patch } from "./holder.js";
+import { ownership, type Commit } from "../interpreter/commit.js";
+import { isLasting, isSlctError, SlctError } from "../values/errors.js";
+import { bytesOf, describeSize, fullestPart, sizeAdvice, tooMany, warningSize } from "../interpreter/payload.js";
+import type { Patch } from "../session/types.js";
+import type { Runtime } from "./runtime.js";
 
 /** The service creates at most 1,024 states at once. If there are more messages, they create their objects themselves. */
 const sentMax = 512;
@@ -43,4 +46,30 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
     ...(spawn.length > 0 && { Spawn: spawn }),
     ...ownership(ID, commit),
   };
+}
+
+export interface PutBack {
+  readonly id: string;
+  readonly patch: Patch;
+  readonly commit: Commit;
+}
+
+const advice = `the service takes 4 MiB unless it is configured otherwise: ${sizeAdvice}`;
+
+export function warnOfSize({ id, patch, commit }: PutBack, { warn }: Runtime): void {
+  const bytes = bytesOf(patch);
+  const step = warningSize(bytes);
+  if (step === undefined) return;
+  warn(`process ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${step}`);
+}
+
+/** A refusal for size, with the part that has caused it. Other errors stay as they are. */
+export function explained(error: unknown, { id, patch, commit }: PutBack): unknown {
+  if (!isSlctError(error, "too_large", "too_many") || !isLasting(error)) return error;
+  const { code, status = 413, details } = error;
+  const why =
+    code === "too_large"
+      ? `${describeSize(bytesOf(patch), commit)}; ${advice}`
+      : `${tooMany(fullestPart(commit))}. ${error.message}`;
+  return new SlctError(code, `process ${id} cannot be put back: ${why}`, { status, details, cause: error });
 }

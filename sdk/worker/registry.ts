@@ -3,9 +3,8 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
-import { copyOfInput, inputOf, storedInput } from "../values/input.js";
+import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
-import { restore, store } from "../values/json.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/bug.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
@@ -13,7 +12,7 @@ import type { AnyProcess, MigrationValues } from "../process/definition.js";
 /** A process with any types of input and result. */
 export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits"> & { readonly run: unknown };
 
-interface Found {
+export interface Found {
   readonly process: AnyProcess;
   readonly data: RunningData;
   /** `data` was written by an earlier version. */

@@ -5,7 +5,6 @@
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
 import type { Json } from "../../protocol/answers.js";
-import { labelOfBodies } from "../../protocol/operation.js";
 import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
@@ -18,6 +17,7 @@ import { ProcessLog } from "../process/log.js";
 import { withJournal } from "../values/stored.js";
 import { brokenBy, outcomeOf } from "../interpreter/run.js";
 import { Registry, type Runnable } from "./registry.js";
+import { originOf } from "./opening.js";
 
 /** Options of a replay. */
 export interface ReplayOptions {
@@ -83,21 +83,17 @@ export async function replay(
 ): Promise<Replayed> {
   const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
   const stored = await runningData(state, codecList(codec));
-  const { isMigrated, ...found } = choose(processes, stored);
+  const found = choose(processes, stored);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
   const runner = await Runner.open({
-    id: state.ID,
-    ...found,
-    vars: state.Vars ?? {},
+    ...originOf(state, found),
     isEncoded: codecList(codec).length > 0,
     guard: { mode: "warn", report: warn },
     warn,
     log: new ProcessLog(() => undefined),
     foreignMs,
     interceptors,
-    registered: new Map(state.Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)])),
-    migrating: isMigrated && state.Selects,
     isTraced: true,
   });
   await runner.deliver(state.Results);

@@ -4,9 +4,9 @@
 import type { Clock } from "../client/clock.js";
 import { codeOf, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
-import type { Ending as Program } from "../interpreter/run.js";
+import type { Ending } from "../interpreter/run.js";
 import { ProcessLog, type Level } from "../process/log.js";
-import { nameOf, oneLine, writeTo, type Line, type Logger, type Subject } from "./logger.js";
+import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
 
@@ -96,7 +96,7 @@ export class Reports {
   }
 
   /** A process has ended, and that is stored. */
-  ended(subject: Subject, { outcome, hasFailed }: Program): void {
+  ended(subject: Subject, { outcome, hasFailed }: Ending): void {
     const error = outcome && "error" in outcome ? outcome.error : undefined;
     if (hasFailed) return this.left("failed", subject, error);
     this.#metrics?.processes.add({ process: subject.process, result: error ? "cancelled" : "done" });
@@ -122,7 +122,7 @@ export class Reports {
 
   /** @param inboxes how many signals each has */
   unread(subject: Subject, inboxes: string): void {
-    const { step, attempt, ...one } = subject;
+    const one = subjectOf(subject.processId, subject.version);
     const text = `${nameOf(one)} has ended with unread signals`;
     this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes });
   }

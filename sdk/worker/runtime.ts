@@ -8,7 +8,7 @@ import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Runner } from "../process/runner.js";
 import { gate } from "../library/gate.js";
-import type { Guard } from "../process/guard.js";
+import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
 import type { Logger } from "./logger.js";
@@ -51,26 +51,11 @@ interface Kept {
   readonly life: string;
 }
 
-function withKeyWarnings(process: Runnable, warn: (warning: string) => void): Runnable {
-  const { limits } = process;
-  if (limits === undefined) return process;
-  return {
-    ...process,
-    limits(input) {
-      const rules = limits(input);
-      for (const warning of rules.flatMap(carriedBy)) warn(warning);
-      return rules;
-    },
-  };
-}
-
 export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
   readonly hasLimits: boolean;
-  readonly interceptors: readonly Interceptor[];
-  readonly guard: Guard | undefined;
-  readonly foreignMs: number;
+  readonly surroundings: Pick<Settings, "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded">;
   readonly reports: Reports;
   readonly unread: Unread;
   readonly experience = new Experience();
@@ -83,25 +68,17 @@ export class Runtime {
   readonly #keptMax: number;
 
   constructor(options: RuntimeOptions) {
-    const {
-      processes = [],
-      activities = [],
-      codec,
-      guard = "warn",
-      cached = defaults.cached,
-      clock = systemClock,
-    } = options;
+    const { processes = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
+    const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     const all = [...processes, ...queuesOf(activities)];
     this.hasLimits = all.some(({ limits }) => limits !== undefined);
-    const heard = all.map((one) => withKeyWarnings(one, (warning) => this.warn(warning)));
-    this.registry = new Registry(this.hasLimits ? [...heard, gate] : all);
-    this.interceptors = options.interceptors ?? [];
-    this.codecs = codecList(codec);
+    this.registry = new Registry(this.hasLimits ? [...all, gate] : all);
+    this.codecs = codecList(options.codec);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
-    this.guard = guard === "off" ? undefined : { mode: guard, report: this.warn };
-    this.foreignMs = options.foreignMs ?? defaults.foreignMs;
+    const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
+    this.surroundings = { guard: watch, warn: this.warn, foreignMs, interceptors, isEncoded: this.codecs.length > 0 };
     this.clock = clock;
     this.onLate = options.onLate ?? ((_, error) => this.warn(error.message));
     this.#keptMax = cached;

@@ -17,7 +17,7 @@ import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
 import { sizeText } from "./text.js";
-import { hideSecrets } from "../../sdk/values/secrets.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 
 type Finding = Readonly<Record<"Check" | "Result" | "Detail", string>>;
 

@@ -4,7 +4,7 @@
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
 import { Failure, isSlctError, type SlctErrorCode } from "../../sdk/client.js";
-import { hideSecrets } from "../../sdk/values/secrets.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 import { visible } from "./text.js";
 
 export const exits = {

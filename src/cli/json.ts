@@ -3,7 +3,7 @@
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
 import type { Json } from "../../protocol/answers.js";
-import { hideSecrets } from "../../sdk/values/secrets.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 import { UsageError } from "./errors.js";
 
 /** Numbers that JavaScript writes as they were read. The others stay text in a {@link LosslessNumber}. */

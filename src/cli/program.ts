@@ -2,7 +2,7 @@
  * The command `slct`: all commands, their common options, and the end with an exit code.
  */
 import { Command, CommanderError, Option } from "@commander-js/extra-typings";
-import { hideSecrets } from "../../sdk/values/secrets.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 import { flagOf, options } from "../options.js";
 import { onSignal } from "../signals.js";
 import { addCluster } from "./commands/cluster.js";

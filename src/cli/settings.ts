@@ -8,7 +8,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { baseUrl } from "../../api/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
-import { hideSecrets } from "../../sdk/values/secrets.js";
+import { hideSecrets } from "../../sdk/values/errors.js";
 import { UsageError } from "./errors.js";
 import { readText } from "./input.js";
 

@@ -5,7 +5,7 @@
  */
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit } from "../../values/duration.js";
-import { copyOfInput, storedInput } from "../../values/input.js";
+import { copyOfInput, storedInput } from "../../values/json.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { MessageRef } from "../../values/start.js";
 import type { Target } from "./runs.js";

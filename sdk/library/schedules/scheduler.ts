@@ -4,7 +4,7 @@
  */
 import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
-import { inputOf } from "../../values/input.js";
+import { inputOf } from "../../values/json.js";
 import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
 import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";

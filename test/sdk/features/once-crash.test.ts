@@ -36,7 +36,7 @@ function shop(below: (end: number) => number) {
     p.step(name, (context) => act(id, name, context), options);
   const notify = activity<string>("mail", "notify", once);
   const shipping = process("shipping", { version: 1 }, (p, id: string) => step(p, id, "ship"));
-  const main = process("order", { version: 1 }, async (p, _deployment: number) => {
+  const main = process<number>("order", { version: 1 }, async (p) => {
     const { id } = p.info;
     await step(p, id, "coupon").catch((error: Failure) => {
       if (error.code !== "coupon") throw error;

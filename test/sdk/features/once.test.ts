@@ -106,7 +106,7 @@ describe("a retry", () => {
     ["a cause behind other steps", (p) => pay(p).then(() => step(p, "ship", "x").catch(mail(p))), "ship"],
     [
       "a cause in a loop",
-      (p) => p.loop(0, (_, p) => pay(p).then(() => step(p, "ship", "x").then(p.done, mail(p)))),
+      (p) => p.loop(0, (_, p) => pay(p).then(() => step(p, "ship", "x").then(() => p.done(), mail(p)))),
       "ship",
     ],
     [
