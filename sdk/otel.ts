@@ -17,7 +17,7 @@ import type { Context, Span, SpanOptions, Tracer } from "@opentelemetry/api";
 import { writeError } from "./values/errors.js";
 import type { Hook } from "./values/intercept.js";
 import type { ProcessHeaders } from "../protocol/run.js";
-import { isOutcome } from "./process/bug.js";
+import { isOutcome } from "./process/thrown.js";
 import { unwatched } from "./process/guard.js";
 import type { OwnContext } from "./process/instance.js";
 import type { Interceptor, StepCall } from "./process/interceptor.js";

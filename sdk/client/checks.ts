@@ -125,7 +125,7 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
         if (name === "start") for (const warning of carriedBy(args[0])) warn(warning);
       } catch (error) {
         // Nobody awaits a generator, so a rejection would go unseen.
-        if (generators.includes(name)) throw error;
+        if (generators.includes(name) || !(error instanceof Error)) throw error;
         return Promise.reject(error);
       }
       return run?.(...args);

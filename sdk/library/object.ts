@@ -16,7 +16,7 @@ import { checkProcessName, processId, type ProcessRef } from "../values/referenc
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { newData, storedHeaders, type Recipient } from "../values/start.js";
 import { type Accepting, type HandlerInput, type HandlerOutput } from "../process/accepts.js";
-import { isOutcome } from "../process/bug.js";
+import { isOutcome } from "../process/thrown.js";
 import type { LoopContext, ProcessContext } from "../process/context.js";
 import { process, type MigrationValues, type ProcessDefinition } from "../process/definition.js";
 import { promiseId, secret, unlessClosed } from "../process/effects.js";

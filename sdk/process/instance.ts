@@ -27,7 +27,7 @@ import type { StandardSchema } from "../values/channel.js";
 import { readError, SlctError } from "../values/errors.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
-import { causedBy, causesOf } from "./causes.js";
+import { causedBy, causesOf } from "./thrown.js";
 import type { LoopContext, StepOptions } from "./context.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Settings } from "./settings.js";

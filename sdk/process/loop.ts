@@ -5,8 +5,7 @@ import { beginIteration, endIteration, endLoop, keepCarry, resumeLoop, waitOfLoo
 import { mustStop } from "../interpreter/operations.js";
 import type { Scope } from "../interpreter/scope.js";
 import { restore } from "../values/json.js";
-import { readLoopError, writeLoopError } from "./bug.js";
-import { causedBy, causesOf } from "./causes.js";
+import { readLoopError, writeLoopError, causedBy, causesOf } from "./thrown.js";
 import type { LoopDone } from "./context.js";
 import type { Instance } from "./instance.js";
 import { never, valueOf } from "./step.js";

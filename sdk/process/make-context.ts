@@ -12,7 +12,7 @@ import { beginPart, lastOp, newScope, type Scope } from "../interpreter/scope.js
 import { isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { problemsOf, type Kinds } from "../values/options.js";
-import { causedBy } from "./causes.js";
+import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
 import { channels, processes } from "./effects.js";
 import { inboxes } from "./inboxes.js";

@@ -5,9 +5,8 @@ import type { Json } from "../../protocol/answers.js";
 import { codeOf, SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import type { JournalEntry } from "../../protocol/run.js";
-import { readLoopError } from "./bug.js";
+import { readLoopError, causedBy } from "./thrown.js";
 import type { StepContext, StepOptions } from "./context.js";
-import { causedBy } from "./causes.js";
 
 export interface StepCode {
   readonly run: (step: StepContext) => unknown;

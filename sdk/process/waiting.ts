@@ -12,11 +12,10 @@ import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { schemaMsMax } from "./accepts.js";
-import { isOutcome } from "./bug.js";
+import { isOutcome, causedBy } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled, StepContext } from "./context.js";
 import { callSite, placeOf, unwatched, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
-import { causedBy } from "./causes.js";
 import { resultOf } from "../interpreter/journal.js";
 
 export type Waiting = Pick<

@@ -12,7 +12,7 @@ import { permitChannel } from "../../protocol/names.js";
 import { processId } from "../values/reference.js";
 import { layouts, prioritySelect, startSelect, type StoredData } from "../../protocol/run.js";
 import { newData, newStates } from "../values/start.js";
-import { bugOf } from "../process/bug.js";
+import { bugOf } from "../process/thrown.js";
 import { secret } from "../process/effects.js";
 import { gate, priorityChannel, queueChannel, type Ticket } from "../library/gate.js";
 import type { Patch } from "../session/types.js";

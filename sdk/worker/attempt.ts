@@ -8,7 +8,7 @@ import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import type { StepContext, StepOptions } from "../process/context.js";
+import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
 import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
@@ -69,12 +69,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
   const { attempt, runner, controller, runtime, report, lastDetails } = given;
   let details: Json | undefined;
   let next: NextAttempt | undefined;
-  const limits = new Limits(
-    { label: step.is, options: runner.instance.codeOf(step).options },
-    runtime,
-    controller,
-    () => details,
-  );
+  const limits = new Limits(step, given, () => details);
   const heartbeat = (said: Json = null) => {
     limits.heard();
     try {
@@ -139,18 +134,13 @@ class Limits {
   heard: () => void = () => undefined;
   #cancel: (() => void)[] = [];
 
-  constructor(
-    { label, options }: { readonly label: string; readonly options: StepOptions },
-    { clock }: Runtime,
-    controller: AbortController,
-    said: () => Json | undefined,
-  ) {
-    const { timeout, heartbeat } = options;
+  constructor(step: OpenStep, { runner, runtime: { clock }, controller }: Attempt, said: () => Json | undefined) {
+    const { timeout, heartbeat } = runner.instance.codeOf(step).options;
     this.exceeded = new Promise<never>((_, reject) => {
       const set = (limit: Duration, kind: "step" | "heartbeat", what: string) =>
         clock.after(durationMs(limit), () => {
           const details = { Kind: kind, Details: said() ?? null };
-          const error = new SlctError("timeout", `${label} ${what} longer than ${limit}`, { details });
+          const error = new SlctError("timeout", `${step.is} ${what} longer than ${limit}`, { details });
           // Reject before the abort, so that an error that the step throws because of it does not count.
           reject(error);
           controller.abort(error);

@@ -24,6 +24,8 @@ export class Driver {
   readonly #service: Service;
   readonly #client: Client | undefined;
   readonly #requests = new Map<RequestId, AbortController>();
+  /** To make a signal takes about 2 % of the time of a step, so requests reuse them. */
+  readonly #spare: AbortController[] = [];
   readonly #holders = new Map<HandOut, Holder>();
   #isPerforming = false;
   #left: { readonly error: unknown } | undefined;
@@ -80,7 +82,7 @@ export class Driver {
   }
 
   async #request(request: RequestId, call: Call): Promise<void> {
-    const controller = new AbortController();
+    const controller = this.#spare.pop() ?? new AbortController();
     this.#requests.set(request, controller);
     const onUnknown = () => this.step({ kind: "unanswered", request });
     const onRetry = (error: SlctError) => {
@@ -95,6 +97,7 @@ export class Driver {
       outcome = { error };
     }
     this.#requests.delete(request);
+    if (!controller.signal.aborted) this.#spare.push(controller);
     this.step({ kind: "answered", request, outcome });
   }
 

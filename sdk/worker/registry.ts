@@ -6,7 +6,7 @@ import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
 import { acceptInput } from "../process/accepts.js";
-import { bugOf } from "../process/bug.js";
+import { bugOf } from "../process/thrown.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
 
 /** A process with any types of input and result. */

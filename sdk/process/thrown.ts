@@ -1,6 +1,6 @@
 /**
- * Tells an outcome of process code from a bug in it. An outcome ends the process. A bug pauses it, so that it continues
- * from its journal when the code is mended.
+ * What an error of process code means. An outcome ends the process, which stores the operations that it came from, so that a
+ * retry repeats exactly those. A bug pauses the process, so that it continues from its journal when the code is mended.
  */
 import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
 import { bugReason, type WrittenError } from "../../protocol/run.js";
@@ -44,4 +44,26 @@ export function readLoopError(written: WrittenError, thrown?: unknown): Failure 
   const failure = readError(written);
   if (written.bug) bugs.set(failure, thrown ?? failure);
   return failure;
+}
+
+const origins = new WeakMap<object, readonly string[]>();
+/** The most errors that are followed from one. */
+const errorsMax = 2048;
+
+export function causedBy<E>(error: E, ...ops: readonly string[]): E {
+  if (typeof error === "object" && error !== null && ops.length > 0) origins.set(error, ops);
+  return error;
+}
+
+/** The operations whose errors `thrown` is or wraps: by identity, through `cause` and `errors`, never by their text. */
+export function causesOf(thrown: unknown): readonly string[] {
+  const [errors, ops] = [new Set([thrown]), new Set<string>()];
+  for (const error of errors) {
+    if (typeof error !== "object" || error === null || errors.size > errorsMax) continue;
+    const { cause, errors: parts } = error as { readonly cause?: unknown; readonly errors?: unknown };
+    const own = origins.get(error);
+    if (own) for (const op of own) ops.add(op);
+    else for (const one of [cause, ...(Array.isArray(parts) ? (parts as unknown[]) : [])]) errors.add(one);
+  }
+  return [...ops];
 }
