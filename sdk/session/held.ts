@@ -15,12 +15,12 @@
  * | an extension           | It is sent again. When the lease is over, the worker asks for a new lock.                 |
  * | the lock               | Under a new one the work goes on, if nobody has stored anything and no result is unseen.  |
  * |                        | Otherwise the run is lost: its steps are aborted, and nothing is written.                 |
- * | a rescue               | The run is not released. Its lease runs out, and the next worker counts the attempts.     |
+ * | a rescue               | The lease of a first attempt runs out, so that the next worker counts what has begun.     |
  * | a pause                | The run is released with a backoff. The next worker meets the same error, and pauses it.  |
  * | a release              | The lease runs out.                                                                       |
  *
  * Invariants: at most one store is in flight; a step starts only while no store is, and before `endsAtMs`; a run is released
- * only if every attempt that has begun is recorded.
+ * only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/answers.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
@@ -42,7 +42,7 @@ type Phase =
   /** It is put back, and its code is finishing. `next` came with the answer. */
   | { readonly is: "stored"; readonly next: StateOut | undefined }
   | { readonly is: "aborting"; readonly error: unknown }
-  | { readonly is: "rescuing" | "pausing"; readonly error: unknown; readonly mayRelease: boolean }
+  | { readonly is: "rescuing" | "pausing"; readonly error: unknown; readonly isRecorded: boolean }
   | { readonly is: "releasing" | "gone" };
 
 interface Store {
@@ -233,7 +233,7 @@ export class Held implements Asker {
     else if (call.kind === "lock") this.#relocked(request, outcome);
     else if ("store" in phase) this.#stored(phase.store, call, outcome);
     else if (phase.is === "rescuing") this.#pause(phase.error, "answer" in outcome);
-    else if (phase.is === "pausing") this.#return(phase.error, phase.mayRelease, "answer" in outcome);
+    else if (phase.is === "pausing") this.#return(phase.error, phase.isRecorded, "answer" in outcome);
     else this.#enter({ is: "gone" });
   }
 
@@ -409,30 +409,31 @@ export class Held implements Asker {
     this.#tell({ kind: "abort", error });
   }
 
-  #leave(error: unknown, rescue: Patch | undefined): void {
+  #leave(error: unknown, rescue: Patch | null | undefined): void {
     const core = this.#core;
     if (isSlctError(error, "lock_error", "not_found")) {
       // At a stop, a put-back whose wait was ended may be with another worker already.
       if (!core.isStopping) this.#report("lost", error);
       return this.#enter({ is: "gone" });
     }
-    if (rescue === undefined || this.#isUncertain) return this.#pause(error, rescue === undefined);
-    this.#enter({ is: "rescuing", error, mayRelease: false });
+    if (!rescue || this.#isUncertain) return this.#pause(error, rescue === undefined);
+    this.#enter({ is: "rescuing", error, isRecorded: false });
     const store = { patch: rescue, keepsLock: true, key: core.next() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 
   /** If every worker would meet the error again, the run waits until somebody has repaired it. */
-  #pause(error: unknown, mayRelease: boolean): void {
-    if (!isLasting(error)) return this.#return(error, mayRelease, false);
-    this.#enter({ is: "pausing", error, mayRelease });
+  #pause(error: unknown, isRecorded: boolean): void {
+    if (!isLasting(error)) return this.#return(error, isRecorded, false);
+    this.#enter({ is: "pausing", error, isRecorded });
     this.#core.send(this, pauseCall(this.id, error));
   }
 
-  #return(error: unknown, mayRelease: boolean, isPaused: boolean): void {
+  #return(error: unknown, isRecorded: boolean, isPaused: boolean): void {
     const core = this.#core;
     this.#report(isPaused ? "paused" : "returned", error);
-    if (!mayRelease) return this.#enter({ is: "gone" });
+    // From the second attempt on, the next worker counts them in any case. More would pause the run in an outage.
+    if (!isRecorded && this.attempt === 1) return this.#enter({ is: "gone" });
     const reason = isSlctError(error, "unknown_process") ? "unknown" : "passing";
     this.#release(isPaused || error === stopping ? 0 : core.experience.backoffMs(this.id, this.#index, reason));
   }

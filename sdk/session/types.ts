@@ -41,8 +41,8 @@ export type RunEvent =
   /** The answer is `stored` or `refused`. */
   | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean }
   | { readonly kind: "closed" }
-  /** `rescue` records the attempts that have begun, if the end of one is not stored. */
-  | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | undefined };
+  /** `rescue` records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
+  | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | null | undefined };
 
 export interface Step {
   readonly op: string;

@@ -91,7 +91,7 @@ class Activation {
       }
     } catch (error) {
       this.#abortSteps();
-      if (!isSlctError(error, "lock_error", "not_found")) await this.#rescue();
+      if (!isSlctError(error, "lock_error", "not_found")) this.#holder.rescue = await this.#rescue().catch(() => null);
       throw error;
     } finally {
       this.#abortSteps();
@@ -104,9 +104,9 @@ class Activation {
       controller.abort(new SlctError("lock_error", `process ${this.#state.ID} is no longer run here`));
   }
 
-  /** Before a process is left, stores which steps have ended, and which attempts have begun. */
-  async #rescue(): Promise<void> {
-    if (this.#begun.size === 0) return;
+  /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
+  async #rescue(): Promise<Patch | undefined> {
+    if (this.#begun.size === 0) return undefined;
     const { codecs } = this.#runtime;
     const isWhole = !this.#isTooMuch;
     const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
@@ -115,7 +115,7 @@ class Activation {
       ...rescued(this.#runner.run, [...this.#begun.values()], isWhole ? undefined : []),
       ...(isWhole && streams),
     };
-    this.#holder.rescue = { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
+    return { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */

@@ -16,7 +16,7 @@ export class Holder {
   /** For reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
   /** To be set before the code throws, if attempts have begun whose end is not stored. */
-  rescue: Patch | undefined;
+  rescue: Patch | null | undefined;
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   readonly #arrivals: Arrival[] = [];

@@ -18,9 +18,9 @@ describe("sites", () => {
     expect([...placed].sort()).toEqual([...sites].sort());
   });
 
-  test("are armed only by tests", () => {
+  test("are armed only by tests and tools", () => {
     const arming = listFiles("*.ts").filter((path) => textOf(path).includes("armFailpoints"));
-    expect(arming.filter((path) => !path.startsWith("test/"))).toEqual(["cluster/failpoint.ts"]);
+    expect(arming.filter((path) => !/^(test|tools)\//.test(path))).toEqual(["cluster/failpoint.ts"]);
   });
 });
 

@@ -127,6 +127,7 @@ function statesOf(answer: Answer): StateOut[] {
 interface Code {
   readonly id: string;
   readonly lock: string | undefined;
+  readonly attempt: number | undefined;
   done: number;
   isPutBack: boolean;
   /** A step has begun, and the service knows nothing of it. */
@@ -176,7 +177,8 @@ class Worker {
       const isSame = (other: Call) => other.kind === "store" && other.lock === call.lock;
       if (call.kind === "store") expect([...this.#open.values()].filter(isSame), "one store in flight").toEqual([]);
       const code = [...this.codes.values()].find(({ lock }) => lock === call.lock);
-      if (call.kind === "release") expect(code?.isUnrecorded ?? false, "released without a trace").toBe(false);
+      if (call.kind === "release")
+        expect(code?.isUnrecorded === true && code.attempt === 1, "released without a trace").toBe(false);
     }
     this.#open.set(request, call);
     const delay = () => (world.chance(0.04) ? world.random.integer(1000, 35_000) : world.random.integer(1, 20));
@@ -202,8 +204,16 @@ class Worker {
   #run(handOut: number, effect: RunEffect): void {
     const world = this.#world;
     if (effect.kind === "open") {
-      const { ID: id, Lock: lock, Data } = effect.state;
-      this.codes.set(handOut, { id, lock, done: Data as number, isPutBack: false, isUnrecorded: false, isOver: false });
+      const { ID: id, Lock: lock, Attempt: attempt, Data } = effect.state;
+      this.codes.set(handOut, {
+        id,
+        lock,
+        attempt,
+        done: Data as number,
+        isPutBack: false,
+        isUnrecorded: false,
+        isOver: false,
+      });
       const working = [...this.codes.values()].filter(({ isPutBack, isOver }) => !isPutBack && !isOver);
       expect(working.length, "slots").toBeLessThanOrEqual(concurrency);
     }

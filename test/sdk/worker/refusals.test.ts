@@ -53,6 +53,18 @@ test.each([
   expect(await statusAfter(5000)).toBe(status);
 });
 
+test("a proxy that refuses the result of a step for 15 minutes does not pause the run", async () => {
+  const attempts: number[] = [];
+  const pay = process("order", { version: 1 }, (p) => p.step("charge", ({ attempt }) => void attempts.push(attempt)));
+  const endMs = cluster.time.now() + 900_000;
+  // Checkpoints have no wait, and pass.
+  const isBlocked = (url: URL, method?: string) =>
+    method === "PATCH" && url.searchParams.has("wait") && cluster.time.now() < endMs;
+  behind((url, method) => isBlocked(url, method) && new Response("Too Large", { status: 413 }), { processes: [pay] });
+  expect(await statusAfter(1_000_000)).toBe("done");
+  expect(attempts).toEqual(attempts.map((_, n) => n + 1));
+});
+
 describe("a token that allows no further wait", () => {
   const limit = (url: URL) =>
     Number(url.searchParams.get("wait")) > 0 && own(429, "overloaded", "The token a has 4 requests that wait.", "/");

@@ -51,6 +51,22 @@ describe("a codec", () => {
     expect(await client.result(started)).toBe(7);
   });
 
+  test("that fails after a step has begun does not hide that attempt", async () => {
+    const attempts: number[] = [];
+    const own = key(1);
+    let isOut = false;
+    const codec: Codec = { ...own, encode: (text) => (isOut ? Promise.reject(new Error("no key")) : own.encode(text)) };
+    const pay = process("pay", { version: 1 }, (p) =>
+      p.step("charge", ({ attempt }) => void (isOut = attempts.push(attempt) === 1)),
+    );
+    cluster.worker({ processes: [pay], codec, warn });
+    await cluster.newClient({ codec: own }).start(pay);
+    await cluster.untilQuiescent();
+    isOut = false;
+    await cluster.advance("2m");
+    expect(attempts).toEqual([1, 2]);
+  });
+
   test.each<[string, Codec[]]>([
     ["with another key", [key(2)]],
     ["that is missing", []],
