@@ -22,6 +22,7 @@ export default {
     "sdk/values/web.ts:Response",
     "sdk/library/schedules/scheduler.ts:Handlers",
     "protocol/inspection.ts:Status",
+    "protocol/run.ts:Path",
   ],
   out: "dist/reference",
 };

@@ -35,25 +35,23 @@ export function useTimers(limit: number) {
   return { next: data?.items.toSorted((a, b) => a.At - b.At).slice(0, limit), hasMore: !!data?.rest.length };
 }
 
-function leftOut(count: unknown, last: unknown) {
+function leftOut(how: string, count: unknown, last: unknown) {
   const at = typeof last === "string" ? Date.parse(last) : NaN;
-  return typeof count === "number" && at ? [`${number(count)}, last `, moment(at)] : "0";
+  if (typeof count !== "number" || !at) return null;
+  return <span class="flag" title={`last at ${new Date(at).toLocaleString()}`}>{`${number(count)} ${how}`}</span>;
 }
 
 const scheduleColumns: Columns<StateOut> = {
   Schedule: ({ ID }) => <Process id={ID} />,
-  Starts: ({ Vars: { process, times } = {} }) => {
+  Starts: ({ Vars: { process, times, skippedRuns, lastSkipped, missedRuns, lastMissed } = {} }) => {
     if (times === undefined) return "nothing: it was removed";
     const { cron, every, timeZone = "UTC" } = (times ?? {}) as Timetable;
-    return `${excerpt(process)} ${cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`}`.replaceAll(
-      '"',
-      "",
-    );
+    const when = cron ? `at ${excerpt(cron)} in ${excerpt(timeZone)}` : `every ${excerpt(every)}`;
+    const plan = `${excerpt(process)} ${when}`.replaceAll('"', "");
+    return [plan, leftOut("skipped", skippedRuns, lastSkipped), leftOut("missed", missedRuns, lastMissed)];
   },
   In: ({ Vars: { next, paused } = {} }) =>
     typeof next === "string" && Date.parse(next) ? <Countdown at={Date.parse(next)} /> : paused ? "paused" : "never",
-  Skipped: ({ Vars: { skippedRuns, lastSkipped } = {} }) => leftOut(skippedRuns, lastSkipped),
-  Missed: ({ Vars: { missedRuns, lastMissed } = {} }) => leftOut(missedRuns, lastMissed),
   Actions: ({ ID, Vars: { paused, times } = {} }) => {
     if (times === undefined) return null;
     const button = (text: string, verb: "trigger" | "pause" | "resume") => {

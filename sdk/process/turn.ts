@@ -165,7 +165,7 @@ function microtasksDone(): Promise<void> {
 function messageTask(): (run: () => void) => void {
   const { port1, port2 } = new MessageChannel();
   const queue: (() => void)[] = [];
-  (port2 as { onmessage?: () => void }).onmessage = () => queue.shift()?.();
+  (port2 as { onmessage?: unknown }).onmessage = () => queue.shift()?.();
   return (run) => {
     queue.push(run);
     port1.postMessage(null);

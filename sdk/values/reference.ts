@@ -15,7 +15,7 @@ export interface ProcessRef<Input, Output> {
   readonly wrap?: (input: Input) => Json;
   /** Checks inputs that come from outside. */
   readonly accepts?: StandardSchema;
-  /** Its callers give what the schema takes. Set by {@link external}. */
+  /** Its callers give what the schema takes. Set by `external`. */
   readonly isExternal?: true | undefined;
   /** The process is cancelled if its caller ends first. */
   readonly bound?: true;
