@@ -103,7 +103,7 @@ function stored(run: Run, { data, journal, vars, add, begun }: Commit): void {
   if ("journal" in data) run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered) };
 }
 
-/** Whatever is stored or replayed from now on has the accepted input, so that its schema is applied only once. */
+/** Later commits and replays use the accepted input, so that its schema is applied only once. */
 function accepted(run: Run, op: string | undefined, input: StoredInput | undefined): void {
   const replaced = <T>(given: T): T => ({ ...given, ...input, raw: undefined });
   // No step may begin before the new input is stored: the schema could give another one after a crash.
