@@ -288,6 +288,13 @@ export const prioritySelect = "priority";
 /** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */
 export const repairSelect = "repair";
 
+/** The lease on a run, as a node knows it. `details` are those of its last extension. */
+export interface Holder {
+  readonly lock: string;
+  readonly worker?: string | undefined;
+  readonly details?: Json | undefined;
+}
+
 // -------------------------------------------------------------------------------------------------------------- pauses
 
 /** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */

@@ -11,7 +11,19 @@ import { parseArgs, promisify } from "node:util";
 import { build, type BuildOptions } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
-const product = ["api", "cluster", "protocol", "raft", "sdk", "select", "src", "testkit", "examples", "scripts"];
+const product = [
+  "api",
+  "cluster",
+  "protocol",
+  "raft",
+  "runs",
+  "sdk",
+  "select",
+  "src",
+  "testkit",
+  "examples",
+  "scripts",
+];
 const { values: flags } = parseArgs({ options: { declarations: { type: "boolean" }, tools: { type: "boolean" } } });
 
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */

@@ -23,8 +23,6 @@ export type SlctErrorCode =
   | "not_durable"
   /** The code of a process threw an error that is no {@link Failure}. */
   | "bug"
-  /** The process has ended, so it takes no message and its variables stay as they are. */
-  | "ended"
   /** The worker does not have this process, or not this version of it. */
   | "unknown_process";
 

@@ -16,7 +16,7 @@ interface Row {
 const anything = /^/;
 const builtin = /^node:/;
 const syntax = /^(estree|eslint-scope)$/;
-const outside = /^(?!(api|cluster|console|examples|raft|scripts|sdk|select|src|test|testkit|tools)\/)/;
+const outside = /^(?!(api|cluster|console|examples|raft|runs|scripts|sdk|select|src|test|testkit|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
 const client = /^sdk\/client(\/|\.ts$)/;
@@ -54,19 +54,20 @@ const library = [sdk("library", "process", "values"), client];
 export const matrix: readonly Row[] = [
   { from: within("protocol"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/invariant\.ts$/], isClosed: true },
+  { from: within("runs"), may: [within("runs")] },
   { from: within("select"), may: [within("select")] },
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
   {
     from: within("api"),
-    may: [within("api"), /^select\/(types|command|outcome)\.ts$/, builtin, /^(express|ajv|prom-client)(\/|$)/],
+    may: [within("api", "runs"), /^select\/(types|command|outcome)\.ts$/, builtin, /^(express|ajv|prom-client)(\/|$)/],
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },
   { from: sdk("values"), may: [sdk("values")] },
   { from: sdk("interpreter"), may: [sdk("interpreter", "values")] },
   { from: sdk("session"), may: [sdk("session", "interpreter", "values")] },
-  { from: client, may: [client, sdk("values")] },
+  { from: client, may: [client, sdk("values"), within("runs")] },
   { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
   { from: sdk("process"), may: [sdk("process", "interpreter", "values")] },
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },

@@ -1,0 +1,303 @@
+/**
+ * The bodies and answers of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have their
+ * namespace. The schemas: api/openapi/runs.ts.
+ */
+import type { Json } from "./answers.js";
+import type { CallbackBody } from "./requests.js";
+
+export const runStatuses = [
+  "pending",
+  "running",
+  "waiting",
+  "paused",
+  "completed",
+  "failed",
+  "cancelled",
+  "terminated",
+] as const;
+
+/** `pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel. */
+export type RunStatus = (typeof runStatuses)[number];
+
+/** What a filter takes as a status. A `retrying` run has a step that has failed and will be tried again. */
+export type RunStatusFilter = RunStatus | "retrying";
+
+/** An error of a run or a step. */
+export interface ErrorOut {
+  readonly Message: string;
+  readonly Code?: string;
+  readonly Details?: Json;
+  readonly Cause?: ErrorOut;
+}
+
+export const problemCodes = [
+  "retrying",
+  "no_worker",
+  "no_version",
+  "code_changed",
+  "bug",
+  "too_large",
+  "out_of_attempts",
+] as const;
+
+/** Why a run does not go on. */
+export interface RunProblemOut {
+  readonly Code: (typeof problemCodes)[number];
+  /** One or two sentences for people. */
+  readonly Message: string;
+  readonly Since: number;
+  /** The step that is retried, or the operation at which the code has changed. */
+  readonly Op?: string;
+  /** When the next attempt of the step is due. */
+  readonly NextAt?: number;
+}
+
+/** A run in a list. */
+export interface RunSummaryOut {
+  readonly ID: string;
+  /** The workflow, or the queue of a task. */
+  readonly Type: string;
+  readonly Status: RunStatus;
+  /** Absent until a worker has chosen it, and if a codec hides it. */
+  readonly CodeVersion?: string;
+  /** Only of a task. */
+  readonly Activity?: string;
+  /** The run that has started this one. */
+  readonly Parent?: string;
+  readonly Labels?: { readonly [name: string]: string };
+  readonly Priority?: number;
+  readonly CreatedAt: number;
+  readonly UpdatedAt: number;
+  readonly EndedAt?: number;
+  /** Grows with each change. Pass it as `after` to wait for the next one. */
+  readonly Version: number;
+  /** In a list, only the beginning of `Message`, and `Code`. */
+  readonly Error?: ErrorOut;
+  readonly Problem?: RunProblemOut;
+  readonly PausedReason?: string;
+  /** The codec that hides the data of this run from the nodes. */
+  readonly Codec?: string;
+}
+
+/** A run. */
+export interface RunOut extends RunSummaryOut {
+  /** Absent if it is `undefined`, or was not kept. */
+  readonly Input?: Json;
+  readonly Output?: Json;
+  readonly Vars?: { readonly [name: string]: Json };
+  /** The run that this one was forked from. */
+  readonly ForkOf?: string;
+  /** The worker that has it now. */
+  readonly Worker?: string;
+  /** How many values each of its streams has. */
+  readonly Streams?: { readonly [name: string]: number };
+  /** Its open steps and waits. */
+  readonly Now: readonly RecordOut[];
+}
+
+/** A page of runs. A page can be short or empty although `Cursor` is not null. */
+export interface RunsOut {
+  readonly Runs: readonly RunSummaryOut[];
+  readonly Cursor: string | null;
+  /** Only with `counts`. The retrying runs also count for their status. */
+  readonly Counts?: { readonly [S in RunStatusFilter]: number };
+  /** False: a limit ended the count, and there may be more. */
+  readonly Complete?: boolean;
+}
+
+// ------------------------------------------------------------------------------------------------------------ timeline
+
+export const recordKinds = [
+  "start",
+  "step",
+  "sleep",
+  "select",
+  "message",
+  "call",
+  "spawn",
+  "close",
+  "loop",
+  "cancel",
+  "undo",
+  "retry",
+  "end",
+] as const;
+
+export const recordStatuses = [
+  ...(["running", "retrying", "waiting", "unread"] as const),
+  ...(["completed", "failed", "cancelled", "terminated"] as const),
+] as const;
+
+/** One thing that a run has done, or does now. */
+export interface RecordOut {
+  /**
+   * Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in
+   * iteration 17 of the loop `4`. Records that are no operations of the code have a word.
+   */
+  readonly Op: string;
+  readonly Kind: (typeof recordKinds)[number];
+  /** The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select. */
+  readonly Name?: string;
+  readonly Status: (typeof recordStatuses)[number];
+  /** Of a step: when its first attempt began. Of a wait: when the code reached it. */
+  readonly StartedAt?: number;
+  /** Of a wait: when its case fired. */
+  readonly EndedAt?: number;
+  /** How long the run then waited for a worker. */
+  readonly QueuedMs?: number;
+  /** The number of the last attempt, which began at `AttemptAt`. */
+  readonly Attempt?: number;
+  readonly AttemptAt?: number;
+  /** The first and the last four attempts that have failed. */
+  readonly Attempts?: readonly AttemptOut[];
+  readonly Worker?: string;
+  /** The earliest timer of a wait, or the next attempt of a step. */
+  readonly DueAt?: number;
+  /** The cases of a wait. */
+  readonly Cases?: readonly RecordCaseOut[];
+  /** The position of the case that has won. */
+  readonly Case?: number;
+  /** The run that was started or awaited, or that a message was sent to. */
+  readonly Child?: string;
+  /** The run or the token that has sent a message. Writers of the raw channel can forge it. */
+  readonly From?: string;
+  readonly SentAt?: number;
+  /** Of `start`: the input. Of a step that runs: its last heartbeat. Otherwise what the code got. */
+  readonly Output?: Json;
+  /** `Output` is only the beginning of the JSON text, which has so many characters. */
+  readonly Cut?: number;
+  readonly Error?: ErrorOut;
+  /** It belongs to an iteration that has ended, so it has no values and is no place for a retry or a fork. */
+  readonly Past?: true;
+  /** Of a loop that runs: the number of its iteration, from 0. */
+  readonly Iteration?: number;
+  /** The problem of the run is here. */
+  readonly Problem?: RunProblemOut["Code"];
+}
+
+/** An attempt of a step that has failed. */
+export interface AttemptOut {
+  readonly Attempt: number;
+  readonly StartedAt?: number;
+  readonly EndedAt?: number;
+  readonly Worker?: string;
+  readonly Error: ErrorOut;
+}
+
+/** A case of a wait. */
+export interface RecordCaseOut {
+  readonly Op: "recv" | "send" | "time" | "default";
+  /** Null: the nil channel. */
+  readonly Chan?: string | null;
+}
+
+/** A page of the timeline of a run. Its records are in the order of their start. */
+export interface TimelineOut {
+  readonly ID: string;
+  readonly Records: readonly RecordOut[];
+  /** The steps of all iterations that have ended, by name. Only on the page with the end of the timeline. */
+  readonly Totals?: readonly { readonly Name: string; readonly Count: number; readonly Ms: number }[];
+  /** What the run has not kept. */
+  readonly Missing?: readonly ("times" | "steps")[];
+  /** Of the run, as in {@link RunSummaryOut}. */
+  readonly Version: number;
+  readonly Cursor: string | null;
+}
+
+// ------------------------------------------------------------------------------------------------------------- changes
+
+/** A new run. */
+export interface StartBody {
+  readonly Input?: Json | undefined;
+  /** Default: the newest that the first worker has. */
+  readonly CodeVersion?: string | undefined;
+  /** Starts a task of this activity. The type in the ID is its queue. */
+  readonly Activity?: string | undefined;
+  /** Unix milliseconds, or RFC 3339. */
+  readonly StartAt?: number | string | undefined;
+  /** Milliseconds, or a duration such as "1h30m". */
+  readonly Timeout?: number | string | undefined;
+  readonly Labels?: { readonly [name: string]: string } | undefined;
+  readonly Priority?: number | undefined;
+  readonly Headers?: { readonly [name: string]: string } | undefined;
+  readonly Callback?: CallbackBody | undefined;
+}
+
+/** A message for `p.inbox(Inbox)`. */
+export interface TellBody {
+  readonly Inbox: string;
+  readonly Data?: Json | undefined;
+  readonly Headers?: { readonly [name: string]: string } | undefined;
+}
+
+/** What a retry does, or would do. */
+export interface RetryOut {
+  readonly ID: string;
+  readonly DryRun: boolean;
+  /** What runs again, also in the children that are retried with the run. */
+  readonly Again: readonly AgainOut[];
+  /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
+  readonly MaybeAgain: readonly AgainOut[];
+  /** False: the lists were cut. */
+  readonly Complete: boolean;
+}
+
+/** A step or a child that a retry runs again. */
+export interface AgainOut extends Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child"> {
+  /** The run that it belongs to. */
+  readonly ID: string;
+  /** With the same idempotency keys, a receiver can tell that it has done the work already. */
+  readonly Keys: "same" | "new";
+}
+
+/** One page of an action by filter. Repeat the request with the cursor until it is null. */
+export interface RunsChangedOut {
+  readonly DryRun: boolean;
+  /** The runs that were changed, or would be. */
+  readonly Changed: readonly string[];
+  /** Runs that pass the filter, and that the action has refused. */
+  readonly Refused: readonly { readonly ID: string; readonly Error: ErrorOut }[];
+  readonly Cursor: string | null;
+}
+
+// -------------------------------------------------------------------------------------------------- workers and queues
+
+/** A worker that has polled in the last five minutes. */
+export interface WorkerOut {
+  readonly Name: string;
+  readonly LastPollAt: number;
+  /** It waits for work or holds a run now, or has polled within the last seconds. False: it seems to be gone. */
+  readonly Active: boolean;
+  /** `Serves`: the versions of a workflow, or the activities of a queue. Workers before 0.3 do not tell them. */
+  readonly Types: readonly { readonly Type: string; readonly Serves?: readonly string[] }[];
+  /** How many runs it holds. */
+  readonly Leases: number;
+}
+
+/** The workers that this node has seen. */
+export interface WorkersOut {
+  readonly Workers: readonly WorkerOut[];
+  /** The node knows all polls from this time on. */
+  readonly KnownSince: number;
+  /** False: a limit has cut the list. */
+  readonly Complete: boolean;
+}
+
+/** The runs of one type that wait for a worker or have one. */
+export interface QueueOut {
+  readonly Type: string;
+  readonly Pending: number;
+  /** Since when the oldest pending run waits. */
+  readonly OldestPendingAt?: number;
+  readonly Running: number;
+  /** How many active workers poll for it. */
+  readonly Workers: number;
+}
+
+/** The types that have workers, or pending or running runs. */
+export interface QueuesOut {
+  readonly Queues: readonly QueueOut[];
+  readonly KnownSince: number;
+  /** False: a limit has cut the list. */
+  readonly Complete: boolean;
+}

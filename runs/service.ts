@@ -1,0 +1,35 @@
+/**
+ * What the functions of this folder need from their caller: the routes for states and channels, and a few facts.
+ */
+import type { Json } from "../protocol/answers.js";
+import type { ErrorCode } from "../protocol/errors.js";
+import type { Holder } from "../protocol/run.js";
+
+export interface Request {
+  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+  /** With its names percent-encoded: `/state/order%2F17/lock`. */
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+  readonly body?: object;
+  /** `If-Match`. */
+  readonly ifVersion?: number | undefined;
+  /** `Request-Id`. Only a client adds one of its own where this is absent. */
+  readonly requestId?: string | undefined;
+}
+
+export interface Service {
+  /** @returns the body of the answer. @throws an error with the `code` and the `details` of the problem document */
+  request<T>(request: Request): Promise<T>;
+  /** The error that the caller gets for a refusal. */
+  error(code: ErrorCode, message: string): Error;
+  nowMs(): number;
+  /** 32 hex digits that nobody can guess. */
+  newSeed(): string;
+  /** Only a client has codecs. */
+  readonly codec?: {
+    encode(value: object): Promise<object>;
+    decode(value: Json | undefined): Promise<Json | undefined>;
+  };
+  /** Only a node knows who holds a state. Undefined: nobody does. */
+  holder?(id: string): Promise<Holder | undefined>;
+}
