@@ -72,6 +72,8 @@ export const routes: readonly Route[] = [
   { path: "/findings", right: "names", methods: { GET: inspect("findings") } },
   { path: "/waits", right: "names", methods: { GET: inspect("groups") } },
   { path: "/timers", right: "names", methods: { GET: inspect("timers") } },
+  { path: "/workers", right: "names", methods: { GET: inspect("workers") } },
+  { path: "/queues", right: "names", methods: { GET: inspect("queues") } },
   { path: "/token", right: "token", methods: { GET: getToken } },
   { path: "/cluster", right: "admin", methods: { GET: getCluster } },
   { path: "/cluster/members", right: "admin", methods: { POST: addMember } },

@@ -4,6 +4,7 @@
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
+import type { QueuesOut, WorkersOut } from "../protocol/runs.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
@@ -12,6 +13,8 @@ export interface Node {
   readonly id: NodeId;
   /** The index that this node has applied. */
   readonly appliedIndex: Index;
+  /** As of that index (protocol/features.ts). It never falls. */
+  readonly clusterVersion: number;
   /**
    * Replicates `command` and waits until this node has applied it.
    * @param mayShare the command is small, and may have the same entry and index as others
@@ -197,7 +200,8 @@ export interface ChanRecord {
 
 /** One of the reads of docs/api/inspection.md. */
 export interface Question {
-  readonly kind: "why" | "history" | "traffic" | "waiters" | "values" | "findings" | "groups" | "timers";
+  readonly kind:
+    ("why" | "history" | "traffic" | "waiters" | "values") | ("findings" | "groups" | "timers" | "workers" | "queues");
   /** The state, the channel, or the prefix of a list. */
   readonly name: string;
   readonly cursor?: string;
@@ -216,7 +220,9 @@ export type Inspection =
   | out.ValuesOut
   | out.FindingsOut
   | out.GroupsOut
-  | out.TimersOut;
+  | out.TimersOut
+  | WorkersOut
+  | QueuesOut;
 
 /** A record as of `index`. */
 export interface Reading<T> {

@@ -139,6 +139,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
       if (effect.kind === "granted") this.#metrics.statesHandedOut.inc(effect.handOuts.length);
       if (effect.kind !== "granted" || !this.callbacks.take(effect)) this.requests.onEffect(effect, { index, nowMs });
     }
+    this.requests.inspector.onApplied(entry);
     this.callbacks.onApplied(entry);
     if (command.kind === "forget" && command.node === this.id && command.epoch > this.epoch)
       this.requests.waits.onForgotten(index);

@@ -5,7 +5,7 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../protocol/errors.js";
-import { has, type Feature } from "../protocol/features.js";
+import { firstVersion, has, newestVersion, type Feature } from "../protocol/features.js";
 import type { Command } from "../select/command.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
@@ -31,6 +31,7 @@ export class RestartingNode implements Node {
   #replica: Replica | undefined;
   /** Of the last replica. */
   #appliedIndex = 0;
+  #clusterVersion: number = firstVersion;
   #opening: Promise<void> = Promise.resolve();
   #closing = false;
 
@@ -53,6 +54,11 @@ export class RestartingNode implements Node {
 
   get appliedIndex(): number {
     return this.#replica?.store.appliedIndex ?? this.#appliedIndex;
+  }
+
+  get clusterVersion(): number {
+    if (this.#clusterVersion < newestVersion && this.#replica) this.#clusterVersion = versionIn(this.#replica.store);
+    return this.#clusterVersion;
   }
 
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {

@@ -148,6 +148,8 @@ export type Command =
       readonly park: boolean;
       /** Who asks, for the history. From cluster version 2 on. */
       readonly worker?: string;
+      /** What the worker can run (protocol/serves.ts). The engine ignores it, so it needs no cluster version. */
+      readonly serves?: readonly string[];
       readonly ref: Ref;
     }
   /**

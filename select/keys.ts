@@ -33,6 +33,8 @@ export const keys = {
   deadline: (dueMs: number, seq: number) => `t\0${pad(dueMs)}\0${pad(seq)}`,
   /** {@link PendingRecord}, sorted as the states became pending. */
   pending: (seq: number) => `p\0${pad(seq)}`,
+  /** The beginning of all keys of `demand`. */
+  demands: "q\0",
   /** {@link Demand} */
   demand: (seq: number) => `q\0${pad(seq)}`,
   /** {@link Remembered} */

@@ -18,6 +18,8 @@ export const rowKeys = {
   byTime: (label: string, scope: string, status: Status) => `t\0${label}\0${scope}\0${status}\0`,
   /** The name of a channel with a full buffer follows. */
   full: "f\0",
+  /** The beginning of the counts under {@link anyLabel}: the scope follows. */
+  counts: "c\0\0",
   count: (label: string, scope: string, status: Status) => `c\0${label}\0${scope}\0${status}`,
   minute: (scope: string, what: "started" | "ended", ms: number) =>
     `m\0${scope}\0${what}\0${Math.floor(ms / minuteMs)}`,

@@ -62,7 +62,7 @@ export class MemoryNode implements Node {
 
   constructor({ seed = 1, settings, time, pollTime = time }: MemoryNodeOptions) {
     this.#time = time;
-    this.#inspector = new queries.Inspector(this.#store, time);
+    this.#inspector = new queries.Inspector(this.#store, time, pollTime === time ? undefined : Infinity);
     this.#feed = new Feed(eventsMax, { floor: 0, events: [] }, waitsMax, pollTime);
     this.#polls = this.#newWaits("polls", pollTime);
     this.#plain = this.#newWaits("plain", time);
@@ -73,6 +73,10 @@ export class MemoryNode implements Node {
 
   get appliedIndex(): number {
     return this.#index;
+  }
+
+  get clusterVersion(): number {
+    return versionOf(this.view.get(keys.meta) as Meta);
   }
 
   /** Requests that wait: polls, sends and receives, watches, reads of the feed. */
@@ -136,8 +140,7 @@ export class MemoryNode implements Node {
       reachable: true,
       alarms: [],
     };
-    const version = versionOf(this.view.get(keys.meta) as Meta);
-    return Promise.resolve({ id, version, nodes: [own], removed: [], changing: false });
+    return Promise.resolve({ id, version: this.clusterVersion, nodes: [own], removed: [], changing: false });
   };
 
   /** The only member cannot leave, and no other can join. */
@@ -150,7 +153,7 @@ export class MemoryNode implements Node {
     Promise.reject(new SlctError("bad_request", "a cluster in memory has nothing to restore"));
 
   /** Leases last for their whole time here. */
-  pulse: Node["pulse"] = () => undefined;
+  pulse: Node["pulse"] = (worker) => this.#inspector.onPulses([worker]);
   hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
   metrics: Node["metrics"] = () => Promise.resolve("");
@@ -180,10 +183,11 @@ export class MemoryNode implements Node {
     this.#nowMs = Math.max(this.#nowMs, this.#time.wallMs());
     const [index, nowMs] = [this.#index, this.#nowMs];
     // A copy, as a log makes one: the caller's command and the stored records share no objects.
-    const { outcome, effects } = this.#machine.apply({ index, nowMs, command: structuredClone(command) });
+    const applied = this.#machine.apply({ index, nowMs, command: structuredClone(command) });
+    const { outcome, effects } = applied;
+    this.#inspector.onApplied({ command, applied, nowMs });
     for (const effect of effects) {
       if (effect.kind === "armed") this.#due.add(effect.key);
-      if (effect.kind === "moved") this.#inspector.traffic.add(effect, nowMs);
       this.#polls.onEffect(effect, index);
       this.#plain.onEffect(effect, index);
       this.#feed.onEffect(effect, index, nowMs);

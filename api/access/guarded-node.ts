@@ -45,6 +45,10 @@ export class GuardedNode implements Node {
     return this.#node.appliedIndex;
   }
 
+  get clusterVersion(): number {
+    return this.#node.clusterVersion;
+  }
+
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
     const token = this.#token;
     checkCommand(token, command);
@@ -90,7 +94,10 @@ export class GuardedNode implements Node {
   async inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {
     const token = this.#token;
     const asked = token.rights.admin ? question : { ...question, visible: visibleTo(token) };
-    const reading = await this.#read([question.name], () => this.#node.inspect(asked, freshness));
+    // These lists show just the types that the token covers, so their prefix may be wider.
+    const isOfTypes = question.kind === "workers" || question.kind === "queues";
+    const covered = isOfTypes ? visibleTo(token).find((prefix) => prefix.startsWith(question.name)) : undefined;
+    const reading = await this.#read([covered ?? question.name], () => this.#node.inspect(asked, freshness));
     return token === this.#token ? reading : this.inspect(question, freshness);
   }
 
@@ -145,7 +152,7 @@ export class GuardedNode implements Node {
     return { ...backup, pieces: checked(backup.pieces, check), end: () => backup.end() };
   }
 
-  // The routes of the following need a right of their own. Handlers also ask for the cluster version.
+  // The routes of the following need a right of their own.
 
   cluster(): ReturnType<Node["cluster"]> {
     return this.#node.cluster();

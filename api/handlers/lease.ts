@@ -21,7 +21,7 @@ import type { Exchange, Reply } from "../exchange.js";
 import { watchHangUp } from "../hang-ups.js";
 import { listChunks } from "../wire/json-writer.js";
 import { present } from "../wire/present.js";
-import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, wholeOf, workerOf } from "../wire/query.js";
+import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { handOutChunks } from "../wire/answers.js";
@@ -33,6 +33,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   const max = wholeOf(query, "max", ranges.max);
   const leaseMs = msOf(query, "lease");
   const worker = workerOf(exchange.req);
+  const serves = servesOf(query);
   await reachMinIndex(exchange);
   const committed = await api.node.submitAndWait(
     (ref) => ({
@@ -44,6 +45,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
       park: waitMs > 0,
       ref,
       worker,
+      ...(serves && { serves }),
     }),
     { waitMs, signal: signalOf(exchange) },
   );

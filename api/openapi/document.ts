@@ -23,6 +23,8 @@ const tags: Readonly<Record<string, string>> = {
   findings: "Inspection",
   waits: "Inspection",
   timers: "Inspection",
+  workers: "Inspection",
+  queues: "Inspection",
   token: "Inspection",
   cluster: "Cluster",
   healthz: "Monitoring",

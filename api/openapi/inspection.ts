@@ -67,6 +67,16 @@ const Timer = Type.Object({
   Select: maybe(text),
 });
 
+const Worker = Type.Object({
+  Name: text,
+  LastPollAt: ms,
+  Active: yes,
+  Types: list(Type.Object({ Type: text, Serves: maybe(list(text)) })),
+  Leases: whole,
+});
+
+const Queue = Type.Object({ Type: text, Pending: whole, OldestPendingAt: maybe(ms), Running: whole, Workers: whole });
+
 export const inspectionSchemas = {
   Why: Type.Object({
     ID: text,
@@ -99,5 +109,7 @@ export const inspectionSchemas = {
   Findings: Type.Object({ Findings: list(Finding), KnownSince: ms, Complete: yes, Cursor: cursor }),
   Groups: Type.Object({ Groups: list(Group), Complete: yes, Cursor: cursor }),
   Timers: Type.Object({ Timers: list(Timer), Cursor: cursor }),
+  Workers: Type.Object({ Workers: list(Worker), KnownSince: ms, Complete: yes }),
+  Queues: Type.Object({ Queues: list(Queue), KnownSince: ms, Complete: yes }),
   Token: Type.Object({ Name: textOrNull, Read: list(text), Write: list(text), Metrics: yes, Admin: yes }),
 };

@@ -1,6 +1,7 @@
 /**
  * Parameters of paths, queries and headers, for /openapi.json.
  */
+import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, type Range } from "../wire/query.js";
 
 interface Parameter {
@@ -56,6 +57,11 @@ export const parameters = {
   ),
   lease: query("lease", ranged("number", ranges.lease), "Seconds until a state that is handed out is pending again."),
   max: query("max", ranged("integer", ranges.max), "States to take at most."),
+  serves: query(
+    "serves",
+    { type: "string", maxLength: servesLengthMax },
+    "For GET /workers: the versions or activities that the worker has, with commas between them. <=3: all up to 3.",
+  ),
   prefix: query("prefix", text, "Only names that begin with this."),
   until: query("until", text, "Wait until the state has this status; ended: done or failed."),
   after: query("after", index, "Wait until the state has a newer version than this."),

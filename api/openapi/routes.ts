@@ -34,7 +34,7 @@ const resolved = ["already_resolved", "exists", "closed"] as const;
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "GET /state/poll": {
     summary: "Take pending states without callback, by priority and then oldest first; waits for one if there is none.",
-    parameters: ["prefix", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],
+    parameters: ["prefix", "wait", "max", "lease", "serves", "SlctWorker", "SlctMinIndex"],
     answers: { 200: "HandOuts" },
   },
   "GET /state/{id}": {
@@ -237,6 +237,16 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     summary: "The timers of states, the next first.",
     parameters: [...page],
     answers: { 200: "Timers" },
+  },
+  "GET /workers": {
+    summary: "The workers that have polled in the last five minutes, with what they can run.",
+    parameters: ["prefix", ...read],
+    answers: { 200: "Workers" },
+  },
+  "GET /queues": {
+    summary: "For each type: its pending and running runs, and its workers.",
+    parameters: ["prefix", ...read],
+    answers: { 200: "Queues" },
   },
   "GET /token": { summary: "The name and the rights of the token of this request.", answers: { 200: "Token" } },
   "GET /cluster": { summary: "Every node of the cluster.", answers: { 200: "Cluster" } },

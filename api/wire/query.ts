@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
+import { readServes, servesLengthMax } from "../../protocol/serves.js";
 import { instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
 import { noVersion, type Preconditions } from "./commands.js";
@@ -120,6 +121,12 @@ export function flagOf(query: Query, name: string): boolean {
   const lower = text.toLowerCase();
   if (lower !== "true" && lower !== "false") refuse(`${name} must be true or false, not ${JSON.stringify(text)}.`);
   return lower === "true";
+}
+
+/** What the worker of a poll can run. An empty value is ignored. */
+export function servesOf(query: Query): string[] | undefined {
+  const text = filterOf(query, "serves");
+  return text === undefined ? undefined : readServes(plainText(text, "serves", servesLengthMax));
 }
 
 // ---------------------------------------------------------------------------------------------------------- lists

@@ -3,6 +3,7 @@
  * file reads the pages for it, and lets other requests run between its steps.
  */
 import { SlctError } from "../../protocol/errors.js";
+import type { Command } from "../../select/command.js";
 import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingOut, FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
@@ -10,13 +11,16 @@ import { addToGroups, findInChan, findInState } from "../../select/inspect/findi
 import { Reader } from "../../select/inspect/reader.js";
 import { historyOf, whyOf } from "../../select/inspect/state.js";
 import { Traffic } from "../../select/inspect/traffic.js";
+import { Workers } from "../../select/inspect/workers.js";
 import { dueOf, keys } from "../../select/keys.js";
+import type { Applied } from "../../select/outcome.js";
 import type { Deadline } from "../../select/timer.js";
 import type { Steps } from "../../select/txn.js";
 import type { Chan, Meta, State } from "../../select/types.js";
 import type { Time } from "../environment.js";
 import type { Freshness, Inspection, Question, Reading } from "../node.js";
 import { unpacked } from "./journal-packing.js";
+import { Roster } from "./roster.js";
 import { scan } from "./scan.js";
 import { search, searchFull, type Readable } from "./search.js";
 
@@ -37,16 +41,33 @@ const listShare = 0.1;
 const atStart = "\u0001";
 
 export class Inspector {
-  readonly traffic: Traffic;
+  readonly #traffic: Traffic;
+  readonly #workers: Workers;
+  readonly #roster: Roster;
   readonly #store: Readable;
   readonly #time: Time;
   readonly #kept = new Map<string, { readonly reading: Reading<Inspection>; readonly untilMs: number }>();
   #running = 0;
 
-  constructor(store: Readable, time: Time) {
+  /** @param pollMsMax the longest that a poll waits, by the clock of the log. Default: as the API allows */
+  constructor(store: Readable, time: Time, pollMsMax?: number) {
     this.#store = store;
     this.#time = time;
-    this.traffic = new Traffic(time.wallMs());
+    this.#traffic = new Traffic(time.wallMs());
+    this.#workers = new Workers(time.wallMs(), pollMsMax);
+    this.#roster = new Roster(store, this.#workers);
+  }
+
+  /** Remembers what no record keeps. */
+  onApplied({ command, applied, nowMs }: { command: Command; applied: Applied; nowMs: number }): void {
+    for (const effect of applied.effects) if (effect.kind === "moved") this.#traffic.add(effect, nowMs);
+    this.#workers.onApplied(command, applied, nowMs);
+  }
+
+  /** This node or another one has got a pulse of each of these workers. */
+  onPulses(workers: readonly string[]): void {
+    const nowMs = this.#nowMs();
+    for (const worker of workers) this.#workers.onPulse(worker, nowMs);
   }
 
   /** @param index the applied index. @throws SlctError `overloaded` */
@@ -68,7 +89,7 @@ export class Inspector {
 
   async #answer(question: Question): Promise<Inspection | undefined> {
     const { kind, name, visible } = question;
-    const reader = new Reader(unpacked(this.#store), this.traffic, visible);
+    const reader = new Reader(unpacked(this.#store), this.#traffic, visible);
     switch (kind) {
       case "why":
       case "history": {
@@ -87,13 +108,19 @@ export class Inspector {
         return this.#groups(reader, question);
       case "timers":
         return this.#timers(question);
+      case "workers":
+      case "queues":
+        return this.#roster[kind]({ reader, prefix: name, nowMs: this.#nowMs() });
     }
+  }
+
+  #nowMs(): number {
+    return Math.max(this.#time.wallMs(), (this.#store.get(keys.meta) as Meta | undefined)?.nowMs ?? 0);
   }
 
   /** The cursor has a position for each of {@link suspects}, which is empty at the end of the list. */
   async #findings(reader: Reader, question: Question): Promise<FindingsOut> {
-    const nowMs = Math.max(this.#time.wallMs(), reader.get<Meta>(keys.meta)?.nowMs ?? 0);
-    const survey = { prefix: question.name, olderMs: question.olderMs, nowMs };
+    const survey = { prefix: question.name, olderMs: question.olderMs, nowMs: this.#nowMs() };
     const Findings: FindingOut[] = [];
     const written = question.cursor?.split("\0") ?? suspects.map(() => atStart);
     const positions = suspects.map((_, at) => written[at] ?? "");
@@ -118,7 +145,7 @@ export class Inspector {
       positions[at] = last ?? "";
     }
     const Cursor = positions.some(Boolean) ? positions.join("\0") : null;
-    return { Findings, KnownSince: Math.floor(this.traffic.chans.sinceMs), Complete: reader.isComplete, Cursor };
+    return { Findings, KnownSince: Math.floor(this.#traffic.chans.sinceMs), Complete: reader.isComplete, Cursor };
   }
 
   async #groups(reader: Reader, { name, cursor, limit }: Question): Promise<GroupsOut> {

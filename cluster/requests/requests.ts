@@ -132,7 +132,7 @@ export class Requests {
     this.pulses = new Pulses({
       store,
       time,
-      tell: (workers) => this.#sendToOthers({ kind: "pulses", workers }),
+      tell: (workers) => this.#tellPulses(workers),
       fresh,
       submit: (command) => host.submit(command),
       onError: (message, error) => host.onError(message, error),
@@ -175,7 +175,10 @@ export class Requests {
 
   onFrame(from: NodeId, frame: Extract<Frame, { kind: "forward" | "refused" | "pulses" }>): void {
     if (frame.kind === "refused") return this.proposals.refused(frame);
-    if (frame.kind === "pulses") return this.pulses.onHeardElsewhere(frame.workers);
+    if (frame.kind === "pulses") {
+      this.inspector.onPulses(frame.workers);
+      return this.pulses.onHeardElsewhere(frame.workers);
+    }
     this.intake.accept(from, frame.epoch, frame.term, frame.proposals);
     this.#options.host.wake();
   }
@@ -199,7 +202,7 @@ export class Requests {
       case "withdrawn":
         return this.waits.onEffect(effect, index);
       case "moved":
-        return this.inspector.traffic.add(effect, nowMs);
+        return;
       case "waking":
         if (effect.over) this.#wakings.onOver(effect.chan);
         return;
@@ -235,9 +238,11 @@ export class Requests {
     this.reads.close();
   }
 
-  #sendToOthers(frame: Frame): void {
+  #tellPulses(workers: readonly string[]): void {
     const { host, config, raft } = this.#options;
-    for (const { id } of raft.configuration.members) if (id !== config.id) host.links.send(id, frame);
+    this.inspector.onPulses(workers);
+    for (const { id } of raft.configuration.members)
+      if (id !== config.id) host.links.send(id, { kind: "pulses", workers });
   }
 
   #sendToLeader(leader: NodeId, term: Term, proposals: readonly Forward[]): void {

@@ -27,6 +27,8 @@ export type Readable = Pick<Store, "get" | "range" | "search">;
 const readMax = 500;
 /** Rows that a count visits if the index has no number for its filter. */
 const countedMax = 100_000;
+/** Counts that a list of types reads: at most six of each type. */
+const typeRowsMax = 6000;
 const minutesMax = 60;
 const timeLength = pad(0).length;
 
@@ -121,6 +123,39 @@ export function countStates(store: Readable, filter: StateFilter, nowMs: number)
       }
     }
     return { counts, isComplete: true };
+  });
+}
+
+/** The states of one type that wait for a worker or have one. */
+export interface TypeCount {
+  /** The type with its slash. */
+  readonly scope: string;
+  readonly pending: number;
+  readonly running: number;
+  /** The pending state whose last change is the oldest. */
+  readonly oldest: string | undefined;
+}
+
+/** The types under a prefix that have pending or running states. Its cost does not depend on the number of states. */
+export function countTypes(
+  store: Readable,
+  prefix: string,
+  isWanted: (scope: string) => boolean,
+): Promise<{ readonly types: readonly TypeCount[]; readonly isComplete: boolean }> {
+  const keysUnder = (rows: Rows, root: string, limit: number) =>
+    rows.keys({ gte: root, lt: successor(root), reverse: false, limit });
+  return withRows(store, async (rows) => {
+    const found = await keysUnder(rows, rowKeys.counts + prefix, typeRowsMax);
+    const types: TypeCount[] = [];
+    for (const scope of new Set(found.map((key) => key.slice(rowKeys.counts.length, key.lastIndexOf("\0"))))) {
+      if (!scope.endsWith("/") || !isWanted(scope)) continue;
+      const count = (status: Status) => readCount(rows, rowKeys.count(anyLabel, scope, status));
+      const [pending, running, root] = [count("pending"), count("running"), rowKeys.byTime(anyLabel, scope, "pending")];
+      const [first] = pending > 0 ? await keysUnder(rows, root, 1) : [];
+      if (pending + running > 0)
+        types.push({ scope, pending, running, oldest: first?.slice(root.length + timeLength) });
+    }
+    return { types, isComplete: found.length < typeRowsMax };
   });
 }
 

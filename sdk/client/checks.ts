@@ -64,7 +64,8 @@ const start: KindsOf<StartOptions> = {
   ...runKinds,
 };
 const get: KindsOf<GetOptions> = { until: oneOf(...statuses, "ended"), after: whole, journal: flag, ...result };
-const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count, lease: timeLimit, ...call };
+const serves = listOf("texts", anyText);
+const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count, lease: timeLimit, serves, ...call };
 const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
 const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
 const inspection = { ...page, older: duration };

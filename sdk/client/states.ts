@@ -6,6 +6,7 @@
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
 import type { CountsOut, JournalOut, Json, StateOut, StatesOut, Status } from "../../protocol/answers.js";
+import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
@@ -56,6 +57,8 @@ export interface PollOptions extends CallOptions {
   readonly max?: number;
   /** How long their locks last: 1 s – 1 h, default 30 s. */
   readonly lease?: Duration;
+  /** The versions or activities that the caller can run, for the list of workers. It does not choose the states. */
+  readonly serves?: readonly string[] | undefined;
 }
 
 /** Which states to list or count. */
@@ -262,7 +265,8 @@ function leases(requester: Requester) {
   return {
     /** Takes pending states without a callback, by priority and age, and locks them. Empty when `wait` is over. */
     async poll(options: PollOptions = {}): Promise<readonly StateOut[]> {
-      const query = { prefix: options.prefix, max: options.max, lease: seconds(options.lease) };
+      const { prefix, max, lease, serves = [] } = options;
+      const query = { prefix, max, lease: seconds(lease), serves: writeServes(serves) };
       const states = await inLegs(requester, options.wait ?? 0, async ({ waitMs }) => {
         const answer = await requester.call<readonly StateOut[]>("GET", "/state/poll", options, { query, waitMs });
         return answer.length > 0 ? answer : undefined;

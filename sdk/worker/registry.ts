@@ -5,6 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
+import { isOlder, upTo } from "../../protocol/serves.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/thrown.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
@@ -33,6 +34,15 @@ export class Registry {
 
   get names(): readonly string[] {
     return [...new Set(this.#processes.map(({ name }) => name))];
+  }
+
+  /** What the polls for each name say that this worker can run. */
+  serves(activities: readonly { readonly queue: string; readonly activity: string }[]): Map<string, readonly string[]> {
+    const servesOf = (name: string) => [
+      ...this.#versionsOf(name).flatMap(({ version, migrate }) => (migrate ? [version, upTo(version)] : version)),
+      ...activities.filter(({ queue }) => queue === name).map(({ activity }) => activity),
+    ];
+    return new Map(this.names.map((name) => [name, servesOf(name)]));
   }
 
   /** A queue may have the name of a process. */
@@ -86,13 +96,6 @@ export class Registry {
     if (!isLike || queue === undefined) return false;
     return this.#versionsOf(process).length === 0 || queue.lacks?.(input) === undefined;
   }
-}
-
-/** Only versions of the same form have an order: 2 and 10, 1.9 and 1.10, or two dates. */
-function isOlder(version: string, than: string): boolean {
-  const formOf = (one: string) => one.replace(/\d+/g, "0");
-  const isOrdered = /^0([.-]0)*$/.test(formOf(version)) && formOf(version) === formOf(than);
-  return isOrdered && version.localeCompare(than, "en", { numeric: true }) < 0;
 }
 
 /** Whether an iteration has recorded something. */

@@ -11,8 +11,15 @@ export type Service = (call: Call, options: Required<Pick<CallOptions, "signal" 
 
 const leasesPageMax = 1000;
 
-/** @param worker the name under which runs are held. Default: that of the client */
-export function serviceOf(client: Client, leaseMs: number, worker?: string): Service {
+/** What a worker says of itself. */
+interface Self {
+  /** The name under which runs are held. Default: that of the client. */
+  readonly worker?: string | undefined;
+  /** The versions or activities that it has, by the name of the process or queue. */
+  readonly serves?: ReadonlyMap<string, readonly string[]>;
+}
+
+export function serviceOf(client: Client, leaseMs: number, { worker, serves }: Self = {}): Service {
   const session = randomHex(12);
   return (call, given) => {
     const { timeoutMs, waitMs } = call;
@@ -27,6 +34,7 @@ export function serviceOf(client: Client, leaseMs: number, worker?: string): Ser
           prefix: prefixOf(call.name),
           max: call.max,
           lease: call.leaseMs,
+          serves: serves?.get(call.name),
         });
       case "store": {
         const body = Object.assign(

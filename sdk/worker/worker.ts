@@ -33,7 +33,8 @@ export function worker(options: WorkerOptions): Worker {
   const runtime = new Runtime({ onLate, ...options });
   const name = uniqueName(options);
   const pulse = hasPulse ? startPulse(client, name, runtime.warn) : undefined;
-  const service = serviceOf(client, settings.leaseMs, pulse ? name : options.name);
+  const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
+  const service = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });
   const own = { names: runtime.registry.names, hasOwnName: pulse !== undefined };
   const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client);
   const started: Worker & Measured = {

@@ -7,6 +7,7 @@ import type * as requests from "../../protocol/requests.js";
 import type { Schema, Static } from "../../api/schema.js";
 import type { inspectionSchemas } from "../../api/openapi/inspection.js";
 import type * as inspection from "../../protocol/inspection.js";
+import type * as runs from "../../protocol/runs.js";
 
 interface Bodies {
   Case: requests.CaseBody;
@@ -52,6 +53,8 @@ interface Inspections {
   Findings: inspection.FindingsOut;
   Groups: inspection.GroupsOut;
   Timers: inspection.TimersOut;
+  Workers: runs.WorkersOut;
+  Queues: runs.QueuesOut;
   Token: inspection.TokenOut;
 }
 

@@ -1,0 +1,41 @@
+/**
+ * What a worker says that it can run, with each poll: the versions of a workflow, or the activities of a queue. It only explains
+ * why a run waits. The service hands out runs without looking at it.
+ */
+
+/** Characters of the parameter `serves`. */
+export const servesLengthMax = 1024;
+
+const migrates = "<=";
+
+/** The item for a version with `migrate`, which takes the runs of all versions that are not newer. */
+export function upTo(version: string): string {
+  return migrates + version;
+}
+
+/** Whether a worker with this list runs the version or the activity. */
+export function isServed(serves: readonly string[], wanted: string): boolean {
+  return serves.some(
+    (one) => one === wanted || (one.startsWith(migrates) && !isOlder(one.slice(migrates.length), wanted)),
+  );
+}
+
+/** Only versions of the same form have an order: 2 and 10, 1.9 and 1.10, or two dates. */
+export function isOlder(version: string, than: string): boolean {
+  const formOf = (one: string) => one.replace(/\d+/g, "0");
+  const isOrdered = /^0([.-]0)*$/.test(formOf(version)) && formOf(version) === formOf(than);
+  return isOrdered && version.localeCompare(than, "en", { numeric: true }) < 0;
+}
+
+/**
+ * The items with commas between them. Within an item, a comma is `%2C` and a percent sign is `%25`.
+ * @returns undefined if no query can carry the list. A part of it would say that the worker lacks the rest
+ */
+export function writeServes(serves: readonly string[]): string | undefined {
+  const text = serves.map((one) => one.replace(/[,%]/g, encodeURIComponent)).join(",");
+  return text === "" || text.length > servesLengthMax || /\p{Surrogate}/u.test(text) ? undefined : text;
+}
+
+export function readServes(text: string): string[] {
+  return text.split(",").map((one) => one.replace(/%2[C5]/gi, decodeURIComponent));
+}

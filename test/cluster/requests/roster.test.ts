@@ -1,0 +1,194 @@
+/** Workers and queues as a node sees them, from the entries of the real engine. */
+import { describe, expect, test } from "vitest";
+import { Inspector } from "../../../cluster/requests/inspector.js";
+import { listedMax } from "../../../cluster/requests/roster.js";
+import { systemTime } from "../../../cluster/environment.js";
+import type { QueuesOut, WorkersOut } from "../../../protocol/runs.js";
+import type { Command, CommandOf } from "../../../select/command.js";
+import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../select/inspect/workers.js";
+import { Engine, settings } from "../engine.js";
+
+class World {
+  readonly engine = new Engine();
+  inspector = this.#open();
+  #polls = 0;
+
+  constructor() {
+    this.apply({ kind: "configure", seed: new Uint8Array(16), settings: { ...settings, version: 2 } });
+    this.engine.listen((applied, { command }) =>
+      this.inspector.onApplied({ command, applied, nowMs: this.engine.nowMs }),
+    );
+  }
+
+  /** The node starts again with its records. */
+  restart(): void {
+    this.inspector = this.#open();
+  }
+
+  apply(command: Command): void {
+    void this.engine.submit(command);
+  }
+
+  start(id: string): void {
+    this.apply({ kind: "put", id, digest: "", selects: [{ id: "1", cases: [{ op: "default" }], choice: "order" }] });
+  }
+
+  poll(more: Partial<CommandOf<"demand">> = {}): void {
+    const ref = { node: "n1", epoch: 1, seq: ++this.#polls };
+    const asked = { prefix: "order/", max: 1, leaseMs: 3_600_000, park: true, worker: "w", ref };
+    this.apply({ kind: "demand", for: "poll", ...asked, ...more });
+  }
+
+  withdraw(): void {
+    this.apply({ kind: "withdraw", refs: [{ node: "n1", epoch: 1, seq: this.#polls }] });
+  }
+
+  pass(ms: number): void {
+    this.engine.nowMs += ms;
+  }
+
+  pulse(): void {
+    this.inspector.onPulses(["w"]);
+  }
+
+  workers(name = "", visible?: string[]): Promise<WorkersOut> {
+    return this.#ask("workers", name, visible);
+  }
+
+  queues(name = "", visible?: string[]): Promise<QueuesOut> {
+    return this.#ask("queues", name, visible);
+  }
+
+  async #ask<T>(kind: "workers" | "queues", name: string, visible?: string[]): Promise<T> {
+    const question = { kind, name, limit: 100, olderMs: 0, ...(visible && { visible }) };
+    return (await this.inspector.inspect(question, { stale: false, minIndex: 0 }, 0)).record as T;
+  }
+
+  #open(): Inspector {
+    const { engine } = this;
+    return new Inspector(
+      { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
+      { ...systemTime, wallMs: () => engine.nowMs },
+    );
+  }
+}
+
+const steps = {
+  parks: (world: World) => world.poll(),
+  asks: (world: World) => world.poll({ park: false }),
+  leaves: (world: World) => world.withdraw(),
+  pulses: (world: World) => world.pulse(),
+  run: (world: World) => world.start("order/1"),
+  end: (world: World) => world.apply({ kind: "delete", id: "order/1", force: true }),
+  forget: (world: World) => world.apply({ kind: "forget", node: "n1", epoch: 2 }),
+  restart: (world: World) => world.restart(),
+  quiet: (world: World) => world.pass(quietMsMax + 1),
+  minute: (world: World) => world.pass(60_000),
+  long: (world: World) => world.pass(rememberedMs + 1),
+};
+
+describe("workers", () => {
+  test.each([
+    ["asks", "active"],
+    ["asks quiet", "gone"],
+    ["asks long", "forgotten"],
+    ["parks minute", "active"],
+    ["parks minute leaves", "active"],
+    ["parks leaves quiet", "gone"],
+    // The node of its poll has died, or has started again.
+    ["parks minute quiet", "gone"],
+    ["parks forget quiet", "gone"],
+    // Its slots are busy.
+    ["parks run long", "active"],
+    ["run asks long end", "active"],
+    ["parks run end quiet", "gone"],
+    ["asks pulses minute pulses long pulses", "active"],
+    // It is frozen or dead.
+    ["parks pulses quiet", "gone"],
+    ["parks run pulses quiet", "gone"],
+    ["parks pulses leaves long", "forgotten"],
+    // Only its pulses have failed.
+    ["pulses quiet parks quiet", "active"],
+    ["pulses", "forgotten"],
+    ["parks restart quiet", "active"],
+    ["parks run restart long", "active"],
+    ["asks restart", "forgotten"],
+  ])("%s: %s", async (story, expected) => {
+    const world = new World();
+    for (const step of story.split(" ")) steps[step as keyof typeof steps](world);
+    const [worker] = (await world.workers()).Workers;
+    expect(worker === undefined ? "forgotten" : worker.Active ? "active" : "gone").toBe(expected);
+    if (worker) expect(worker.Types).toEqual([{ Type: "order" }]);
+  });
+
+  test("each has its types and leases, as far as the prefix and the token cover them", async () => {
+    const world = new World();
+    world.start("mail/1");
+    world.poll({ serves: ["1", "2"] });
+    world.poll({ prefix: "mail/", serves: ["send"] });
+    world.poll({ prefix: "", worker: "all" });
+    const [order, mail] = [
+      { Type: "order", Serves: ["1", "2"] },
+      { Type: "mail", Serves: ["send"] },
+    ];
+    const seen = { LastPollAt: world.engine.nowMs, Active: true };
+    const all = { Name: "all", ...seen, Types: [{ Type: "*" }], Leases: 0 };
+    expect((await world.workers()).Workers).toEqual([all, { Name: "w", ...seen, Types: [mail, order], Leases: 1 }]);
+    expect((await world.workers("ma")).Workers).toEqual([all, { Name: "w", ...seen, Types: [mail], Leases: 1 }]);
+    expect((await world.workers("", ["order/"])).Workers).toEqual([{ Name: "w", ...seen, Types: [order], Leases: 0 }]);
+  });
+
+  test("a name that is used again says what it serves now", async () => {
+    const world = new World();
+    world.poll({ park: false, serves: ["1"] });
+    world.pass(quietMsMax + 1);
+    world.poll({ serves: ["2"] });
+    world.poll({ serves: ["3"] });
+    expect((await world.workers()).Workers[0]?.Types).toEqual([{ Type: "order", Serves: ["2", "3"] }]);
+  });
+
+  test("too many are cut, and the answer says so", async () => {
+    const world = new World();
+    const [startMs, serves] = [world.engine.nowMs, ["x".repeat(1000)]];
+    for (let n = 0; n < pollsBytesMax / 4000; n++) {
+      world.pass(1);
+      world.poll({ park: false, worker: `w${n}`, serves });
+    }
+    const { Workers, KnownSince, Complete } = await world.workers();
+    expect([Workers.length, KnownSince > startMs, Complete]).toEqual([listedMax, true, false]);
+    expect(await world.workers("mail/")).toMatchObject({ Workers: [], Complete: false });
+    world.pass(rememberedMs + 1);
+    expect(await world.workers()).toMatchObject({ Workers: [], Complete: true });
+  });
+
+  test("what a poll serves changes no record and no answer, so nodes that do not know it agree", () => {
+    const [one, other] = [{}, { serves: ["1"] }].map((more) => {
+      const world = new World();
+      const seen: unknown[] = [];
+      world.engine.listen((applied) => seen.push(applied));
+      world.start("order/1");
+      for (let polls = 0; polls < 3; polls++) world.poll(more);
+      world.start("order/2");
+      return [seen, world.engine.view.entries()];
+    });
+    expect(other).toEqual(one);
+  });
+});
+
+test("queues are the types with pending or running runs, or with an active worker", async () => {
+  const world = new World();
+  const OldestPendingAt = world.engine.nowMs + 10_000;
+  world.poll({ prefix: "left/", worker: "gone", park: false });
+  for (const id of ["order/1", "order/9", "order/2", "shop:mail/1", "plain"]) {
+    world.start(id);
+    world.pass(10_000);
+  }
+  world.apply({ kind: "put", id: "ended/1", digest: "", selects: [] });
+  world.poll();
+  world.poll({ prefix: "idle/" });
+  const order = { Type: "order", Pending: 2, OldestPendingAt, Running: 1, Workers: 1 };
+  const mail = { Type: "shop:mail", Pending: 1, OldestPendingAt: OldestPendingAt + 20_000, Running: 0, Workers: 0 };
+  expect((await world.queues()).Queues).toEqual([{ Type: "idle", Pending: 0, Running: 0, Workers: 1 }, order, mail]);
+  expect((await world.queues("order/")).Queues).toEqual([order]);
+  expect((await world.queues("", ["shop:"])).Queues).toEqual([mail]);
+});
