@@ -89,10 +89,19 @@ export function etag(version: number): { ETag: string } {
   return { ETag: `"${version}"` };
 }
 
-export function sendReply(res: ServerResponse, reply: Reply): void {
+/** What a node says of itself in each answer. */
+export type Standing = Pick<Node, "appliedIndex" | "clusterVersion">;
+
+/** For an answer that is no {@link Reply}. */
+export function standingHeaders({ appliedIndex, clusterVersion }: Standing): Record<string, string> {
+  return { "Slct-Index": String(appliedIndex), "Slct-Cluster-Version": String(clusterVersion) };
+}
+
+export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion }: Standing): void {
   const { status, body, headers, type = "application/json", cache = "no-store" } = reply;
   if (res.destroyed) return;
   const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
+  head.push("Slct-Cluster-Version", clusterVersion);
   // It would have to be the length of the state: RFC 9110, section 8.6.
   if (status !== 304) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
   for (const name in headers) head.push(name, headers[name] ?? "");

@@ -13,6 +13,7 @@ import type { Duplex } from "node:stream";
 import type { TlsOptions } from "node:tls";
 import type { Express } from "express";
 import { Connections, type ConnectionLimits } from "./connections.js";
+import { standingHeaders, type Standing } from "./exchange.js";
 import { checkDeclared } from "./wire/body.js";
 import { HttpRefusal, problemBody, retryAfterSeconds, toProblem } from "./problem.js";
 import type { ApiLimits } from "./rules.js";
@@ -47,11 +48,11 @@ interface Hardening extends HttpOptions {
   /** The server speaks HTTPS. */
   readonly certificate?: Certificate | undefined;
   readonly limits: ApiLimits;
-  readonly index: () => number;
+  readonly node: Standing;
 }
 
 export function hardenedServer(app: Express, options: Hardening): Server {
-  const { limits, index } = options;
+  const { limits, node } = options;
   const headersTimeout = Math.min(options.headersTimeoutMs, limits.receiveTimeoutMs);
   const server = newServer(
     {
@@ -76,12 +77,12 @@ export function hardenedServer(app: Express, options: Hardening): Server {
   server.on("checkContinue", (req: IncomingMessage, res: ServerResponse) => admit(req, res, true));
   server.on("checkExpectation", (req: IncomingMessage, res: ServerResponse) => {
     const error = new HttpRefusal(417, "bad_request", "The only expectation that is understood is 100-continue.");
-    sendError({ req, res, error, index: index(), close: true });
+    sendError({ req, res, error, node, close: true });
   });
-  server.on("connect", (_req: IncomingMessage, socket: Duplex) => refuseSocket(socket, noTunnel(), index()));
+  server.on("connect", (_req: IncomingMessage, socket: Duplex) => refuseSocket(socket, noTunnel(), node));
   server.on("clientError", (error: Error & { code?: string }, socket: Socket) => {
     const isUnused = error.code === timeoutCode && connections.keepUnused(socket);
-    if (!isUnused) onClientError(error, socket, index());
+    if (!isUnused) onClientError(error, socket, node);
   });
 
   function admit(req: IncomingMessage, res: ServerResponse, expectsContinue: boolean): void {
@@ -91,7 +92,7 @@ export function hardenedServer(app: Express, options: Hardening): Server {
       checkDeclared(req, limits);
       if (!connections.admit(req)) res.shouldKeepAlive = false;
     } catch (error) {
-      return sendError({ req, res, error, index: index(), close: true, lingerMs: options.lingerMs });
+      return sendError({ req, res, error, node, close: true, lingerMs: options.lingerMs });
     }
     if (expectsContinue) res.writeContinue();
     // Express wants its own request type, which presetClasses provides.
@@ -149,7 +150,7 @@ interface ErrorAnswer {
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
   readonly error: unknown;
-  readonly index: number;
+  readonly node: Standing;
   /** Close the connection after the answer. */
   readonly close?: boolean;
   readonly lingerMs?: number;
@@ -163,7 +164,7 @@ const refusedUnread: ReadonlySet<number> = new Set([413, 415, 503]);
  * answer.
  */
 export function sendError(answer: ErrorAnswer): void {
-  const { req, res, error, index, lingerMs = defaultHttpOptions.lingerMs } = answer;
+  const { req, res, error, node, lingerMs = defaultHttpOptions.lingerMs } = answer;
   if (res.destroyed) return;
   const problem = toProblem(error, req.url?.split("?", 1)[0]);
   const body = problemBody(error, problem);
@@ -173,7 +174,7 @@ export function sendError(answer: ErrorAnswer): void {
     "Content-Length": body.length,
     "X-Content-Type-Options": "nosniff",
     "Cache-Control": "no-store",
-    "Slct-Index": String(index),
+    ...standingHeaders(node),
     ...(problem.status === 503 && { "Retry-After": String(retryAfterSeconds) }),
     ...(error instanceof HttpRefusal && error.headers),
     ...((answer.close === true || sending) && { Connection: "close" }),
@@ -194,14 +195,14 @@ export function sendError(answer: ErrorAnswer): void {
  * still waits for its answer, the client would take this for it: then the connection is only closed. So it is after an error
  * of TCP or TLS, such as a late handshake, which says nothing about the request.
  */
-function onClientError(error: Error & { code?: string }, socket: Socket, index: number): void {
+function onClientError(error: Error & { code?: string }, socket: Socket, node: Standing): void {
   // `_httpMessage` is the response in progress, if any. Node's default handler checks it for the same reason.
   const { _httpMessage: underWay } = socket as Socket & { _httpMessage?: ServerResponse | null };
   const answering = underWay != null && (underWay.headersSent || underWay.req.complete);
   const { code = "" } = error;
   const isAboutRequest = code === timeoutCode ? socket.bytesRead > 0 : code.startsWith("HPE_");
   if (!isAboutRequest || !socket.writable || answering) return void socket.destroy();
-  refuseSocket(socket, parserRefusals[code] ?? malformed, index);
+  refuseSocket(socket, parserRefusals[code] ?? malformed, node);
 }
 
 const timeoutCode = "ERR_HTTP_REQUEST_TIMEOUT";
@@ -225,14 +226,14 @@ const reasons: Readonly<Record<number, string>> = {
   431: "Request Header Fields Too Large",
 };
 
-function refuseSocket(socket: Duplex, refusal: HttpRefusal, index: number): void {
+function refuseSocket(socket: Duplex, refusal: HttpRefusal, node: Standing): void {
   const body = JSON.stringify(toProblem(refusal));
   const headers = Object.entries({
     "Content-Type": "application/problem+json",
     "Content-Length": String(Buffer.byteLength(body)),
     "X-Content-Type-Options": "nosniff",
     "Cache-Control": "no-store",
-    "Slct-Index": String(index),
+    ...standingHeaders(node),
     Date: new Date().toUTCString(),
     Connection: "close",
     ...refusal.headers,

@@ -99,7 +99,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
     void serve({ ...unknown, handler: () => Promise.reject(badPath) }, req, res);
   });
   const { http, certificate } = options;
-  return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, index: () => node.appliedIndex });
+  return hardenedServer(app, { ...defaultHttpOptions, ...http, limits, certificate, node });
 }
 
 interface Service {
@@ -140,7 +140,7 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
       if (api.drain.begun) res.shouldKeepAlive = false;
     }
     if (reply && isChange) audit(exchange, reply);
-    if (reply) sendReply(res, reply);
+    if (reply) sendReply(res, reply, api.node);
   } catch (error) {
     code = report(api, error, { route, method: req.method });
     answerError(api, error, req, res);
@@ -167,7 +167,7 @@ const knownMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST",
 function answerError(api: Api, error: unknown, req: IncomingMessage, res: ServerResponse): void {
   // Part of an answer may be sent already: then only a broken connection can report the error.
   if (res.headersSent) return void res.destroy();
-  sendError({ req, res, error, index: api.node.appliedIndex });
+  sendError({ req, res, error, node: api.node });
 }
 
 function notAllowed({ methods, unsafeGet }: Route): Handler {

@@ -6,7 +6,7 @@
  */
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { freshen, signalOf } from "../exchange.js";
+import { freshen, signalOf, standingHeaders } from "../exchange.js";
 import type { Exchange } from "../exchange.js";
 
 export const backupIdleMsDefault = 60_000;
@@ -22,7 +22,7 @@ export async function readBackup(exchange: Exchange): Promise<undefined> {
   const signal = signalOf(exchange);
   await freshen(exchange);
   if (req.method === "HEAD") {
-    res.writeHead(200, { ...headers, "Slct-Index": String(api.node.appliedIndex) }).end();
+    res.writeHead(200, { ...headers, ...standingHeaders(api.node) }).end();
     return;
   }
   const backup = await api.node.backup();
@@ -32,7 +32,7 @@ export async function readBackup(exchange: Exchange): Promise<undefined> {
     res.writeHead(200, {
       ...headers,
       "Content-Disposition": `attachment; filename="${fileName(clusterId, index)}"`,
-      "Slct-Index": String(index),
+      ...standingHeaders({ appliedIndex: index, clusterVersion: api.node.clusterVersion }),
     });
     res.setTimeout(api.backupIdleMs, () => res.destroy());
     await pipeline(Readable.from(backup.pieces, { objectMode: false }), res, { signal });

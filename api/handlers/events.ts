@@ -7,7 +7,7 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import type { Event } from "../../cluster/node.js";
-import { freshen, json, signalOf, waitMsOf } from "../exchange.js";
+import { freshen, json, signalOf, standingHeaders, waitMsOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { SlctError } from "../../protocol/errors.js";
 import { toProblem } from "../problem.js";
@@ -71,7 +71,7 @@ async function streamEvents(exchange: Exchange, prefix: string): Promise<undefin
     "X-Content-Type-Options": "nosniff",
     // Otherwise nginx holds the events back.
     "X-Accel-Buffering": "no",
-    "Slct-Index": String(api.node.appliedIndex),
+    ...standingHeaders(api.node),
   });
   res.flushHeaders();
   try {

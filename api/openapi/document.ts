@@ -88,10 +88,15 @@ const mediaTypes: Readonly<Record<string, string>> = {
 };
 
 const freshness = { description: "The answer is at least as fresh as this log index.", schema: index };
+const clusterVersion = { description: "Absent from nodes up to 0.2.0, which lack the routes for runs.", schema: index };
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
 function answers(doc: RouteDoc): Record<string, object> {
-  const headers = { "Slct-Index": freshness, ...(doc.tagged && { ETag: version }) };
+  const headers = {
+    "Slct-Index": freshness,
+    "Slct-Cluster-Version": clusterVersion,
+    ...(doc.tagged && { ETag: version }),
+  };
   const given = Object.entries(doc.answers).map(([status, name]): [string, object] => {
     const names = typeof name === "string" ? [name] : name;
     const contents = names.map((one) => content(mediaTypes[one] ?? "application/json", one));

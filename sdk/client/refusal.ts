@@ -3,14 +3,14 @@
  */
 import type { ProblemOut } from "../../protocol/answers.js";
 import { SlctError, hideSecrets } from "../values/errors.js";
-import type { Answer } from "./exchange.js";
+import type { Answer, Head } from "./exchange.js";
 import type { Namespace } from "./namespace.js";
 
 export function refusal(endpoint: string, answer: Answer, namespace: Namespace): SlctError {
   const { status, headers, text } = answer;
   const after = retryAfterMsOf(answer);
   const retryAfter = after > 0 ? { retryAfterMs: after } : {};
-  const problem = headers.get("content-type")?.includes("problem+json") ? parseProblem(text) : undefined;
+  const problem = isProblem(headers) ? parseProblem(text) : undefined;
   if (problem === undefined) {
     const details = { ...retryAfter, text: hideSecrets(text.slice(0, 1000)).slice(0, 200) };
     const message = `${endpoint} gave an answer of status ${status} that is not the service's`;
@@ -20,6 +20,24 @@ export function refusal(endpoint: string, answer: Answer, namespace: Namespace):
   if (problem.instance === undefined && (status === 400 || status === 413))
     return new SlctError("unreachable", `${endpoint} could not read the request: ${problem.detail}`, { status });
   return problemError(namespace.local(problem), status, retryAfter);
+}
+
+/** Routes that nodes up to 0.2.0 lack. */
+const newRoutes = /^\/(run|workers|queues)(?=\/|$)/;
+
+/**
+ * Such a node answers `not_found`, as if there were no such run, and sends no `Slct-Cluster-Version`.
+ * @returns the error if all nodes are like it; undefined for any other answer
+ */
+export function oldNode(path: string, { status, headers }: Head): SlctError | undefined {
+  const route = status === 404 && !headers.get("slct-cluster-version") ? newRoutes.exec(path)?.[0] : undefined;
+  if (route === undefined || !isProblem(headers)) return undefined;
+  const message = `No node that answers has the route ${route}: they run slct 0.2.0 or older. Upgrade at least one of them.`;
+  return new SlctError("not_ready", message);
+}
+
+function isProblem(headers: Head["headers"]): boolean {
+  return headers.get("content-type")?.includes("problem+json") ?? false;
 }
 
 /** `Retry-After` is a number of seconds or a date. */

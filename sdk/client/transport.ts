@@ -2,7 +2,7 @@
  * Sends requests to a cluster: to any endpoint that answers, with retries and one deadline for all attempts.
  *
  * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
- * endpoint is tried at once. When all have failed, a pause follows.
+ * endpoint is tried at once, and so it is if a node is too old for the route. When all have failed, a pause follows.
  */
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
@@ -14,7 +14,7 @@ import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
-import { refusal } from "./refusal.js";
+import { oldNode, refusal } from "./refusal.js";
 import type { Target } from "./target.js";
 import type * as web from "../values/web.js";
 
@@ -170,7 +170,8 @@ export class Transport {
     let pauseMs = this.#retry.pauseMs;
     const { inOrder } = this.#endpoints;
     let limited: SlctError | undefined;
-    for (let tries = 0, silences = 0; ;) {
+    let tooOld: SlctError | undefined;
+    for (let tries = 0, silences = 0, olds = 0; ;) {
       call.signal?.throwIfAborted();
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
@@ -179,12 +180,14 @@ export class Transport {
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
       if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
-      if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
+      olds = outcome.cut === "old node" ? olds + 1 : 0;
+      if (olds > 0) tooOld = outcome.error;
+      if (call.retry === false || outcome.cut === "deadline" || olds === inOrder.length) throw tooOld ?? outcome.error;
       silences = outcome.cut === "silence" ? silences + 1 : 0;
       if (outcome.error.status === 429) limited = outcome.error;
       if (tries % inOrder.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
-      if (clock.now() + pause >= end) throw outcome.error;
+      if (clock.now() + pause >= end) throw tooOld ?? outcome.error;
       call.onRetry?.(limited ?? outcome.error);
       limited = undefined;
       await sleep(clock, pause, call.signal);
@@ -214,6 +217,8 @@ export class Transport {
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
       const isServed = !retried.has(answer.status);
       if (isServed) this.#liveness?.served(endpoint);
+      const tooOld = oldNode(call.path, answer);
+      if (tooOld) return new Retryable(tooOld, "old node");
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
       if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
       // Only a `Response` has a body that is still to be read.
@@ -258,12 +263,14 @@ export class Transport {
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
     // The service percent-encodes the names in a warning, so they have no space.
-    if (this.#onWarning) for (const one of head.headers.get("slct-warning")?.split(", ") ?? []) this.#onWarning(one);
+    const warnings = this.#onWarning && head.headers.get("slct-warning")?.split(", ");
+    // Nodes up to 0.2.0 say so to every poll of a worker, and the user can do nothing about it.
+    for (const one of warnings || []) if (one !== "ignored serves") this.#onWarning?.(one);
   }
 }
 
-/** Why an attempt was broken off: its node was silent or behind, its own time was over, or that of the call. */
-type Cut = "silence" | "timeout" | "deadline";
+/** Why an attempt was given up: its node was silent or behind, or lacks the route; its own time was over, or that of the call. */
+type Cut = "silence" | "old node" | "timeout" | "deadline";
 
 /** An error after which another attempt may succeed. */
 class Retryable {

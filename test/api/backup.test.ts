@@ -51,6 +51,7 @@ describe("a backup", () => {
       "content-type": "application/octet-stream",
       "content-disposition": 'attachment; filename="memory-101.slctarc"',
       "slct-index": "101",
+      "slct-cluster-version": "2",
       "cache-control": "no-store",
     });
     const parts = await partsOf(answer);

@@ -3,6 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
+import { Transport, type TransportOptions } from "../../../sdk/client/transport.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -16,7 +17,7 @@ interface Sent {
 function clientOf(
   hosts: Record<string, (attempt: number) => Response | Error | undefined>,
   options: { timeoutMs?: number; attemptTimeoutMs?: number } = {},
-): { client: Client; sent: Sent[] } {
+): { client: Client; sent: Sent[]; options: TransportOptions } {
   const sent: Sent[] = [];
   const fetch: Fetch = (input, init) => {
     const { host } = new URL(input);
@@ -26,13 +27,8 @@ function clientOf(
     return answer ? Promise.resolve(answer) : cluster.fetch(input, init);
   };
   const retry = { timeoutMs: 1000, pauseMs: 1, pauseMaxMs: 2, ...options };
-  const client = createClient({
-    endpoints: Object.keys(hosts).map((host) => `http://${host}/`),
-    fetch,
-    random: () => 0,
-    retry,
-  });
-  return { client, sent };
+  const all = { endpoints: Object.keys(hosts).map((host) => `http://${host}/`), fetch, random: () => 0, retry };
+  return { client: createClient(all), sent, options: all };
 }
 
 const refused = () => new TypeError("fetch failed");
@@ -41,6 +37,30 @@ function problem(status: number, code: string, headers: Record<string, string> =
   const body = JSON.stringify({ type: `/problems/${code}`, title: code, status, code });
   return new Response(body, { status, headers: { "content-type": "application/problem+json", ...headers } });
 }
+
+describe("a node that is too old for a route", () => {
+  const old = () => problem(404, "not_found");
+  const ask = (hosts: Parameters<typeof clientOf>[0], path: string) => {
+    const { sent, options } = clientOf(hosts, { timeoutMs: 50 });
+    const outcome = new Transport(options).send({ method: "GET", path }).then(
+      ({ status }) => status,
+      ({ code, message }: SlctError) => `${code}: ${message}`,
+    );
+    return outcome.then((got) => [got, sent.map(({ host }) => host).join("")]);
+  };
+  const said = expect.stringMatching(/^not_ready: No node that answers has the route .+ 0\.2\.0 or older/) as unknown;
+  const missing = expect.stringMatching(/^not_found/) as unknown;
+
+  test.each([
+    ["is passed over", { a: old, b: () => undefined }, "/workers", [200, "ab"]],
+    ["does not say that a run is missing", { a: old, b: old }, "/run/order%2F1", [said, "ab"]],
+    ["is named if the others are down", { a: old, b: refused }, "/queues", [said, expect.stringMatching(/^abab/)]],
+    ["is not one that knows no such run", { a: () => undefined, b: old }, "/run/order%2F1", [missing, "a"]],
+    ["is believed about a state", { a: old, b: old }, "/state/run", [missing, "a"]],
+  ])("%s", async (_, hosts, path, expected) => {
+    expect(await ask(hosts, path)).toEqual(expected);
+  });
+});
 
 describe("failover", () => {
   test("goes to the next endpoint at once and stays there", async () => {

@@ -41,7 +41,7 @@ function api(): Server {
     return Promise.resolve({ index: ++index, outcome: { ok: true, answer: { id, ...answer } } });
   };
   // A PUT uses only these members of a node.
-  const node = { id: "n1", appliedIndex: 1, submit } as Partial<Node> as Node;
+  const node = { id: "n1", appliedIndex: 1, clusterVersion: 2, submit } as Partial<Node> as Node;
   const checkCallback = () => undefined;
   return createServer(node, {
     limits: defaultLimits,
