@@ -38,6 +38,11 @@ export function prefixOf(name: string): string {
   return `${name}/`;
 }
 
+/** The part of an ID before its first slash, with its namespace. */
+export function typeOf(id: string): string {
+  return id.split("/", 1)[0] ?? "";
+}
+
 /** Each message to the object `name` is a run of the process with this name. */
 export function messageName(name: string): string {
   return `${name}.message`;
@@ -54,6 +59,11 @@ export const scheduleName = "slct.schedule";
 
 export function resultChannel(id: string): string {
   return `${id}/result`;
+}
+
+/** The ID of the run whose result comes on this channel. */
+export function resultOwner(chan: unknown): string | undefined {
+  return typeof chan === "string" ? /^(.+)\/result$/s.exec(chan)?.[1] : undefined;
 }
 
 export function cancelChannel(id: string): string {

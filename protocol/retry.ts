@@ -1,15 +1,23 @@
 /**
- * The retry of a failed run, without its requests. The caller makes them in this order:
- *
- * 1. {@link planRetry}, then retry the children that the plan names.
- * 2. Lock the run, store its {@link repairTimer}, and delete `plan.channels` and the run's own channels.
- * 3. Store {@link retriedData} with {@link retriedSelects}, and cancel the timer.
+ * The retry of a failed run, without its requests. runs/retry.ts makes them.
  */
-import { isPromiseOf, ownerOf, permitChannel, resultChannel } from "./names.js";
+import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
+import { nearest } from "./near.js";
+import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
 import { rollBack } from "./rollback.js";
-import { layouts, repairSelect, startSelect, type RunningData, type WrittenError } from "./run.js";
+import {
+  layouts,
+  repairSelect,
+  shortError,
+  startSelect,
+  type JournalEntry,
+  type RunningData,
+  type WrittenError,
+} from "./run.js";
+import type { AgainOut } from "./runs.js";
 import { interruption, startNow } from "./start.js";
+import type { Seen } from "./summary.js";
 
 export interface FailedRun {
   readonly id: string;
@@ -32,7 +40,7 @@ export interface RetryPlan {
 }
 
 /**
- * @param from the name of a step or a called run. Default: the one that failed, or the first one if the run has undone its work
+ * @param from an operation, or the name of a step or a called run. Default: the one that failed, or the first one if the run has undone its work
  * @returns undefined if the journal has no such name
  */
 export function planRetry(run: FailedRun, from: string | undefined): RetryPlan | undefined {
@@ -40,21 +48,22 @@ export function planRetry(run: FailedRun, from: string | undefined): RetryPlan |
   const rollback = rollBack(data, error, from ?? undone);
   if (rollback === undefined) return undefined;
   const { awaited, calls } = (from ?? undone) ? { awaited: [], calls: [] } : rollback;
-  const children = awaited.flatMap((chan) => {
-    const child = ownerOf(chan);
-    return child !== undefined && chan === resultChannel(child) ? child : [];
-  });
+  const children = awaited.flatMap((chan) => resultOwner(chan) ?? []);
   const channels = [permitChannel(id, data), ...rollback.awaited.filter((chan) => isPromiseOf(id, chan))];
   return { run, from, rollback, children, calls, channels };
 }
 
 /** @param children says for each of `plan.children` whether it goes on. If not, the run starts another one. */
 export function retriedData(
-  { run: { data: old, undone }, from, rollback: { at, journal, loops } }: RetryPlan,
+  { run: { data: old, undone, error }, from, rollback: { at, journal, loops } }: RetryPlan,
   children: Readonly<Record<string, boolean>>,
-  { nowMs, newSeed }: { readonly nowMs: number; readonly newSeed: () => string },
+  {
+    nowMs,
+    newSeed,
+    request,
+  }: { readonly nowMs: number; readonly newSeed: () => string; readonly request?: string | undefined },
 ): RunningData {
-  const { round = 0, keys = 0 } = old.retried ?? {};
+  const { round = 0, keys = 0, forkOf } = old.retried ?? {};
   return {
     ...old,
     ...(old.slct === layouts.whole && { slct: layouts.extended }),
@@ -68,9 +77,52 @@ export function retriedData(
       keys: from === undefined ? keys : round + 1,
       at: nowMs,
       attempts: old.lastAttempt ?? 0,
+      error: shortError(error),
+      ...(request !== undefined && { request }),
+      ...(forkOf !== undefined && { forkOf }),
     },
     gaps: { at, children },
   };
+}
+
+/** The work that a retry repeats, and finished work that may have followed from the failure. */
+export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<"again" | "maybe", AgainOut[]> {
+  const { removed, journal, at } = rollback;
+  const Keys = (from ?? run.undone) ? "new" : "same";
+  const listed = (entries: readonly JournalEntry[]) => {
+    const records = entries.flatMap((entry) => recordsOf(entry, seen));
+    const started = new Set(records.flatMap(({ Kind, Child }) => (Kind === "spawn" && Child) || []));
+    return records.flatMap(({ Op, Kind, Name, Status, Child }): AgainOut[] => {
+      const isCall = Kind === "call" && Status !== "completed" && !started.has(Child ?? "");
+      if (Kind !== "step" && Kind !== "spawn" && Kind !== "loop" && !isCall) return [];
+      return [
+        { ID: seen.state.ID, Op, Kind, ...(Name !== undefined && { Name }), Status, ...(Child && { Child }), Keys },
+      ];
+    });
+  };
+  // What began before the first failure ended did not follow from it.
+  const { t = -Infinity, ms = 0 } = removed[0] ?? {};
+  const later = journal.slice(at).filter((entry) => !("at" in entry) && (entry.t ?? Infinity) >= t + ms);
+  return { again: listed(removed), maybe: listed(later) };
+}
+
+/** Names of steps that an error offers. */
+const offeredMax = 20;
+
+/** The message for a `from` that the journal does not have. */
+export function noSuchPoint(id: string, { journal, past }: RunningData, from: string): string {
+  const nameOf = ({ is }: { readonly is: string }) => /^(?:step|spawn) (.*)$/s.exec(is)?.[1] ?? [];
+  const isPast =
+    `step ${from}` in (past?.totals ?? {}) ||
+    past?.entries.some((entry) => entry.op === from || nameOf(entry) === from);
+  if (isPast) return `${JSON.stringify(from)} is in an iteration that has ended, and ${id} cannot go back there.`;
+  const names = [...new Set(journal.flatMap(nameOf))];
+  const near = nearest(from, names);
+  const offer =
+    near === undefined
+      ? ` It has: ${names.slice(0, offeredMax).join(", ") || "none"}.`
+      : ` Did you mean ${JSON.stringify(near)}?`;
+  return `The journal of ${id} has no step or call ${JSON.stringify(from)}.${offer}`;
 }
 
 export function retriedSelects(id: string, data: RunningData): SelectBody[] {

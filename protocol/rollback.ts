@@ -9,6 +9,8 @@ import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningDat
 interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
   readonly at: number;
+  /** The entries that it removes, with those of failed iterations. */
+  readonly removed: readonly JournalEntry[];
   /** Results and promises that the code waits for again. */
   readonly awaited: readonly string[];
   /** Called processes that the code still waited for. They may have failed too. */
@@ -16,7 +18,7 @@ interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
 }
 
 /**
- * @param from the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
+ * @param from an operation, or the name of a step or a called process; `true`: the first one; undefined: the one that caused the failure
  * @returns undefined if the journal has no such name
  */
 export function rollBack(
@@ -64,12 +66,13 @@ export function rollBack(
     entry.op !== marks.failed &&
     entry.op !== cancelSelect &&
     (n < at || (from === undefined && !isCause(entry) && (!errorOf(entry) || kept.has(entry))));
-  const awaited = entries.filter((entry, n) => !stays(entry, n) && "closed" in entry).map(closedChannel);
+  const removed = entries.filter((entry, n) => !stays(entry, n));
   return {
     journal: entries.filter(stays),
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
-    awaited,
+    removed,
+    awaited: removed.filter((entry) => "closed" in entry).map(closedChannel),
     calls: calls.filter((id) =>
       entries.some(({ is }) => is === labelOf({ kind: "spawn", name: id.split("/")[0] ?? "" })),
     ),
@@ -88,7 +91,10 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
       0,
     );
   const labels = [labelOf({ kind: "step", name: from }), labelOf({ kind: "spawn", name: from })];
-  return entries.findIndex(({ is }) => labels.includes(is));
+  const isTask = ({ is, activity }: JournalEntry) => activity !== undefined && `${is}.${activity}` === labels[1];
+  const named = entries.findIndex((entry) => labels.includes(entry.is) || isTask(entry));
+  // Operations begin with a digit. The marks, the start and the cancellation have words.
+  return named < 0 && /^\d/.test(from) ? entries.findIndex(({ op }) => op === from) : named;
 }
 
 function entryOf(entries: readonly JournalEntry[], op: string): object | undefined {
@@ -117,7 +123,7 @@ function handledIn(entries: readonly JournalEntry[], wentOn: readonly string[]):
   return own.slice(0, Math.max(own.findLastIndex(isWork), 0)).filter(errorOf);
 }
 
-function errorOf(entry: JournalEntry): WrittenError | undefined {
+export function errorOf(entry: JournalEntry): WrittenError | undefined {
   if ("closed" in entry) return (entry.data as { readonly error?: WrittenError } | null | undefined)?.error;
   return "error" in entry ? entry.error : undefined;
 }

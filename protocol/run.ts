@@ -12,11 +12,12 @@ export type ProcessData = StoredData | DoneData;
 /**
  * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
  * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
- * release 0.1.0 know only the first, and leave such a process to others.
+ * release 0.1.0 know only the first, and leave such a process to others. `unpinned`: the first worker chooses its `version`.
+ * SDKs up to 0.2 leave it to others.
  */
-export const layouts = { whole: 1, apart: 2, extended: 3 } as const;
+export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4 } as const;
 
-export interface RunningData extends StoredInput {
+export interface RunningData extends StoredInput, Sightings {
   readonly slct: (typeof layouts)[keyof typeof layouts];
   readonly process: string;
   readonly version: string;
@@ -62,17 +63,58 @@ export interface RunningData extends StoredInput {
   readonly streams?: { readonly [name: string]: number };
   /** The highest attempt in its streams. */
   readonly lastAttempt?: number;
-  /**
-   * `round`: the number of retries. `keys`: the last one that asked for new idempotency keys. `at` and `attempts`: the time and
-   * the `lastAttempt` at the last one.
-   */
-  readonly retried?: { readonly round: number; readonly keys: number; readonly at: number; readonly attempts?: number };
+  readonly retried?: Retried;
   /**
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
    * says of called processes that had failed whether they go on.
    */
   readonly gaps?: { readonly at: number; readonly children: { readonly [id: string]: boolean } };
 }
+
+/** The last retry of a run, or the fork that has made it. */
+export interface Retried {
+  /** The number of retries. A fork begins with a random one. */
+  readonly round: number;
+  /** The last round that asked for new idempotency keys. */
+  readonly keys: number;
+  /** The time, and the `lastAttempt` then. */
+  readonly at: number;
+  readonly attempts?: number;
+  /** The failure that it has removed, in short. */
+  readonly error?: WrittenError;
+  /** Fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
+  readonly request?: string;
+  readonly forkOf?: string;
+}
+
+/** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
+export interface Sightings {
+  /** The run keeps no timeline. */
+  readonly keep?: "result";
+  /** The ID of the run that has started this one. */
+  readonly parent?: string;
+  /** The steps that run, or begin after this checkpoint. */
+  readonly begun?: readonly Begun[];
+  /** The IDs of the open selects, by the time at which the code reached them. */
+  readonly waits?: { readonly [t: string]: readonly string[] };
+  readonly past?: Past;
+}
+
+/** An attempt of a step that runs. The members are those of {@link Notes}. */
+export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
+  readonly op: string;
+  readonly is: string;
+}
+
+/** What the journal does not have. */
+export interface Past {
+  /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
+  readonly entries: readonly PastEntry[];
+  /** The steps of those iterations, by label. */
+  readonly totals?: { readonly [is: string]: readonly [count: number, ms: number] };
+}
+
+export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: string; readonly left: true } & Notes);
 
 /** `Data` of a process that has not ended. */
 export type StoredData = Omit<RunningData, "journal"> & Partial<Pick<RunningData, "journal">>;
@@ -87,11 +129,32 @@ export interface DoneData {
   readonly failed?: true;
   /** What a retry needs. `undone`: functions of `p.defer` have done something. */
   readonly run?: StoredData & { readonly undone?: true };
+  /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
+  readonly ran?: StoredData;
+  /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */
+  readonly end?: "cancelled" | "terminated";
 }
 
 /** What `Data` has of a process that goes on. */
 export function storedData({ journal, ...rest }: RunningData): StoredData {
   return rest.slct === layouts.apart ? rest : Object.assign(rest, { journal });
+}
+
+/** What has to be stored of a journal that is not in `Data`. */
+export interface JournalChange {
+  /** This many of the first entries stay as they are stored. */
+  readonly keep: number;
+  readonly add: readonly JournalEntry[];
+}
+
+/** Undefined if the journal is part of `Data`. */
+export function journalChange(
+  { slct, journal }: RunningData,
+  before: readonly JournalEntry[],
+): JournalChange | undefined {
+  const changed = journal.findIndex((entry, at) => entry !== before[at]);
+  const keep = changed < 0 ? journal.length : changed;
+  return slct === layouts.apart ? { keep, add: journal.slice(keep) } : undefined;
 }
 
 export function isProcessData(data: unknown): data is ProcessData {
@@ -103,9 +166,36 @@ export function isDoneData(data: unknown): data is DoneData {
   return isProcessData(data) && "result" in data;
 }
 
-/** The run while it goes on, or what a failed one has kept for a retry. */
+/** The run while it goes on, or what it has kept. */
 export function runOf(data: ProcessData): StoredData | undefined {
-  return "result" in data ? data.run : data;
+  return "result" in data ? (data.run ?? data.ran) : data;
+}
+
+/** A value that a codec has written. */
+export interface Envelope {
+  readonly codec: string;
+  /** Base64. */
+  readonly bytes: string;
+}
+
+export function isEnvelope(value: unknown): value is Envelope {
+  const { codec, bytes } = (value ?? {}) as Partial<Record<keyof Envelope, unknown>>;
+  return typeof codec === "string" && typeof bytes === "string";
+}
+
+/** The input of a task. */
+export interface TaskInput {
+  readonly activity: string;
+  readonly input?: Json;
+}
+
+/** All tasks have the same version, because they contain nothing that a replay could find changed. */
+export const taskVersion = "1";
+
+export function taskOf({ task, input }: Pick<RunningData, "task" | "input">): TaskInput | undefined {
+  return task && typeof (input as Partial<TaskInput> | null)?.activity === "string"
+    ? (input as unknown as TaskInput)
+    : undefined;
 }
 
 /** The message of the error that a run has ended with. Any `Data` with such a `result` counts. */
@@ -120,7 +210,55 @@ export function errorMessageOf(data: unknown): string | undefined {
  * One entry of the journal. It holds either what the code received, in the order in which the code received it, or what
  * the code did and must not do again.
  */
-export type JournalEntry =
+export type JournalEntry = Notes & Outcome;
+
+/** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */
+export interface Notes {
+  /** When the code reached a select or an effect, or when the last attempt of a step began. */
+  readonly t?: number;
+  /** From then until the worker had the result. */
+  readonly ms?: number;
+  /** The worker and the number of that attempt. Default 1. */
+  readonly w?: string;
+  readonly n?: number;
+  /** The first and the last of the attempts before it. */
+  readonly tries?: readonly Try[];
+  /** The earliest timer of a select with several cases. */
+  readonly due?: number;
+  /** The ID of the run that was started, and its activity if it is a task. */
+  readonly child?: string;
+  readonly activity?: string;
+}
+
+/** An attempt that has failed, with its error in short. */
+export interface Try extends Pick<Notes, "t" | "ms" | "w" | "n"> {
+  readonly error: WrittenError;
+}
+
+/** The most failed attempts that a step keeps: the first, and the last ones. */
+export const triesMax = 5;
+
+export function withTry<T>(tries: readonly T[] = [], next: T): readonly T[] {
+  return [...tries, next].filter((_, at, { length }) => at === 0 || at > length - triesMax);
+}
+
+/** Characters of a message in {@link shortError}. */
+const shortLengthMax = 200;
+
+export function shortError({ message, code }: WrittenError): WrittenError {
+  return {
+    message: shortened(message, shortLengthMax),
+    ...(code !== undefined && { code: shortened(code, shortLengthMax) }),
+  };
+}
+
+/** The beginning of a text, without half of a character at its end. */
+export function shortened(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, "")}…`;
+}
+
+/** How an operation has ended. */
+export type Outcome =
   /** A select ended. `data` is what a receive got; `ok` and `closed` are only there for a closed channel. */
   | {
       readonly op: string;
@@ -185,6 +323,8 @@ export interface LoopFrame {
   readonly vars?: { readonly [name: string]: Json };
   /** The process was cancelled before this iteration began, and the code was told of it or not. */
   readonly cancelled?: true | "untold";
+  /** When the loop began, and when this iteration did. */
+  readonly t?: readonly [loop: number, iteration: number];
 }
 
 /** The iteration in which a loop failed, for a retry. */
@@ -208,6 +348,7 @@ export interface StepRetry {
   readonly error: WrittenError;
   /** The last heartbeat details of the failed attempt. */
   readonly details?: Json;
+  readonly tries?: Notes["tries"];
 }
 
 // -------------------------------------------------------------------------------------------------------------- values
@@ -267,6 +408,15 @@ export type ProcessHeaders = Record<string, string>;
 /** A message as its channel has it. */
 export interface Letter extends Omit<Stored, "none"> {
   readonly headers?: ProcessHeaders;
+  /** The run or the token that has sent it, and when. They come first, because a list of values shows only beginnings. */
+  readonly from?: string;
+  readonly t?: number;
+}
+
+/** A value that was sent to the raw channel is the message itself. */
+export function letterOf(sent: Json | undefined = null): Letter {
+  const isLetter = typeof sent === "object" && sent !== null && ("value" in sent || isEnvelope(sent));
+  return isLetter ? (sent as unknown as Letter) : { value: sent };
 }
 
 /** The most unread messages of one inbox. */
@@ -288,6 +438,19 @@ export const prioritySelect = "priority";
 /** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */
 export const repairSelect = "repair";
 
+/** ID of the select that waits for the next attempt of a step. */
+export function retrySelect(op: string, attempts: number): string {
+  return `${op}~${attempts}`;
+}
+
+/** Reverse of {@link retrySelect}. Undefined for other IDs. */
+export function readRetrySelect(id: string): { readonly op: string; readonly attempts: number } | undefined {
+  const [, op, attempts] = /^(.+)~(\d+)$/.exec(id) ?? [];
+  return op === undefined ? undefined : { op, attempts: Number(attempts) };
+}
+
+// -------------------------------------------------------------------------------------------------------------- leases
+
 /** The lease on a run, as a node knows it. `details` are those of its last extension. */
 export interface Holder {
   readonly lock: string;
@@ -295,7 +458,43 @@ export interface Holder {
   readonly details?: Json | undefined;
 }
 
+/**
+ * The details of a lease: the last heartbeat of each step, by operation. `begun` has the steps that began without a checkpoint,
+ * each with the `turn` of the data at that time.
+ */
+export type LeaseDetails = { readonly [op: string]: Json } & {
+  readonly begun?: readonly (Begun & { readonly turn: number })[];
+};
+
+// -------------------------------------------------------------------------------------------------------------- labels
+
+/** The label by which filters find what the status of a state does not tell. */
+export const markLabel = "slct";
+export const markValues = ["retrying", "cancelled", "terminated"] as const;
+export type Mark = (typeof markValues)[number];
+
+export type Labels = { readonly [name: string]: string };
+
+/** Of one state. */
+export const labelsMax = 16;
+
+/** The labels of the user. */
+export function withoutMark(labels: Labels = {}): Labels {
+  const { [markLabel]: mark, ...others } = labels;
+  return markValues.includes(mark as Mark) ? others : labels;
+}
+
+/** Undefined if the labels stay as they are: they have the mark already, or no room for it. */
+export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | undefined {
+  const own = withoutMark(labels);
+  if (labels[markLabel] === mark || markLabel in own || Object.keys(own).length >= labelsMax) return undefined;
+  return mark === undefined ? own : { ...own, [markLabel]: mark };
+}
+
 // -------------------------------------------------------------------------------------------------------------- pauses
+
+/** A run has this reason for the moment in which it is terminated. */
+export const terminatingReason = "it is being terminated";
 
 /** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
 export const bugReason = "its code threw ";

@@ -15,19 +15,26 @@ export interface NewRun {
   readonly priority?: number | undefined;
 }
 
+/** Without a version, the first worker takes its newest one. */
 export function firstData(
-  run: Pick<RunningData, "process" | "version" | "seed"> & { task?: true | undefined },
+  run: Pick<RunningData, "process" | "seed"> & { version: string | undefined; task?: true | undefined },
   input: StoredInput,
   raw: RunningData["raw"],
 ): RunningData {
   const { version, seed, task } = run;
-  const head = { slct: layouts.whole, process: run.process, version, seed, ...(task && { task }) };
+  const head = {
+    slct: version === undefined ? layouts.unpinned : layouts.whole,
+    process: run.process,
+    version: version ?? "",
+    seed,
+    ...(task && { task }),
+  };
   return { ...head, ...input, ...(raw && { raw }), turn: 0, journal: [] };
 }
 
 /** The members of the data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
-export function timeLimitOf(timeoutMs: number): Pick<RunningData, "slct" | "timeoutMs"> {
-  return { slct: layouts.extended, timeoutMs };
+export function timeLimitOf({ slct }: RunningData, timeoutMs: number): Pick<RunningData, "slct" | "timeoutMs"> {
+  return { slct: slct === layouts.whole ? layouts.extended : slct, timeoutMs };
 }
 
 /** Characters of the headers of a run or a message, as JSON. */

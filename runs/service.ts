@@ -4,6 +4,7 @@
 import type { Json } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import type { Holder } from "../protocol/run.js";
+import type { WorkersOut } from "../protocol/runs.js";
 
 export interface Request {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
@@ -30,6 +31,8 @@ export interface Service {
     encode(value: object): Promise<object>;
     decode(value: Json | undefined): Promise<Json | undefined>;
   };
+  /** Only a node knows them. The list has those that poll for types with this prefix. */
+  workers?(prefix: string): Promise<WorkersOut | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */
   holder?(id: string): Promise<Holder | undefined>;
 }

@@ -6,11 +6,11 @@ import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
 import type { ClientInterceptor } from "./values/intercept.js";
-import { Namespace } from "./client/namespace.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
+import { runCalls, type RunCalls } from "./client/runs.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
 import { withTarget } from "./client/target.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
@@ -39,7 +39,7 @@ export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
 export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../protocol/run.js";
-export type { ProcessHeaders, Stored, WrittenError } from "../protocol/run.js";
+export type { Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../protocol/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
 export { isHandedOut } from "./client/states.js";
 export type {
@@ -60,6 +60,35 @@ export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
 export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
+export type {
+  ChangeRunsOptions,
+  ForkOptions,
+  GetRunOptions,
+  ListRunsOptions,
+  RunFilter,
+  RunRef,
+  TimelineOptions,
+} from "./client/runs.js";
+export type {
+  AgainOut,
+  AttemptOut,
+  ErrorOut,
+  QueueOut,
+  QueuesOut,
+  RecordCaseOut,
+  RecordOut,
+  RetryOut,
+  RunOut,
+  RunProblemOut,
+  RunsChangedOut,
+  RunsOut,
+  RunStatus,
+  RunStatusFilter,
+  RunSummaryOut,
+  TimelineOut,
+  WorkerOut,
+  WorkersOut,
+} from "../protocol/runs.js";
 export type { RunOptions } from "./values/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
@@ -151,7 +180,7 @@ const clientKinds: KindsOf<ClientOptions> = {
  * Every call of the service. A call that changes something carries a `Request-Id`, so a retry does not do it twice.
  * @throws SlctError from every call: the code of the service's answer, or `unreachable` or `bad_answer`
  */
-export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls {
+export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, RunCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
   readonly namespace: string | undefined;
@@ -170,16 +199,14 @@ export function createClient(options: ClientOptions | string): Client {
   const transport = new Transport(given, given.interceptors);
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
-  const callsBy = (one: Requester) => ({ ...stateCalls(one), ...channelCalls(one) });
-  const calls = callsBy(requester);
-  const callsIn = given.namespace
-    ? undefined
-    : (name: string) => callsBy(new Requester(transport, new Namespace(name)));
+  const calls = { ...stateCalls(requester), ...channelCalls(requester) };
+  const access = { calls, requester, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors };
   const all = {
     ...calls,
     ...eventCalls(requester),
     ...operationCalls(requester),
-    ...processCalls({ calls, callsIn, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors }),
+    ...processCalls(access, Boolean(given.token)),
+    ...runCalls(access),
   };
   return withTarget<Client>(transport.target, {
     get index() {

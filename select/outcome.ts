@@ -126,17 +126,18 @@ export type Effect =
 
 /**
  * What a watch waits for: this status, if given, and a higher version, if given; or that the state is gone. `ended`: it is
- * `done` or `failed`.
+ * `done` or `failed`. `stopped`: it has ended or is paused.
  */
 export interface Until {
-  readonly status?: Status | "ended";
+  readonly status?: Status | "ended" | "stopped";
   readonly after?: number;
 }
 
 /** Whether a watch is over. */
 export function isReached({ status, after }: Until, state: State | undefined): boolean {
   if (state === undefined) return true;
-  const wanted = status === "ended" ? ["done", "failed"] : [status ?? state.status];
+  const ends = status === "stopped" ? ["done", "failed", "paused"] : ["done", "failed"];
+  const wanted = status === "ended" || status === "stopped" ? ends : [status ?? state.status];
   return wanted.includes(state.status) && (after === undefined || state.version > after);
 }
 

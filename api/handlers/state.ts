@@ -28,7 +28,7 @@ import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.j
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
 
-const untils = [...statuses, "ended"] as const;
+const untils = [...statuses, "ended", "stopped"] as const;
 
 export async function putState(exchange: Exchange): Promise<Reply> {
   const target = targetOf(exchange);

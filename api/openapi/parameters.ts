@@ -63,7 +63,7 @@ export const parameters = {
     "For GET /workers: the versions or activities that the worker has, with commas between them. <=3: all up to 3.",
   ),
   prefix: query("prefix", text, "Only names that begin with this."),
-  until: query("until", text, "Wait until the state has this status; ended: done or failed."),
+  until: query("until", text, "Wait until the state has this status; ended: done or failed; stopped: ended or paused."),
   after: query("after", index, "Wait until the state has a newer version than this."),
   afterIndex: query("after", index, "Events behind this log index; default all that are kept, for a stream now."),
   status: query("status", text, "Only states of this status."),

@@ -1,18 +1,47 @@
 /**
- * What the calls about processes are built on.
+ * What the calls about runs are built on.
  */
+import type { Service } from "../../runs/service.js";
+import { decode, encode, type Codecs } from "../values/codec.js";
+import { SlctError } from "../values/errors.js";
+import type { ClientInterceptor } from "../values/intercept.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
-import type { Codecs } from "../values/codec.js";
-import type { ClientInterceptor } from "../values/intercept.js";
+import type { ReadOptions, Requester } from "./request.js";
 import type { StateCalls } from "./states.js";
 
 export interface Access {
   readonly calls: StateCalls & ChannelCalls;
-  /** The calls of a client in this namespace. Undefined if this client has a namespace itself. */
-  readonly callsIn: ((namespace: string) => Access["calls"]) | undefined;
+  readonly requester: Requester;
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
 }
+
+/** For the functions of runs/. They make several requests, and each gets a Request-Id of its own. */
+export function serviceOf({ requester, clock, codecs, newSeed }: Access, options: ReadOptions): Service {
+  return {
+    request({ method, path, query: { wait, ...query } = {}, body, ifVersion, requestId }) {
+      const own = { ...options, requestId, ...(ifVersion !== undefined && { ifVersion }) };
+      return requester.call(method, path, own, {
+        query,
+        body,
+        waitMs: wait === undefined ? undefined : Number(wait) * 1000,
+      });
+    },
+    error: (code, message) => new SlctError(code, message, { status: statuses[code] ?? 409 }),
+    nowMs: () => clock.now(),
+    newSeed,
+    codec: { encode: (value) => encode(codecs, value), decode: (value) => decode(codecs, value) },
+  };
+}
+
+/** As a node would answer. */
+const statuses: Readonly<Record<string, number>> = {
+  bad_request: 400,
+  bad_id: 400,
+  too_many: 400,
+  not_found: 404,
+  too_large: 413,
+};

@@ -11,6 +11,16 @@ import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { RetryRunOptions } from "./retries.js";
+import type {
+  ChangeRunsOptions,
+  ForkOptions,
+  GetRunOptions,
+  ListRunsOptions,
+  RunFilter,
+  TimelineOptions,
+} from "./runs.js";
+import { runStatuses } from "../../protocol/runs.js";
+import { valueModes } from "../../protocol/timeline.js";
 import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
 import type { SubscribeOptions } from "./streams.js";
 import type { RetryOptions, TransportOptions } from "./transport.js";
@@ -73,6 +83,18 @@ const retry: KindsOf<RetryRunOptions> = { from: text, ...call };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
 const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), ...call };
+const getRun: KindsOf<GetRunOptions> = { until: oneOf(...runStatuses, "ended"), after: whole, ...result };
+const timeline: KindsOf<TimelineOptions> = {
+  cursor: anyText,
+  limit: count,
+  order: oneOf("oldest", "newest"),
+  values: oneOf(...valueModes),
+  ...read,
+};
+const runStatus = oneOf(...runStatuses, "retrying");
+const runs: KindsOf<ListRunsOptions> = { ...filter, status: runStatus, chan: text, order, counts: flag, ...page };
+const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
+const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, reason: text, ...retry };
 const deletion = { lock: anyText, force: flag, ifVersion: whole, requestId: text, ...call };
 
 interface Check {
@@ -82,7 +104,7 @@ interface Check {
   /** An option without which the call would change more. A problem with it is refused. */
   readonly narrowing?: string;
   /** Checks the first argument, and gives what the call gets for it. @throws SlctError `bad_request` */
-  readonly first?: (where: string, given: unknown, options: unknown) => unknown;
+  readonly first?: (where: string, given: unknown, options: unknown, second: unknown) => unknown;
 }
 
 const generators = ["subscribe", "states", "channels", "events"];
@@ -94,6 +116,15 @@ const checks: Readonly<Record<string, Check>> = {
   tell: { at: 3, kinds: tell, first: idOf },
   subscribe: { at: 2, kinds: subscribe, first: idOf },
   retry: { at: 1, kinds: retry, first: runsOf },
+  previewRetry: { at: 1, kinds: retry, first: idOf },
+  getRun: { at: 1, kinds: getRun, first: idOf },
+  getTimeline: { at: 1, kinds: timeline, first: idOf },
+  terminate: { at: 2, kinds: { requestId: text, ...call }, first: idOf },
+  fork: { at: 1, kinds: fork, first: forkedOf },
+  changeRuns: { at: 2, kinds: change, first: actionOf },
+  listRuns: { at: 0, kinds: runs },
+  listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
+  listQueues: { at: 0, kinds: { prefix: anyText, ...read } },
   resumeStates: { at: 1, kinds: call, first: pausedOf },
   deleteChannels: { at: 1, kinds: call, first: prefixOf },
   deleteState: { at: 1, kinds: deletion, narrowing: "ifVersion" },
@@ -118,7 +149,7 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
     const where = `client.${name}`;
     const one = (...args: unknown[]) => {
       try {
-        if (first) args[0] = first(where, args[0], args[at]);
+        if (first) args[0] = first(where, args[0], args[at], args[1]);
         for (const problem of problemsOf(args[at], kinds)) {
           if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
           warn(`${where}: ${problem.text}`);
@@ -182,6 +213,23 @@ function runsOf(where: string, given: unknown, options: unknown): unknown {
   const isEmpty = !isAll && !Object.keys(someRuns).some((name) => name in own);
   refuseAny(where, [...problems, ...problemsOf(options, retry), ...(isEmpty ? [{ text: advice }] : [])]);
   return own;
+}
+
+/** A misspelt `from` would run everything again. */
+function forkedOf(where: string, given: unknown, options: unknown): string {
+  refuseAny(where, problemsOf(options, fork));
+  return idOf(where, given);
+}
+
+function actionOf(where: string, action: unknown, options: unknown, which: unknown): unknown {
+  if (!isFilter(which)) throw refusal(where, `needs a filter, not ${shown(which)}`);
+  const kinds: KindsOf<RunFilter> = withValues(
+    { type: text, prefix: text, labels: someLabels, status: runStatus },
+    which,
+  );
+  const own = problemsOf({ action }, { action: required(oneOf("cancel", "terminate", "retry")) });
+  refuseAny(where, [...own, ...problemsOf(which, kinds), ...problemsOf(options, change)]);
+  return action;
 }
 
 const somePaused = { prefix: text, uri: text, error: text, reason: text };

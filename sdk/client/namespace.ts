@@ -6,13 +6,14 @@ import { isNamespace } from "../../protocol/names.js";
 import { SlctError } from "../values/errors.js";
 
 /** Members with names of states or channels. The service ignores the letter case of members. */
-const names = /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type)$/i;
+const names =
+  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|changed)$/i;
 /** Members with values of users. */
-const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|callback)$/i;
+const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves)$/i;
 /** Lists of selects, whose IDs are not those of states. */
 const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */
-const lists = /^\/(state|channel|events|findings|waits|timers|leases)$/;
+const lists = /^\/(state|channel|events|findings|waits|timers|leases|run|workers|queues)$/;
 
 interface Request {
   readonly method: string;
@@ -62,9 +63,14 @@ export class Namespace {
     const isPoll = path === "/state/poll" && query !== undefined && "max" in query;
     if (isPoll || lists.test(path)) return { ...request, query: limited(query, "prefix") };
     if (method === "POST" && path === "/state/resume") return { ...request, body: limited(body, "Prefix") };
+    // The service refuses an action without a type and a prefix, so it gets none here. Its `From` is a step.
+    if (/^\/run\/(cancel|terminate|retry)$/.test(path)) {
+      const { From, ...filter } = body as { readonly From?: string };
+      return { ...request, body: { ...this.global(filter), From } };
+    }
     return {
       ...request,
-      path: path.replace(/^\/(state|channel)\/(?=[^/])/, (route) => route + prefix),
+      path: path.replace(/^\/(state|channel|run)\/(?=[^/])/, (route) => route + prefix),
       body: this.global(body),
       // At all other routes, a request ID counts for one state or channel only.
       ...(path === "/select" && { headers: { ...headers, "request-id": prefix + headers?.["request-id"] } }),
@@ -73,7 +79,9 @@ export class Namespace {
 }
 
 function renamed(value: unknown, rename: (name: string) => string, member = ""): unknown {
-  if (typeof value === "string") return names.test(member) ? rename(value) : value;
+  // The sender of a message is a run, or a token, whose name has no slash.
+  if (typeof value === "string")
+    return names.test(member) || (member === "From" && value.includes("/")) ? rename(value) : value;
   if (typeof value !== "object" || value === null || values.test(member)) return value;
   if (Array.isArray(value)) return value.map((item) => renamed(item, rename, member));
   const members = Object.entries(value as Record<string, unknown>);

@@ -2,7 +2,7 @@
  * Calls about processes: start, await, cancel, and settle their promises.
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
-import type { Access } from "./access.js";
+import { serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
 import { decode } from "../values/codec.js";
 import { limitMs, type Duration } from "../values/duration.js";
@@ -11,18 +11,20 @@ import { fingerprint } from "../../protocol/fingerprint.js";
 import { inboxCalls } from "./inboxes.js";
 import { hasEnded } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
-import { copyOfInput, restore, store } from "../values/json.js";
+import { copyOfInput, restore, store, toJson } from "../values/json.js";
 import { cancelChannel, heartbeatChannel, ownerOf, resultChannel } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { bugReason, isDoneData, isProcessData } from "../../protocol/run.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
-import { forget, retryCalls } from "./retries.js";
+import { retryCalls } from "./retries.js";
+import { forget } from "../../runs/retry.js";
 import { streamCalls } from "./streams.js";
 import { newData, newSpawn, newStates, type MessageRef, type RunOptions } from "../values/start.js";
 import type { StateCalls } from "./states.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
 import type * as web from "../values/web.js";
+import { cancel } from "../../runs/end.js";
 
 /** Options of the start of a process. */
 export interface StartOptions extends RunOptions {
@@ -81,9 +83,15 @@ const lookupMs = 1000;
 
 export type ProcessCalls = ReturnType<typeof processCalls>;
 
-export function processCalls(access: Access) {
+export function processCalls(access: Access, hasToken: boolean) {
   const own = { ...starts(access), ...runs(access), ...promises(access.calls) };
-  return { ...own, ...retryCalls(access), ...inboxCalls(access), ...streamCalls(access), ...collectCalls(access) };
+  return {
+    ...own,
+    ...retryCalls(access),
+    ...inboxCalls(access, hasToken),
+    ...streamCalls(access),
+    ...collectCalls(access),
+  };
 }
 
 function starts(access: Access) {
@@ -106,11 +114,15 @@ function starts(access: Access) {
     input: Input,
     options?: StartOptions,
   ): Promise<Started<Output>>;
+  /** By the name of a workflow: the first worker takes its newest version, and applies its schema to the input. */
+  function start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<Started<Output>>;
   async function start<Input, Output>(
-    process: ProcessRef<Input, Output> & MessageRef,
+    given: (ProcessRef<Input, Output> & MessageRef) | string,
     input?: Input,
     options: StartOptions = {},
   ): Promise<Started<Output>> {
+    const process: MessageRef =
+      typeof given === "string" ? { name: given, version: "", isExternal: true, isUnpinned: true } : given;
     const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));
@@ -125,7 +137,7 @@ function starts(access: Access) {
         return { id, created: true };
       } catch (error) {
         if (!isSlctError(error, "lock_error") || error.details["reason"] !== "exists") throw error;
-        if (mayRestart && (await forget(access, id, limits))) return create(false);
+        if (mayRestart && (await forget(serviceOf(access, limits), id))) return create(false);
         if (request !== undefined) await checkRequest(id, request);
         return { id, created: false };
       }
@@ -138,7 +150,8 @@ function starts(access: Access) {
   return { start };
 }
 
-function runs({ calls, codecs, clock, interceptors }: Access) {
+function runs(access: Access) {
+  const { calls, codecs, clock, interceptors } = access;
   return {
     /**
      * Waits for a process to end and gives its result.
@@ -158,14 +171,18 @@ function runs({ calls, codecs, clock, interceptors }: Access) {
 
     /**
      * Cancels a process. Whatever its code waits for throws a {@link Failure} with the code `cancelled`, and `p.signal`
-     * aborts.
+     * aborts. A paused process is resumed for that.
      * @returns false if there is nothing to cancel: no process has this ID, it has ended, or was cancelled before
      */
     async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
       const { ahead = false, ...others } = options;
       const chan = cancelChannel(id);
       return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
-        // A process waits for its cancellation until it ends.
+        const done = ahead
+          ? undefined
+          : await cancel(serviceOf(access, others), id, toJson(reason, "a reason")).catch(unless("not_found", "ended"));
+        if (done !== undefined) return done;
+        // A state that is no run may wait there too.
         if (!ahead && !(await calls.getChannel(chan, others).catch(unless("not_found")))?.Receivers) return false;
         return (await calls.closeChannel(chan, reason, others).catch(unless("closed"))) !== undefined;
       });

@@ -54,7 +54,11 @@ interface Content {
   readonly needsReady?: Call["needsReady"];
 }
 
-type Options = MutationOptions & ReadOptions & { readonly ifVersion?: number; readonly lock?: string };
+type Options = ReadOptions & {
+  readonly requestId?: string | undefined;
+  readonly ifVersion?: number;
+  readonly lock?: string;
+};
 
 /** Sends the requests of a client. */
 export class Requester {
@@ -64,9 +68,9 @@ export class Requester {
   readonly #name = randomHex(12);
   #count = 0;
 
-  constructor(transport: Transport, namespace = transport.namespace) {
+  constructor(transport: Transport) {
     this.transport = transport;
-    this.#namespace = namespace;
+    this.#namespace = transport.namespace;
   }
 
   /** Each change has a `Request-Id`. */

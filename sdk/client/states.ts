@@ -205,13 +205,20 @@ export async function readJournal(
   return entries.slice(0, JournalLength);
 }
 
+/** The query of a list of states or runs. */
+export function listQuery(
+  requester: Requester,
+  options: Omit<ListStatesOptions, "status"> & { readonly status?: string },
+) {
+  const { prefix, type, status, chan, order, counts, data, cursor, limit } = options;
+  const label = Object.entries(options.labels ?? {}).map(([name, value]) => `${name}=${value}`);
+  const [since, before] = [options.since, options.before].map((time) => requester.instant(time));
+  return { prefix, type, status, label, since, before, chan, order, counts, data, cursor, limit };
+}
+
 function stateReads(requester: Requester) {
   async function listStates(options: ListStatesOptions = {}): Promise<StatesOut> {
-    const { prefix, type, status, chan, order, counts, data, cursor, limit } = options;
-    const label = Object.entries(options.labels ?? {}).map(([name, value]) => `${name}=${value}`);
-    const [since, before] = [options.since, options.before].map((time) => requester.instant(time));
-    const query = { prefix, type, status, label, since, before, chan, order, counts, data, cursor, limit };
-    return requester.call("GET", "/state", options, { query });
+    return requester.call("GET", "/state", options, { query: listQuery(requester, options) });
   }
 
   const getJournal = (state: JournalHead, options: CallOptions = {}) => readJournal(requester, state, options);

@@ -5,12 +5,19 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { isInboxOf } from "../../protocol/names.js";
-import { cancelSelect, marks, prioritySelect, startSelect, type JournalEntry } from "../../protocol/run.js";
+import {
+  cancelSelect,
+  marks,
+  prioritySelect,
+  readRetrySelect,
+  startSelect,
+  type JournalEntry,
+} from "../../protocol/run.js";
 import { Failure, writeError } from "../values/errors.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
 import { tellsLater } from "./earlier.js";
-import { entryOf, readRetrySelect } from "./journal.js";
+import { entryOf } from "./journal.js";
 import { endOperation, isWaiting, newSelects, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
 import { interruptionOf, isCancelled, isOver, thrownBy, type OpenStep, type Run, type Task } from "./run.js";
 import { loseAttempt, unfinished, wakeStep } from "./steps.js";

@@ -3,14 +3,7 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
-import type { JournalEntry } from "../../protocol/run.js";
-
-/** What has to be stored of a journal that is not in `Data`. */
-export interface JournalChange {
-  /** This many of the first entries stay as they are stored. */
-  readonly keep: number;
-  readonly add: readonly JournalEntry[];
-}
+import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 
 /** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
 const inDataMax = 16 * 1024;
@@ -122,15 +115,4 @@ export function resultOf(entry: JournalEntry): ResultOut {
     ...(data !== undefined && { Data: data }),
     ...(closed && { Closed: true }),
   };
-}
-
-/** ID of the select that waits for the next attempt of a step. */
-export function retrySelect(op: string, attempts: number): string {
-  return `${op}~${attempts}`;
-}
-
-/** Reverse of {@link retrySelect}. Undefined for other IDs. */
-export function readRetrySelect(id: string): { readonly op: string; readonly attempts: number } | undefined {
-  const [, op, attempts] = /^(.+)~(\d+)$/.exec(id) ?? [];
-  return op === undefined ? undefined : { op, attempts: Number(attempts) };
 }

@@ -7,10 +7,9 @@
 import { ownerOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import type { JournalEntry } from "../../protocol/run.js";
+import { retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { Failure, SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
-import { retrySelect } from "./journal.js";
 import type { Effect, Named, Open, OpenStep, Run } from "./run.js";
 import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
 

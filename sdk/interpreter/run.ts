@@ -100,6 +100,8 @@ export interface Origin extends Snapshot {
   readonly process: Definition;
   /** The stored selects, if the run moves to this version now. */
   readonly migrating?: readonly SelectOut[] | undefined;
+  /** Its version was chosen now, and is not stored yet. */
+  readonly isPinned?: true | undefined;
   /** Selects of the earlier version that are withdrawn. */
   readonly left?: Left;
   /** Effects that the service has refused, by operation. */
@@ -234,6 +236,8 @@ export function newRun(origin: Origin): Run {
     stored: { data, vars, registered },
     unstored: noChanges(),
   };
+  // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
+  if (origin.isPinned) run.unstored.hasOther = true;
   for (const [id, { select }] of left ?? []) {
     run.unstored.hasOther = true;
     if (select.Result !== undefined || !run.registered.delete(id)) continue;

@@ -8,10 +8,9 @@
  * ```
  */
 import type { Json } from "../../protocol/answers.js";
-import type { JournalEntry, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
+import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
-import { retrySelect } from "./journal.js";
 import { stepsOf } from "./operations.js";
 import { inRound, keySeed, Random } from "./random.js";
 import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";

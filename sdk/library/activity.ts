@@ -17,6 +17,7 @@ import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } 
 import { process, type ProcessDefinition } from "../process/definition.js";
 import { limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
 import { activityKinds } from "../process/options.js";
+import { taskVersion } from "../../protocol/run.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
@@ -88,9 +89,6 @@ type End = { readonly value?: Json } | { readonly pending: true };
 /** Stands for Infinity, as a number of attempts and as a pause. */
 const endless = Number.MAX_SAFE_INTEGER;
 
-/** All tasks have the same version, because they contain nothing that a replay could find changed. */
-const version = "1";
-
 /**
  * Names a task for the workers of a queue, with the types of its input and result. Processes call it, and {@link
  * implement} gives it a function.
@@ -112,7 +110,16 @@ export function activity<Input = null, Output = void>(
   const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits });
   const order = { limits: limitsOf(`${queue}:${name}`, options), ...(priority !== undefined && { priority }) };
   const warnings = warningsAbout(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
-  const task = { name: queue, version, queue, activity: name, options, wrap, bound: true, task: true } as const;
+  const task = {
+    name: queue,
+    version: taskVersion,
+    queue,
+    activity: name,
+    options,
+    wrap,
+    bound: true,
+    task: true,
+  } as const;
   return carrying(warnings, { ...task, ...limit, ...order });
 }
 
@@ -150,7 +157,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
     queues.set(queue, known.set(name, one));
   }
   return [...queues].map(([queue, known]) => ({
-    ...process<never, Json>(queue, { version }, (p, task) => perform(p, task, known)),
+    ...process<never, Json>(queue, { version: taskVersion }, (p, task) => perform(p, task, known)),
     task: true,
     mustEnd: true,
     accepts: schemaOfTasks(known),

@@ -6,6 +6,7 @@
  * are there to be read by people.
  */
 import type { Json } from "../../protocol/answers.js";
+import { isEnvelope, type Envelope } from "../../protocol/run.js";
 import { SlctError } from "./errors.js";
 
 /** Turns JSON text into the bytes that are stored for a process, and back. Both functions may throw. */
@@ -14,12 +15,6 @@ export interface Codec {
   readonly name: string;
   readonly encode: (text: string) => Promise<Uint8Array> | Uint8Array;
   readonly decode: (bytes: Uint8Array) => Promise<string> | string;
-}
-
-interface Envelope {
-  readonly codec: string;
-  /** Base64. */
-  readonly bytes: string;
 }
 
 /** The first codec writes, all of them read. An empty list is plain JSON. */
@@ -92,17 +87,6 @@ export function packed(
     encode: (text) => library.pack(JSON.parse(text)),
     decode: (bytes) => JSON.stringify(library.unpack(bytes)),
   };
-}
-
-function isEnvelope(value: Json | undefined): value is Json & Envelope {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "codec" in value &&
-    typeof value.codec === "string" &&
-    "bytes" in value &&
-    typeof value.bytes === "string"
-  );
 }
 
 function toBase64(bytes: Uint8Array): string {

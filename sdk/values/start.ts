@@ -49,8 +49,12 @@ export interface Recipient {
   readonly send: (id: string, data: RunningData) => Pick<Spawn, "data"> & { select: SelectBody; object: Spawn };
 }
 
-/** A process that may be a message. `isChecked`: its input has been made by its schema. */
-export type MessageRef = ProcessRef<never, unknown> & { readonly to?: Recipient; readonly isChecked?: true };
+/** A process that may be a message. `isChecked`: its input has been made by its schema. `isUnpinned`: any version will do. */
+export type MessageRef = ProcessRef<never, unknown> & {
+  readonly to?: Recipient;
+  readonly isChecked?: true;
+  readonly isUnpinned?: true;
+};
 
 /**
  * The same process, activity or handler, for an input in the form that its schema takes, such as the body of a request. The
@@ -68,13 +72,13 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
   const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
   const raw = isChecked ? undefined : isExternal ? "outside" : true;
-  return firstData({ process: name, version, seed, task }, stored, raw);
+  return firstData({ process: name, version: ref.isUnpinned ? undefined : version, seed, task }, stored, raw);
 }
 
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const limit = isLimit(timeout) && timeLimitOf(durationMs(timeout));
+  const limit = isLimit(timeout) && timeLimitOf(data, durationMs(timeout));
   const time = startAt !== undefined && { startAt: instant(startAt) };
   return { id, data: { ...data, ...limit, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
 }

@@ -5,7 +5,14 @@ import type { Json } from "../../protocol/answers.js";
 import type { PatchBody } from "../../protocol/requests.js";
 import { decode, encode, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
-import { layouts, storedData, type JournalEntry, type RunningData, type StoredData } from "../../protocol/run.js";
+import {
+  journalChange,
+  layouts,
+  storedData,
+  type JournalEntry,
+  type RunningData,
+  type StoredData,
+} from "../../protocol/run.js";
 
 /**
  * The data of a process with its journal, wherever that is.
@@ -32,9 +39,10 @@ export async function rewritten(
   codecs: Codecs,
 ): Promise<PatchBody> {
   const Data = await encode(codecs, storedData(data));
-  if (data.slct !== layouts.apart) return { Data };
-  const changed = data.journal.findIndex((entry, at) => entry !== before[at]);
-  const Keep = changed < 0 ? data.journal.length : changed;
-  const Add = await Promise.all(data.journal.slice(Keep).map((entry) => encode(codecs, entry)));
-  return { Data, Journal: { Keep, Add } };
+  const change = journalChange(data, before);
+  if (change === undefined) return { Data };
+  return {
+    Data,
+    Journal: { Keep: change.keep, Add: await Promise.all(change.add.map((entry) => encode(codecs, entry))) },
+  };
 }

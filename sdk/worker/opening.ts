@@ -69,9 +69,12 @@ async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runt
   };
 }
 
-export function originOf({ ID: id, Vars: vars = {}, Selects }: StateOut, { process, data, isMigrated }: Found) {
+export function originOf(
+  { ID: id, Vars: vars = {}, Selects }: StateOut,
+  { process, data, isMigrated, isPinned }: Found,
+) {
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
-  return { id, process, data, vars, registered, migrating: isMigrated && Selects };
+  return { id, process, data, vars, registered, migrating: isMigrated && Selects, isPinned };
 }
 
 /** During a deployment another worker may be able to run the process already, or still. */

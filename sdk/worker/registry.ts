@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
-import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
+import { layouts, type StoredInput, type Stored, type RunningData, type StoredData } from "../../protocol/run.js";
 import { isOlder, upTo } from "../../protocol/serves.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/thrown.js";
@@ -18,6 +18,8 @@ export interface Found {
   readonly data: RunningData;
   /** `data` was written by an earlier version. */
   readonly isMigrated?: true;
+  /** It was started without a version, and has got this one now. */
+  readonly isPinned?: true;
 }
 
 export class Registry {
@@ -58,6 +60,7 @@ export class Registry {
   find(data: RunningData): Found {
     const isTask = this.#isTask(data);
     const versions = this.#versionsOf(data.process, isTask);
+    if (data.slct === layouts.unpinned) return this.#pinned(data, versions);
     const exact = versions.find(({ version }) => version === data.version);
     const successor = versions.findLast(
       ({ migrate, version }) => migrate !== undefined && !isOlder(version, data.version),
@@ -69,6 +72,13 @@ export class Registry {
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
       : `no such ${isTask ? "queue" : "process"}`;
     throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`);
+  }
+
+  /** Of versions without an order, the last one in the list is the newest. @throws SlctError `unknown_process` */
+  #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
+    if (first === undefined) throw new SlctError("unknown_process", `${data.process}: this worker has no such process`);
+    const process = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
+    return { process, data: { ...data, slct: layouts.extended, version: process.version }, isPinned: true };
   }
 
   /**

@@ -1,0 +1,98 @@
+/**
+ * Says why a run does not go on, from its state, its data and the workers that a node has seen.
+ */
+import type { StateOut } from "./answers.js";
+import { typeOf } from "./names.js";
+import { bugReason, isOutOfAttempts, layouts, retrySelect, shortened, taskOf, type StoredData } from "./run.js";
+import type { RunProblemOut, WorkerOut } from "./runs.js";
+import { isServed, upTo } from "./serves.js";
+
+export interface Symptoms {
+  readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &
+    Partial<Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results">>;
+  /** Undefined if a codec hides it. */
+  readonly run: StoredData | undefined;
+  /** Undefined if they are not known. */
+  readonly workers?: readonly WorkerOut[] | undefined;
+}
+
+type PauseCode = "code_changed" | "bug" | "too_large";
+
+/** Characters of an error in a message. */
+const errorLengthMax = 300;
+/** Versions that a message names. */
+const namedMax = 10;
+
+/** To be called for runs that have not ended. */
+export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
+  return symptoms.state.Status === "paused" ? pauseOf(symptoms) : (lackOf(symptoms) ?? retryOf(symptoms));
+}
+
+/** The reason with which a worker pauses a run. That of a bug stays as it is, because released clients look for it. */
+export function pauseReason(code: PauseCode, message: string): string {
+  return message.startsWith(bugReason) ? message : `${code}: ${message}`;
+}
+
+/** Workers up to 0.2 write no code. */
+const pauses: readonly (readonly [PauseCode, RegExp])[] = [
+  ["code_changed", /^code_changed: |^(?=process .+, operation \S+: the journal has )/],
+  ["too_large", /^too_large: |^(?=process .+ cannot be put back: )/],
+  ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
+];
+
+/** Undefined for a pause that a person has asked for. */
+function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: Symptoms): RunProblemOut | undefined {
+  if (isOutOfAttempts(PausedReason)) {
+    const last = LastError === undefined ? "." : `: ${shortened(LastError, errorLengthMax)}`;
+    return { Code: "out_of_attempts", Message: `The run has used up its attempts${last}`, Since };
+  }
+  const [Code, start] = pauses.find(([, pattern]) => pattern.test(PausedReason)) ?? [];
+  if (Code === undefined || start === undefined) return undefined;
+  const text = PausedReason.replace(start, "");
+  const [, Op, sides] =
+    /, operation (\S+): (the journal has .*?)(?:\. Give changed code a new version)?$/.exec(text) ?? [];
+  if (Code === "code_changed" && Op !== undefined)
+    return { Code, Message: `The code has changed at operation ${Op}: ${sides}.`, Since, Op };
+  return { Code, Message: text.replace(/^\w/, (first) => first.toUpperCase()), Since };
+}
+
+/** A worker that lacks the version takes the run for a moment, so a running one counts too. */
+function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
+  const { ID, Status, Callback, Results, UpdatedAt } = state;
+  if (workers === undefined || Callback || (Status !== "pending" && Status !== "running")) return undefined;
+  const [type, Since] = [typeOf(ID), Results?.[0]?.At ?? UpdatedAt];
+  const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(({ Type }) => Type === type) : []));
+  if (offers.length === 0)
+    return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
+  if (run === undefined || run.slct === layouts.unpinned) return undefined;
+  const activity = taskOf(run)?.activity;
+  const wanted = activity ?? run.version;
+  if (offers.some(({ Serves }) => Serves === undefined || isServed(Serves, wanted))) return undefined;
+  const served = [...new Set(offers.flatMap(({ Serves = [] }) => Serves))]
+    .filter((one) => !one.startsWith(upTo("")))
+    .sort()
+    .slice(0, namedMax);
+  const lack = `No worker has ${activity === undefined ? "version" : "the activity"} ${wanted} of ${type}.`;
+  const others = `${offers.length} ${offers.length === 1 ? "worker has" : "workers have"} ${listed(served)}.`;
+  return { Code: "no_version", Message: `${lack} ${others}`, Since };
+}
+
+/** Of several steps, the one that has failed most often. */
+function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOut | undefined {
+  const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({
+    ...{ Op, ...step },
+    failures: step.attempts + (step.lost ?? 0),
+  }));
+  const [worst] = steps.sort((one, other) => other.failures - one.failures);
+  if (worst === undefined) return undefined;
+  const { Op, is, attempts, failures, error, tries } = worst;
+  const timer = Selects?.find(({ ID, Result }) => ID === retrySelect(Op, attempts) && Result === undefined);
+  const NextAt = timer?.Cases[0]?.At;
+  const often = failures === 1 ? "once" : `${failures} times`;
+  const Message = `${is.replace(/^step/, "Step")} has failed ${often}: ${shortened(error.message, errorLengthMax)}`;
+  return { Code: "retrying", Message, Since: tries?.[0]?.t ?? UpdatedAt, Op, ...(NextAt !== undefined && { NextAt }) };
+}
+
+function listed(names: readonly string[]): string {
+  return names.length < 2 ? (names[0] ?? "none") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+}

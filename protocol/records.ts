@@ -1,0 +1,181 @@
+/**
+ * Turns entries of a journal into records of a timeline.
+ *
+ * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
+ * and gives them with their namespace.
+ */
+import type { Json } from "./answers.js";
+import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
+import { labelOfBodies, parseLabel, type CaseShape } from "./operation.js";
+import { errorOf } from "./rollback.js";
+import { cancelSelect, letterOf, marks, shortError, withTry } from "./run.js";
+import type { JournalEntry, Letter, Notes, PastEntry, Stored, Try, WrittenError } from "./run.js";
+import type { AttemptOut, RecordCaseOut, RecordOut } from "./runs.js";
+import { errorOut, type Seen } from "./summary.js";
+
+export type Place = Pick<Seen, "space" | "ownId">;
+
+/** A record whose members may be undefined. */
+export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
+  readonly [K in keyof RecordOut]?: RecordOut[K] | undefined;
+};
+
+/** None for an entry that only the SDK cares about, and several for a loop that has failed. */
+export function recordsOf(entry: PastEntry, place: Place): Draft[] {
+  const { op: Op, is, t, child, activity } = entry;
+  const operation = parseLabel(is);
+  if (Op === cancelSelect && "at" in entry) {
+    const why = entry.case > 0 ? { Name: "timeout" } : { Output: entry.data ?? undefined };
+    return [{ Op, Kind: "cancel", Status: "completed", ...instant(entry.at), ...why }];
+  }
+  if (Op === marks.undo) return [{ Op, Kind: "undo", Status: "completed", ...instant(t) }];
+  switch (operation?.kind) {
+    case "select":
+      return [waitRecord(entry, operation.cases, place)];
+    case "step":
+      return [stepRecord(entry, operation.name)];
+    case "loop": {
+      const last = "last" in entry ? entry.last.journal : [];
+      return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...last.flatMap((one) => recordsOf(one, place))];
+    }
+    case "spawn": {
+      const Name = activity === undefined ? operation.name : `${operation.name}.${activity}`;
+      return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
+    }
+    case "close":
+      return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
+    default:
+      return [];
+  }
+}
+
+export function instant(at: number | undefined): Pick<Draft, "StartedAt" | "EndedAt"> {
+  return { StartedAt: at, EndedAt: at };
+}
+
+function spanOf({ t, ms = 0 }: Notes): Pick<Draft, "StartedAt" | "EndedAt"> {
+  return { StartedAt: t, EndedAt: t === undefined ? undefined : t + ms };
+}
+
+function endOf(entry: PastEntry): Pick<Draft, "Status" | "Output" | "Error"> {
+  if ("left" in entry) return { Status: "cancelled" };
+  const error = "did" in entry && entry.did !== true ? entry.did : errorOf(entry);
+  return error ? failure(error) : { Status: "completed", Output: "value" in entry ? valueOf(entry) : undefined };
+}
+
+function failure(error: WrittenError): Pick<Draft, "Status" | "Error"> {
+  return {
+    Status: error.code === "cancelled" || error.code === "terminated" ? error.code : "failed",
+    Error: errorOut(error),
+  };
+}
+
+function valueOf({ value, none }: Stored): Json | undefined {
+  return none ? undefined : value;
+}
+
+// --------------------------------------------------------------------------------------------------------------- steps
+
+function stepRecord(entry: PastEntry, Name: string): Draft {
+  const end = endOf(entry);
+  const isFailed = end.Status === "failed" && "error" in entry;
+  const tries = isFailed ? withTry(entry.tries, { ...entry, error: shortError(entry.error) }) : entry.tries;
+  return {
+    Op: entry.op,
+    Kind: "step",
+    Name,
+    ...end,
+    ...spanOf(entry),
+    ...attemptsOf({ ...entry, ...(tries && { tries }) }),
+  };
+}
+
+/** The members of a step for its last attempt, and for those that have failed. */
+export function attemptsOf({ t, w, n, tries = [] }: Notes): Partial<Draft> {
+  const Attempts = tries.length > 0 ? tries.map(attemptOut) : undefined;
+  return {
+    StartedAt: tries[0]?.t ?? t,
+    Attempt: n ?? (t === undefined ? undefined : 1),
+    AttemptAt: t,
+    Attempts,
+    Worker: w,
+  };
+}
+
+function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
+  return {
+    Attempt: n,
+    ...(t !== undefined && { StartedAt: t, EndedAt: t + (ms ?? 0) }),
+    ...(w !== undefined && { Worker: w }),
+    Error: errorOut(error),
+  };
+}
+
+// --------------------------------------------------------------------------------------------------------------- waits
+
+const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const;
+
+/** A wait as it is while no case has fired. Its cases tell its kind. */
+export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
+  const Cases = cases.map(({ Op, Chan }): RecordCaseOut => {
+    const verb = typeof Op === "number" ? verbs[Op] : Op;
+    return verb === "time" || verb === "default"
+      ? { Op: verb }
+      : { Op: verb, Chan: Chan == null ? null : place.space + Chan };
+  });
+  return { Op, Status: "waiting", Cases, ...purposeOf(cases, place) };
+}
+
+/** With one channel among timers, a select is a wait for that channel. */
+function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind" | "Name" | "Child"> {
+  const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
+  if (first === undefined && cases.some(({ Op }) => Op === 3)) return { Kind: "sleep" };
+  const receiver = first?.Op === 1 ? resultOwner(first.Chan) : undefined;
+  if (receiver !== undefined && second?.Op === 2 && third === undefined && isInboxOf(receiver, String(second.Chan)))
+    return { Kind: "message", Name: inboxName(receiver, second), Child: place.space + receiver };
+  return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: labelOfBodies(cases) };
+}
+
+function channelPurpose(one: CaseShape, { space, ownId }: Place): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
+  if (one.Op !== 1) return undefined;
+  if (isInboxOf(ownId, String(one.Chan))) return { Kind: "message", Name: inboxName(ownId, one) };
+  const child = resultOwner(one.Chan);
+  return child === undefined ? undefined : { Kind: "call", Name: typeOf(child), Child: space + child };
+}
+
+function inboxName(id: string, { Chan }: CaseShape): string {
+  return String(Chan).slice(inboxPrefix(id).length);
+}
+
+export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {
+  const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
+  if (!("at" in entry)) return { ...open, Status: "cancelled" };
+  const { at, t, ms } = entry;
+  const won = cases[entry.case];
+  // Clocks differ, and a value may have waited for the code.
+  const EndedAt = Math.max(at, t ?? at);
+  const QueuedMs = t === undefined || ms === undefined ? undefined : Math.max(0, t + ms - EndedAt);
+  const fired: Draft = { ...open, Status: "completed", Case: entry.case, EndedAt, QueuedMs };
+  if (open.Kind === "message" && open.Child !== undefined)
+    return entry.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
+  if (won?.Op !== 1) return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: labelOfBodies(cases) };
+  const purpose = channelPurpose(won, place);
+  return { ...fired, ...purpose, ...receivedBy(entry, purpose?.Kind) };
+}
+
+function receivedBy(entry: Extract<JournalEntry, { at: number }>, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
+  const { data, closed } = entry;
+  if (kind === "message" && !closed) return letterOut(letterOf(data));
+  const error = errorOf(entry);
+  if (typeof error?.message === "string") return failure(error);
+  const isSettled = closed && typeof data === "object" && data !== null && "value" in data;
+  return { Output: isSettled ? valueOf(data as unknown as Stored) : data };
+}
+
+export function letterOut({ value, from, t }: Partial<Letter>): Partial<Draft> {
+  return {
+    Output: value,
+    From: typeof from === "string" ? from : undefined,
+    SentAt: typeof t === "number" ? t : undefined,
+  };
+}

@@ -1,0 +1,114 @@
+/**
+ * Reads the state of a run as the routes for runs show it: status, input, output and problem. The seed never leaves.
+ */
+import type { StateOut } from "./answers.js";
+import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
+import { problemOf } from "./problem.js";
+import { isEnvelope, isProcessData, layouts, markLabel, runOf, shortError, taskOf, withoutMark } from "./run.js";
+import type { DoneData, StoredData, WrittenError } from "./run.js";
+import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "./runs.js";
+
+/** A state that is a run. */
+export interface Seen {
+  readonly state: StateOut;
+  /** Its namespace with the colon, and its ID there. The names in its data have no namespace. */
+  readonly space: string;
+  readonly ownId: string;
+  /** Undefined if it has kept nothing, or a codec hides it. */
+  readonly run: StoredData | undefined;
+  /** Undefined until it has ended, or if a codec hides it. */
+  readonly done: DoneData | undefined;
+  readonly codec: string | undefined;
+  readonly status: RunStatus;
+}
+
+/** @param data `state.Data`, decoded if the caller can. @returns undefined if the state is no run */
+export function see(state: StateOut, data: unknown = state.Data): Seen | undefined {
+  const { id: ownId } = splitId(state.ID);
+  const where = { state, space: namespaceOf(state.ID), ownId };
+  if (!ownId.includes("/") || !isProcessName(typeOf(ownId))) return undefined;
+  if (isEnvelope(data))
+    return { ...where, run: undefined, done: undefined, codec: data.codec, status: statusOf(state) };
+  if (!isProcessData(data) || !isWellFormed(data)) return undefined;
+  const [kept, done] = [runOf(data), "result" in data ? data : undefined];
+  const codec = isEnvelope(kept) ? kept.codec : undefined;
+  return {
+    ...where,
+    run: codec === undefined ? kept : undefined,
+    done,
+    codec,
+    status: done ? endOf(done) : statusOf(state),
+  };
+}
+
+/** Anybody may write a state. One whose data only begins like that of a run must not break a list. */
+function isWellFormed(data: { readonly version?: unknown; readonly result?: unknown }): boolean {
+  const { version, result = {} } = data;
+  const { error = { message: "" } } = (result ?? { error: null }) as { readonly error?: WrittenError | null };
+  return typeof version === "string" && typeof result === "object" && typeof error?.message === "string";
+}
+
+/** Without the data of its end. */
+function statusOf({ Status, Labels }: StateOut): RunStatus {
+  return Status !== "done" ? Status : Labels?.[markLabel] === "cancelled" ? "cancelled" : "completed";
+}
+
+function endOf({ result, failed, end }: DoneData): RunStatus {
+  if (!("error" in result)) return "completed";
+  return end ?? (!failed && result.error.code === "cancelled" ? "cancelled" : "failed");
+}
+
+export function isEnd(status: RunStatus): boolean {
+  return status === "completed" || status === "failed" || status === "cancelled" || status === "terminated";
+}
+
+export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
+  const { state, space, run, done, codec, status } = seen;
+  const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
+  const CodeVersion = run?.slct === layouts.unpinned ? undefined : (run ?? done)?.version;
+  const Activity = run && taskOf(run)?.activity;
+  const Labels = withoutMark(state.Labels);
+  const Problem = isEnd(status) ? undefined : problemOf({ state, run, workers });
+  return {
+    ...{ ID, Type: typeOf(ID), Status: status },
+    ...(CodeVersion && { CodeVersion }),
+    ...(Activity !== undefined && { Activity }),
+    ...(run?.parent !== undefined && { Parent: space + run.parent }),
+    ...(Object.keys(Labels).length > 0 && { Labels }),
+    ...(Priority !== undefined && { Priority }),
+    ...{ CreatedAt, UpdatedAt, ...(isEnd(status) && { EndedAt: UpdatedAt }), Version },
+    ...(done && "error" in done.result && { Error: errorOut(shortError(done.result.error)) }),
+    ...(Problem && { Problem }),
+    ...(status === "paused" && PausedReason !== undefined && { PausedReason }),
+    ...(codec !== undefined && { Codec: codec }),
+  };
+}
+
+/** What a single run shows besides its summary and its open records. */
+export function valuesOf({ state: { Vars }, space, run, done }: Seen): Partial<RunOut> {
+  const Input = run && inputOf(run);
+  const result = done?.result;
+  const forkOf = run?.retried?.forkOf;
+  return {
+    ...(Input !== undefined && { Input }),
+    ...(result && ("error" in result ? { Error: errorOut(result.error) } : !result.none && { Output: result.value })),
+    ...(Vars && Object.keys(Vars).length > 0 && { Vars }),
+    ...(forkOf !== undefined && { ForkOf: space + forkOf }),
+    ...(run?.streams && { Streams: run.streams }),
+  };
+}
+
+/** Of a task: that of its activity. */
+export function inputOf(run: StoredData): RunOut["Input"] {
+  return run.none ? undefined : (taskOf(run) ?? run).input;
+}
+
+export function errorOut({ message, code, details, fields, cause }: WrittenError): ErrorOut {
+  const Details = details ?? fields;
+  return {
+    Message: message,
+    ...(code !== undefined && { Code: code }),
+    ...(Details !== undefined && { Details }),
+    ...(cause && { Cause: errorOut(cause) }),
+  };
+}

@@ -1,0 +1,280 @@
+/**
+ * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
+ */
+import type { Json, SelectOut } from "./answers.js";
+import { isInboxOf } from "./names.js";
+import { labelOfBodies, type CaseShape } from "./operation.js";
+import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
+import { letterOf, marks, readRetrySelect, retrySelect, shortened, startSelect } from "./run.js";
+import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
+import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
+import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
+import { withPast } from "./past.js";
+
+export const valueModes = ["cut", "full", "none"] as const;
+
+/** A message in an inbox. `cut`: its value is only the beginning of a JSON text with so many characters. */
+export interface Unread {
+  readonly inbox: string;
+  readonly letter: Partial<Letter>;
+  readonly cut?: number;
+}
+
+export interface Page {
+  readonly entries: readonly JournalEntry[];
+  /** It has the beginning, or the end of the journal. */
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+  readonly values: (typeof valueModes)[number];
+  readonly holder?: Holder | undefined;
+  readonly problem?: RunProblemOut | undefined;
+  readonly unread?: readonly Unread[];
+}
+
+/** Characters of a value as JSON, and of the message of an error. */
+const cutLength = 1024;
+
+export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
+  const { state, run } = seen;
+  const { entries, isFirst, isLast, unread = [] } = page;
+  const past = isLast ? (run?.past?.entries ?? []).flatMap((entry) => recordsOf(entry, seen)) : [];
+  // Every run that fails has the mark, also if it has nothing to undo.
+  const isIdleUndo = (entry: JournalEntry) =>
+    entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
+  const own = [
+    ...past.map((one): Draft => ({ ...one, Output: undefined, Past: true })),
+    ...entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen))),
+    ...(isLast ? [...retryOf(seen), ...openOf(seen, page)] : []),
+  ];
+  const drafts = [
+    ...(isFirst ? [startOf(seen, entries)] : []),
+    ...inOrder(withCalls(own)),
+    ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
+  ];
+  const totals = Object.entries((isLast && run?.past?.totals) || {});
+  const Totals = totals.map(([is, [Count, Ms]]) => ({ Name: is.replace(/^step /, ""), Count, Ms }));
+  const isUntimed = entries.some(({ op, t }) => /^\d/.test(op) && t === undefined);
+  const Missing = run === undefined ? (["steps"] as const) : isUntimed && (["times"] as const);
+  return {
+    ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, seen, page)) },
+    ...(Totals.length > 0 && { Totals }),
+    ...(Missing && { Missing }),
+    Version: state.Version,
+  };
+}
+
+/** The open steps and waits of a run. It needs no page of the journal. */
+export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem">): RecordOut[] {
+  const page = { ...more, entries: seen.run?.journal ?? [], values: "cut" as const };
+  const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
+  const start = seen.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(seen, page.entries)] : [];
+  const isOpen = ({ Status }: Draft) => ["running", "retrying", "waiting", "unread"].includes(Status);
+  const drafts = [...start, ...withCalls([...spawns, ...openOf(seen, page)])].filter(isOpen);
+  return drafts.map((draft) => finished(draft, seen, page));
+}
+
+/** What a run keeps when it is terminated: its open waits go with its selects, and its running steps with its lease. */
+export function terminatedRun(seen: Seen, run: StoredData, nowMs: number): StoredData | undefined {
+  if (run.keep === "result") return undefined;
+  const since = sinceOf(run);
+  const left = seen.state.Selects.flatMap((select): PastEntry[] => {
+    const t = since.get(select.ID);
+    if (t === undefined) return [];
+    return [
+      {
+        op: select.ID,
+        is: labelOfBodies(casesOf(select, seen)),
+        left: true,
+        t,
+        ms: Math.max(0, Math.floor(nowMs) - t),
+      },
+    ];
+  });
+  return { ...run, begun: [...begunOf(run, seen.state.LastDetails).values()], past: withPast(run.past, left) };
+}
+
+// ------------------------------------------------------------------------------------------------------- start and end
+
+function startOf(seen: Seen, entries: readonly JournalEntry[]): Draft {
+  const { state, run, status } = seen;
+  const start: Draft = { Op: startSelect, Kind: "start", Status: "completed", Output: run && inputOf(run) };
+  const entry = entries.find(({ op }) => op === startSelect);
+  const select = state.Selects.find(({ ID }) => ID === startSelect);
+  if (entry && "at" in entry) {
+    // A message has no time of its own there, and a fork has those of its original.
+    const EndedAt = entry.at || state.CreatedAt;
+    const QueuedMs = entry.t === undefined ? undefined : Math.max(0, entry.t + (entry.ms ?? 0) - EndedAt);
+    return { ...start, StartedAt: Math.min(state.CreatedAt, EndedAt), EndedAt, QueuedMs };
+  }
+  if (select === undefined || select.Result || isEnd(status))
+    return { ...start, StartedAt: state.CreatedAt, EndedAt: select?.Result?.At ?? state.CreatedAt };
+  const { Cases } = openWait(startSelect, casesOf(select, seen), seen);
+  return { ...start, Status: "waiting", StartedAt: state.CreatedAt, DueAt: dueOf(select), Cases };
+}
+
+function endOf(seen: Seen): Draft[] {
+  const { status, state } = seen;
+  if (status === "pending" || status === "running" || status === "waiting" || status === "paused") return [];
+  const { Output, Error } = valuesOf(seen);
+  return [{ Op: "end", Kind: "end", Status: status, ...instant(state.UpdatedAt), Output, Error }];
+}
+
+function retryOf({ run, space }: Seen): Draft[] {
+  if (run?.retried === undefined) return [];
+  const { at, error, forkOf } = run.retried;
+  const why = error ? { Error: errorOut(error) } : forkOf !== undefined && { Name: `fork of ${space}${forkOf}` };
+  return [{ Op: "retry", Kind: "retry", Status: "completed", ...instant(at), ...why }];
+}
+
+function unreadOf({ inbox, letter, cut }: Unread, at: number): Draft {
+  const message = letterOut(letter);
+  return {
+    Op: `unread.${at + 1}`,
+    Kind: "message",
+    Name: inbox,
+    Status: "unread",
+    StartedAt: message.SentAt,
+    ...message,
+    Cut: cut,
+  };
+}
+
+// ------------------------------------------------------------------------------------------------------ what is open
+
+function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
+  const { run, state, status } = seen;
+  const loops = Object.entries(run?.loops ?? {}).map(([Op, { n, t }]): Draft => {
+    return { Op, Kind: "loop", Status: "running", StartedAt: t?.[0], Iteration: n };
+  });
+  const open = [...loops, ...(run ? stepsOf(seen, run, holder) : []), ...waitsOf(seen, entries)];
+  if (!isEnd(status)) return open;
+  const Status = status === "terminated" ? status : "cancelled";
+  return open.map((one) =>
+    one.Status === "completed" ? one : { ...one, Status, EndedAt: state.UpdatedAt, DueAt: undefined },
+  );
+}
+
+function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): Draft[] {
+  const details = (holder?.details ?? {}) as LeaseDetails;
+  const begun = begunOf(run, details);
+  // The error of a step that runs at most once is stored before it begins.
+  const ended = (run.ended ?? []).filter((entry) => "value" in entry || !begun.has(entry.op));
+  const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
+  for (const { op } of ended) ops.delete(op);
+  const steps = [...ops].map((Op): Draft => {
+    const [retry, attempt] = [run.retries?.[Op], begun.get(Op)];
+    const step = { Op, Kind: "step" as const, Name: (attempt ?? retry)?.is.replace(/^step /, "") };
+    const tries = retry && (retry.tries ?? [{ n: retry.attempts + (retry.lost ?? 0), error: retry.error }]);
+    const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
+    if (attempt && (holder || state.Status === "running"))
+      return { ...step, Status: "running", ...attempts, Output: details[Op] };
+    if (retry === undefined) return { ...step, Status: "waiting", ...attempts };
+    const timer = state.Selects.find(({ ID }) => ID === retrySelect(Op, retry.attempts));
+    return { ...step, Status: "retrying", ...attempts, Error: errorOut(retry.error), DueAt: timer && dueOf(timer) };
+  });
+  return [...ended.flatMap((entry) => recordsOf(entry, { space: "", ownId: "" })), ...steps];
+}
+
+function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string, Begun> {
+  const { begun } = (details ?? {}) as LeaseDetails;
+  const later = begun instanceof Array ? begun.filter(({ turn }) => turn === run.turn) : [];
+  return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
+}
+
+function sinceOf(run: StoredData | undefined): ReadonlyMap<string, number> {
+  return new Map(Object.entries(run?.waits ?? {}).flatMap(([t, ops]) => ops.map((op) => [op, Number(t)])));
+}
+
+/** Also those that have fired, if no worker has recorded that yet. */
+function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
+  const { state, run, ownId } = seen;
+  const since = sinceOf(run);
+  const recorded = new Set(entries.map(({ op }) => op));
+  const waits = state.Selects.flatMap((select): Draft[] => {
+    const { ID, Result } = select;
+    if (!/^\d/.test(ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    const cases = casesOf(select, seen);
+    const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
+    if (Result === undefined) return [{ ...openWait(ID, cases, seen), ...times }];
+    // A checkpoint leaves the selects of the hand-out in the state.
+    if (state.Status === "running" && !since.has(ID)) return [];
+    const { At: at, Case, Data, Closed } = Result;
+    const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
+    const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, seen);
+    return [{ ...fired, ...times, ...(fired.Kind === "message" && !fired.Child && { Status: "unread" }) }];
+  });
+  const received = (run?.received ?? []).flatMap(({ Op, Chan, Data, Select }): Draft[] => {
+    if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];
+    const message = openWait(`unread.${Select}`, [{ Op, Chan }], seen);
+    return [{ ...message, Status: "unread", ...letterOut(letterOf(Data)) }];
+  });
+  return [...waits, ...received];
+}
+
+/** The cases of a select as a journal names them. */
+export function casesOf({ Cases }: SelectOut, { space }: Pick<Seen, "space">): CaseShape[] {
+  return Cases.map(({ Op, Chan }) => {
+    const isInSpace = typeof Chan === "string" && Chan.startsWith(space);
+    return Op > 2 ? { Op } : { Op, Chan: isInSpace ? Chan.slice(space.length) : Chan };
+  });
+}
+
+function dueOf({ Cases }: SelectOut): number | undefined {
+  const times = Cases.flatMap(({ Op, At }) => (Op === 3 && At !== undefined ? At : []));
+  return times.length > 0 ? Math.min(...times) : undefined;
+}
+
+// ---------------------------------------------------------------------------------------------------------- finishing
+
+/** The start of a child and the first wait for its result are one call, at the place of the start. */
+function withCalls(drafts: readonly Draft[]): Draft[] {
+  const merged: Draft[] = [];
+  const spawns = new Map<string | undefined, number>();
+  for (const draft of drafts) {
+    const at = draft.Kind === "call" ? spawns.get(draft.Child) : undefined;
+    const spawn = merged[at ?? -1];
+    if (at !== undefined && spawn !== undefined) {
+      merged[at] = { ...draft, Op: spawn.Op, Name: spawn.Name, StartedAt: spawn.StartedAt ?? draft.StartedAt };
+      spawns.delete(draft.Child);
+    } else if (draft.Kind === "spawn" && draft.Child !== undefined) spawns.set(draft.Child, merged.push(draft) - 1);
+    else merged.push(draft);
+  }
+  return merged;
+}
+
+/** The journal has the order of the ends. A record without a start stays behind the one before it. */
+function inOrder(drafts: readonly Draft[]): Draft[] {
+  let last = 0;
+  const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
+  return timed.sort((one, other) => one.at - other.at).map(({ draft }) => draft);
+}
+
+function finished(draft: Draft, { space }: Seen, { values, problem }: Pick<Page, "values" | "problem">): RecordOut {
+  const { Op, Kind, Name, Status, From, Output, Error, ...others } = draft;
+  // A call has the operation of its start, and its wait is the next one.
+  const isMarked =
+    problem?.Op === Op || (Kind === "call" && problem?.Op === Op.replace(/\d+$/, (n) => `${Number(n) + 1}`));
+  const record = {
+    ...{ Op, Kind, Name, Status, ...others },
+    // The name of a token has no slash, and no namespace.
+    From: From?.includes("/") ? space + From : From,
+    ...(values === "none" ? { Cut: undefined } : values === "full" ? { Output } : cutValue(Output)),
+    Error: Error && (values === "full" ? Error : cutError(Error)),
+    Problem: isMarked ? problem?.Code : undefined,
+  };
+  return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as unknown as RecordOut;
+}
+
+function cutValue(Output: Json | undefined): Pick<Draft, "Output" | "Cut"> {
+  const text = JSON.stringify(Output ?? null);
+  return text.length <= cutLength ? { Output } : { Output: shortened(text, cutLength), Cut: text.length };
+}
+
+function cutError({ Message, Code, Details, Cause }: ErrorOut): ErrorOut {
+  return {
+    Message: shortened(Message, cutLength),
+    ...(Code !== undefined && { Code }),
+    ...(Details !== undefined && JSON.stringify(Details).length <= cutLength && { Details }),
+    ...(Cause && { Cause: cutError(Cause) }),
+  };
+}

@@ -1,0 +1,143 @@
+/**
+ * Ends a run: a cancellation asks its code to stop, a termination needs no code and no worker.
+ */
+import type { Json, StateOut } from "../protocol/answers.js";
+import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
+import type { CloseItem } from "../protocol/requests.js";
+import { layouts, terminatingReason, withMark, type DoneData } from "../protocol/run.js";
+import { isEnd, type Seen } from "../protocol/summary.js";
+import { terminatedRun } from "../protocol/timeline.js";
+import type { Service } from "./service.js";
+import { channelPath, get, getChannel, lockState, patchState, seeRun, seeState, statePath, unless } from "./states.js";
+import { withJournal, withRun } from "./states.js";
+
+/**
+ * A paused run is resumed, so that its code hears of it.
+ * @returns false if it was cancelled before. @throws `not_found`; `ended` if it has ended in another way
+ */
+export async function cancel(service: Service, id: string, reason: Json = null): Promise<boolean> {
+  const { status, state } = await seeRun(service, id);
+  if (status === "cancelled") return false;
+  if (isEnd(status)) throw hasEnded(service, id, status);
+  const isNew = await close(service, { Chan: cancelChannel(id), Value: reason });
+  if (isNew && status === "paused" && state.PausedReason !== terminatingReason) await resume(service, id);
+  return isNew;
+}
+
+/**
+ * The run is paused first, so that no worker takes it again when its lease is ended. If the caller dies on the way, the run
+ * stays paused until the request is repeated.
+ * @returns false if it was terminated before. @throws `not_found`; `ended` if it has ended in another way
+ */
+export function terminate(service: Service, id: string, reason?: string): Promise<boolean> {
+  return withRun(service, id, async (first) => {
+    const isLeftOver =
+      first.state.PausedReason === terminatingReason || (first.done && first.state.Status === "paused");
+    if (isEnd(first.status) && !isLeftOver) return refuseEnded(service, first);
+    checkTerminable(service, first);
+    await service.request({ method: "PUT", path: statePath(id, "/pause"), body: { Reason: terminatingReason } });
+    const held = await seize(service, first);
+    const seen = (await seeState(service, held)) ?? first;
+    const hasEnded = seen.done !== undefined || (seen.codec !== undefined && held.Selects.length === 0);
+    await (hasEnded ? unlock(service, id, held.Lock) : storeEnd(service, seen, held.Lock, reason));
+    await resume(service, id);
+    return !hasEnded || refuseEnded(service, await seeRun(service, id));
+  });
+}
+
+function refuseEnded(service: Service, { status, state }: Seen): false {
+  if (status === "terminated") return false;
+  throw hasEnded(service, state.ID, status);
+}
+
+function hasEnded(service: Service, id: string, status: string): Error {
+  return service.error("ended", `${id} has ended: it is ${status}.`);
+}
+
+/** Runs wait at a limit, and only its code lets them pass. */
+function checkTerminable(service: Service, { ownId }: Seen): void {
+  if (typeOf(ownId) !== "slct.limit") return;
+  throw service.error("bad_request", `${ownId} enforces a limit. Terminate the runs that hold the limit instead.`);
+}
+
+/** Takes the lock of a paused run, also from a worker. */
+async function seize(service: Service, { state }: Seen): Promise<StateOut & { Lock: string }> {
+  const holder = await service.holder?.(state.ID);
+  if (holder) await unlock(service, state.ID, holder.lock).catch(unless("lock_error"));
+  const held = await lockState(service, state.ID, { Paused: true }).catch(unless("busy"));
+  if (held !== undefined) return held;
+  if (state.Status !== "paused") await resume(service, state.ID);
+  throw service.error("not_ready", "A run can be terminated when all nodes run release 0.2.0 or a later one.");
+}
+
+async function storeEnd(service: Service, seen: Seen, Lock: string, reason: string | undefined): Promise<void> {
+  const { state, run, ownId } = seen;
+  const { ID: id, Selects } = state;
+  const result = {
+    error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
+  };
+  const head = { process: typeOf(ownId), version: run?.version ?? "", ...(run?.request && { request: run.request }) };
+  const data: DoneData = { slct: layouts.whole, ...head, result, end: "terminated" };
+  const ran = run ? terminatedRun(seen, run, service.nowMs()) : state.Data;
+  const open = [{ Chan: resultChannel(id), Value: result }, ...(await dependents(service, seen, result))];
+  const isClosed = await Promise.all(open.map(async ({ Chan }) => (await getChannel(service, Chan))?.Closed));
+  const Labels = withMark(state.Labels, "terminated");
+  const patch = {
+    ...{ Lock, ...(Labels && { Labels }) },
+    Cancel: Selects.flatMap(({ ID, Result }) => (Result ? [] : ID)),
+    Close: open.filter((_, at) => !isClosed[at]),
+  };
+  const bare = { ...patch, Data: data, Journal: { Keep: 0 } };
+  try {
+    const isKept =
+      ran &&
+      (await patchState(service, id, { ...patch, Data: { ...data, ran } }).catch(
+        unless("too_large", "too_many", "too_deep"),
+      ));
+    if (!isKept) await patchState(service, id, bare);
+  } catch (error) {
+    unless("already_resolved", "closed")(error);
+    await unlock(service, id, Lock);
+    throw service.error("version_mismatch", `${id} has changed.`);
+  }
+}
+
+/** The service closes so many channels in one request. One is the result of the run. */
+const closesMax = 1023;
+
+/** What ends with the run: the tasks that it awaits, and the messages to an object. Other children go on. */
+async function dependents(service: Service, seen: Seen, result: object): Promise<CloseItem[]> {
+  const { state, run, space, ownId } = seen;
+  const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
+  const items: CloseItem[] = [];
+  for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
+    const found = await get<StateOut>(service, statePath(child)).catch(unless("not_found", "forbidden"));
+    const task = found && (await seeState(service, found));
+    const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
+    if (isOwn) items.push({ Chan: cancelChannel(child), Value: "who called it has ended" });
+  }
+  const inbox = inboxChannel(state.ID);
+  const journal = run?.loops ? (await withJournal(service, state, run)).journal : [];
+  const taken = [
+    ...state.Results.flatMap(({ Chan, Data }) => (Chan === inbox ? [Data] : [])),
+    ...journal.flatMap((entry) => ("data" in entry && entry.is === `recv ${inboxChannel(ownId)}` ? [entry.data] : [])),
+  ];
+  const replies = new Set(taken.map((message) => (message as { readonly reply?: unknown } | null)?.reply));
+  for (const reply of replies) if (typeof reply === "string") items.push({ Chan: space + reply, Value: result });
+  if (taken.length > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
+  return items.slice(0, closesMax);
+}
+
+/** @returns false if it was closed already */
+async function close(service: Service, { Chan, Value }: CloseItem): Promise<boolean> {
+  const request = { method: "POST", path: channelPath(Chan, "/close"), body: { Value } } as const;
+  return (await service.request(request).catch(unless("closed"))) !== undefined;
+}
+
+function unlock(service: Service, id: string, Lock: string): Promise<unknown> {
+  return service.request({ method: "DELETE", path: statePath(id, "/lock"), body: { Lock } });
+}
+
+function resume(service: Service, id: string): Promise<unknown> {
+  return service.request({ method: "PUT", path: statePath(id, "/resume"), body: {} });
+}

@@ -1,0 +1,104 @@
+/**
+ * Makes a new run that has the beginning of another one's journal. protocol/fork.ts decides what it gets.
+ */
+import { longFingerprint } from "../protocol/fingerprint.js";
+import { planFork } from "../protocol/fork.js";
+import { namespaceOf, typeOf } from "../protocol/names.js";
+import { layouts, storedData, withoutMark, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { firstState } from "../protocol/start.js";
+import type { Seen } from "../protocol/summary.js";
+import type { Service } from "./service.js";
+import { checkId, create, taken } from "./start.js";
+import { checkReadable, encode, lockState, patchState, seeRun, unless, withJournal, withRun } from "./states.js";
+
+export interface ForkOptions {
+  /** The ID of the new run, or only its key. Default: a random key. */
+  readonly id?: string | undefined;
+  /** An operation, or the name of a step or a called run. Default: the beginning. */
+  readonly from?: string | undefined;
+  readonly version?: string | undefined;
+  readonly requestId?: string | undefined;
+}
+
+/** Entries of a journal, and their characters, that one request stores. */
+const pieceMax = { entries: 200, length: 256 * 1024 } as const;
+
+/**
+ * The same fork with the same ID is made once.
+ * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
+ */
+export function fork(
+  service: Service,
+  id: string,
+  options: ForkOptions = {},
+): Promise<{ id: string; isCreated: boolean }> {
+  const { from, version, requestId } = options;
+  const key = options.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
+  const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
+  const request = longFingerprint(JSON.stringify([id, from, version]));
+  return withRun(service, id, async (seen) => {
+    const { state, run, space } = seen;
+    checkReadable(service, seen);
+    checkId(service, newId);
+    if (typeOf(newId) !== typeOf(id))
+      throw service.error("bad_id", `The ID of a fork of ${id} begins with ${typeOf(id)}/.`);
+    const known = await seeRun(service, newId).catch(unless("not_found"));
+    if (known && (known.run ?? known.done)?.request !== request) throw taken(service, newId, "is not this fork");
+    if (known && !isUnfinished(known)) return { id: newId, isCreated: false };
+    if (run === undefined) throw service.error("bad_request", `${id} has kept no journal to fork: start it again.`);
+    const given = {
+      id: newId.slice(space.length),
+      from,
+      version,
+      request,
+      nowMs: service.nowMs(),
+      random: service.newSeed(),
+    };
+    const data = planFork(seen, await withJournal(service, state, run), given);
+    if (typeof data === "string") throw service.error("bad_request", data);
+    const labels = withoutMark(state.Labels);
+    const own = {
+      id: newId,
+      data,
+      labels: Object.keys(labels).length > 0 ? labels : undefined,
+      priority: state.Priority,
+    };
+    const { ID, Selects = [], ...content } = firstState(own, await encode(service, storedData(data)), state.Callback);
+    if (data.slct !== layouts.apart) {
+      if (!(await create(service, ID, { ...content, Selects }))) throw taken(service, ID, "is not this fork");
+    } else {
+      const head = { slct: layouts.whole, process: data.process, version: data.version, request };
+      if (!known) await create(service, ID, { Data: { ...head, ...unfinished } satisfies DoneData, Failed: true });
+      const Lock = await storeJournal(service, ID, data.journal);
+      await patchState(service, ID, { ...content, Lock, Add: Selects });
+    }
+    return { id: newId, isCreated: true };
+  });
+}
+
+/** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */
+const unfinished = {
+  result: { error: { message: "the fork is not complete: repeat the request", code: "unfinished_fork" } },
+  failed: true,
+} as const;
+
+function isUnfinished({ done }: Seen): boolean {
+  return done !== undefined && "error" in done.result && done.result.error.code === unfinished.result.error.code;
+}
+
+/** @returns the lock of the run */
+async function storeJournal(service: Service, id: string, journal: readonly JournalEntry[]): Promise<string> {
+  const { Lock } = await lockState(service, id, {});
+  for (let Keep = 0; Keep < journal.length;) {
+    const Add: object[] = [];
+    for (let length = 0; Keep + Add.length < journal.length && Add.length < pieceMax.entries;) {
+      const entry = await encode(service, journal[Keep + Add.length] as JournalEntry);
+      length += JSON.stringify(entry).length;
+      if (length > pieceMax.length && Add.length > 0) break;
+      Add.push(entry);
+    }
+    await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });
+    Keep += Add.length;
+  }
+  return Lock;
+}

@@ -1,0 +1,92 @@
+/**
+ * Lists and counts runs.
+ *
+ * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
+ * of each state decides.
+ */
+import type { StatesOut } from "../protocol/answers.js";
+import { prefixOf } from "../protocol/names.js";
+import { markLabel, markValues, type Mark } from "../protocol/run.js";
+import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
+import { isEnd, summaryOf, type Seen } from "../protocol/summary.js";
+import type { Service } from "./service.js";
+import { get, seeState, workersOf } from "./states.js";
+
+/** As the query of `GET /state`. */
+export interface RunQuery {
+  readonly status?: RunStatusFilter | undefined;
+  readonly prefix?: string | undefined;
+  readonly type?: string | undefined;
+  /** Each as `name=value`. */
+  readonly label?: readonly string[] | undefined;
+  readonly since?: string | number | undefined;
+  readonly before?: string | number | undefined;
+  readonly chan?: string | undefined;
+  readonly order?: string | undefined;
+  readonly counts?: boolean | undefined;
+  readonly cursor?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+const limitDefault = 100;
+/** Pages of states that one page of runs reads, if many of them are not wanted. */
+const readsMax = 10;
+
+export async function listRuns(service: Service, query: RunQuery): Promise<RunsOut> {
+  const { runs, cursor } = await findRuns(service, query);
+  const isDue = runs.some(({ status }) => status === "pending" || status === "running");
+  const workers = isDue
+    ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
+    : undefined;
+  const Runs = runs.map((seen) => summaryOf(seen, workers));
+  return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
+}
+
+export async function findRuns(service: Service, query: RunQuery): Promise<{ runs: Seen[]; cursor: string | null }> {
+  const { status, limit = limitDefault } = query;
+  const runs: Seen[] = [];
+  for (let reads = 1, cursor = query.cursor; ; reads++) {
+    const asked = { ...statesOf(query), counts: undefined, cursor, limit: limit - runs.length };
+    const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+    for (const state of States) {
+      const seen = await seeState(service, state);
+      if (seen && hasStatus(seen, status)) runs.push(seen);
+    }
+    // A page of states also ends at a size, and after a long search.
+    if (Cursor === null || runs.length >= limit || States.length < asked.limit || reads === readsMax)
+      return { runs, cursor: Cursor };
+    cursor = Cursor;
+  }
+}
+
+/** The query for the states among which these runs are. */
+function statesOf({ status, label = [], ...others }: RunQuery) {
+  const mark = markValues.find((one) => one === status);
+  const own = status === "retrying" ? undefined : mark !== undefined || status === "completed" ? "done" : status;
+  return { ...others, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
+}
+
+function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
+  if (status !== "retrying") return status === undefined || status === seen.status;
+  return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
+}
+
+/** The index counts states, also those that are no runs. */
+async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
+  const count = async (mark?: Mark) => {
+    const asked = {
+      ...statesOf({ ...query, status: mark }),
+      status: undefined,
+      cursor: undefined,
+      limit: 1,
+      data: false,
+    };
+    return (await get<StatesOut>(service, "/state", asked)) as Required<StatesOut>;
+  };
+  const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated")]);
+  const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
+  const [cancelled, terminated] = [all[2].Counts.done, all[3].Counts.done];
+  const retrying = marked.waiting + marked.pending + marked.running + marked.paused;
+  const Counts = { ...others, completed: Math.max(0, done - cancelled - terminated), cancelled, terminated, retrying };
+  return { Counts, Complete: all.every(({ Complete }) => Complete) };
+}

@@ -1,0 +1,63 @@
+/**
+ * Reads one run, and waits for it.
+ */
+import { prefixOf, typeOf } from "../protocol/names.js";
+import { terminatingReason, type Holder } from "../protocol/run.js";
+import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
+import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
+import { nowOf } from "../protocol/timeline.js";
+import type { Service } from "./service.js";
+import { seeRun, workersOf } from "./states.js";
+
+/** A wait for a status also ends when the run ends or is paused. */
+export interface Wait {
+  readonly until?: RunStatus | "ended" | undefined;
+  /** A higher `Version`. */
+  readonly after?: number | undefined;
+  readonly waitMs?: number | undefined;
+}
+
+/** After the wait it gives the run as it is. @throws `not_found` */
+export async function readRun(service: Service, id: string, wait: Wait = {}): Promise<RunOut> {
+  const seen = await awaited(service, id, wait);
+  const { summary, holder } = await surveyOf(service, seen);
+  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, problem: summary.Problem });
+  return { ...summary, ...valuesOf(seen), ...(holder?.worker !== undefined && { Worker: holder.worker }), Now };
+}
+
+/** What a node knows of a run besides its state. */
+export async function surveyOf(
+  service: Service,
+  seen: Seen,
+): Promise<{ summary: RunSummaryOut; holder: Holder | undefined }> {
+  const { status, state } = seen;
+  const isDue = status === "pending" || status === "running";
+  const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
+  const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
+  return { summary: summaryOf(seen, workers), holder };
+}
+
+export function isReached(
+  run: Pick<RunOut, "Status" | "Version" | "PausedReason">,
+  { until, after = -1 }: Wait,
+): boolean {
+  const { Status, Version, PausedReason } = run;
+  const isStopped = isEnd(Status) || (Status === "paused" && PausedReason !== terminatingReason);
+  return Version > after && (until === undefined || until === Status || isStopped);
+}
+
+async function awaited(service: Service, id: string, wait: Wait): Promise<Seen> {
+  const { until, after = -1, waitMs = 0 } = wait;
+  const endMs = service.nowMs() + waitMs;
+  let seen = await seeRun(service, id);
+  for (let before = -1; ;) {
+    const { Version, Status } = seen.state;
+    const leftMs = endMs - service.nowMs();
+    // A wait that brings no change was cut short: its client has left, or the node stops.
+    if (isReached({ ...seen.state, Status: seen.status }, wait) || leftMs <= 0 || Version === before) return seen;
+    const isForEnd = until !== undefined && (until === "ended" || until === "paused" || isEnd(until));
+    const next = { until: isForEnd && Status !== "paused" ? "stopped" : undefined, after: Math.max(after, Version) };
+    before = Version;
+    seen = await seeRun(service, id, { ...next, wait: leftMs / 1000 });
+  }
+}

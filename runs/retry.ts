@@ -1,0 +1,124 @@
+/**
+ * Opens a run that has ended: to retry it, or to free its ID. protocol/retry.ts decides what a retry keeps.
+ */
+import type { StateOut } from "../protocol/answers.js";
+import { fingerprint } from "../protocol/fingerprint.js";
+import { ownChannels } from "../protocol/names.js";
+import { againOf, noSuchPoint, planRetry, repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
+import { journalChange, storedData, type DoneData } from "../protocol/run.js";
+import type { AgainOut, RetryOut } from "../protocol/runs.js";
+import type { Seen } from "../protocol/summary.js";
+import type { Service } from "./service.js";
+import { channelPath, checkReadable, encode, holdMs, lockState, patchState, statePath, unless } from "./states.js";
+import { withJournal, withRun } from "./states.js";
+
+export interface RetryOptions {
+  /** An operation, or the name of a step or a called run. Default: what has failed. */
+  readonly from?: string | undefined;
+  readonly isDryRun?: boolean | undefined;
+  readonly requestId?: string | undefined;
+}
+
+interface Lists {
+  readonly Again: AgainOut[];
+  readonly MaybeAgain: AgainOut[];
+}
+
+/** Of each list in the answer. */
+const listedMax = 1000;
+
+/** @throws `not_found`, `not_failed`, `encoded`; `bad_request` if it has kept no journal, or that does not have `from` */
+export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
+  const { isDryRun = false, requestId } = options;
+  return withRun(service, id, async (seen) => {
+    const { status, done, run } = seen;
+    if (status === "failed") checkReadable(service, seen);
+    const lists: Lists = { Again: [], MaybeAgain: [] };
+    const isRepeated = !isDryRun && requestId !== undefined && run?.retried?.request === fingerprint(requestId);
+    if (!isRepeated && !done?.failed) {
+      const advice = status === "paused" ? " Resume it instead." : done ? " Fork it to run it again." : "";
+      throw service.error("not_failed", `Only a failed run can be retried, and ${id} is ${status}.${advice}`);
+    }
+    if (!isRepeated && done) await revive(service, seen, done, { ...options, lists });
+    const [Again, MaybeAgain] = [lists.Again.slice(0, listedMax), lists.MaybeAgain.slice(0, listedMax)];
+    const Complete = Math.max(lists.Again.length, lists.MaybeAgain.length) <= listedMax;
+    return { ID: id, DryRun: isDryRun, Again, MaybeAgain, Complete };
+  });
+}
+
+/** Deletes a run if it has ended. @returns whether its ID is free */
+export async function forget(service: Service, id: string): Promise<boolean> {
+  const remove = async ({ done, state }: Seen) => {
+    if (done === undefined) return false;
+    const { Lock } = await reopen(service, state, []);
+    await service.request({ method: "DELETE", path: statePath(id), body: { Lock } });
+    return true;
+  };
+  return (await withRun(service, id, remove).catch(unless("not_found"))) ?? true;
+}
+
+/** Children come first, because the run must know which of them go on. */
+async function revive(
+  service: Service,
+  seen: Seen,
+  { run, result }: DoneData,
+  options: RetryOptions & { lists: Lists },
+) {
+  const { state, space, ownId } = seen;
+  const { from, isDryRun, requestId, lists } = options;
+  if (run === undefined || !("error" in result))
+    throw service.error("bad_request", `${state.ID} has kept no journal for a retry: start it again.`);
+  const { undone, ...stored } = run;
+  const old = await withJournal(service, state, stored);
+  const plan = planRetry({ id: ownId, data: old, error: result.error, undone }, from);
+  if (plan === undefined) throw service.error("bad_request", noSuchPoint(state.ID, old, from ?? ""));
+  const { again, maybe } = againOf(plan, seen);
+  lists.Again.push(...again);
+  lists.MaybeAgain.push(...maybe);
+  const children: Record<string, boolean> = {};
+  for (const child of plan.children) children[child] = await goesOn(service, space + child, { isDryRun, lists });
+  for (const child of plan.calls) await goesOn(service, space + child, { isDryRun, lists });
+  if (isDryRun) return;
+  const request = requestId === undefined ? undefined : fingerprint(requestId);
+  const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
+  const change = journalChange(data, old.journal);
+  const Add = await Promise.all(change?.add.map((entry) => encode(service, entry)) ?? []);
+  const patch = {
+    Data: await encode(service, storedData(data)),
+    ...(change && { Journal: { Keep: change.keep, Add } }),
+  };
+  const held = await reopen(
+    service,
+    state,
+    plan.channels.map((chan) => space + chan),
+  );
+  await patchState(service, state.ID, {
+    ...patch,
+    Add: retriedSelects(state.ID, data),
+    ...held,
+    Own: ownChannels(state.ID),
+  });
+}
+
+/** Retries a called run. @returns false if the caller has to start another one */
+async function goesOn(service: Service, id: string, options: RetryOptions & { lists: Lists }): Promise<boolean> {
+  const act = async (seen: Seen) => {
+    const { done } = seen;
+    if (done === undefined || !("error" in done.result)) return true;
+    if (!done.failed || done.run === undefined) return false;
+    await revive(service, seen, done, options);
+    return true;
+  };
+  return (await withRun(service, id, act).catch(unless("not_found"))) ?? false;
+}
+
+/** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */
+async function reopen(service: Service, { ID, Version }: StateOut, more: readonly string[]) {
+  const { Lock, Selects } = await lockState(service, ID, { ifVersion: Version });
+  const timer = repairTimer(Version, 2 * holdMs);
+  const earlier = Selects.filter(({ Result }) => Result === undefined).map((select) => select.ID);
+  await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: earlier });
+  for (const chan of [...more, ...ownChannels(ID)])
+    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
+  return { Lock, Cancel: [timer.ID] };
+}

@@ -1,0 +1,91 @@
+/**
+ * Starts a run for a caller without its code: the input is what its schema takes, and the worker applies that.
+ */
+import type { Json } from "../protocol/answers.js";
+import { fingerprint } from "../protocol/fingerprint.js";
+import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
+import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
+import type { RunOut, StartBody } from "../protocol/runs.js";
+import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf } from "../protocol/start.js";
+import { inputOf } from "../protocol/summary.js";
+import { readRun } from "./read.js";
+import type { Service } from "./service.js";
+import { encode, seeRun, statePath } from "./states.js";
+
+export interface Start extends StartBody {
+  readonly StartAt?: number | undefined;
+  readonly Timeout?: number | undefined;
+}
+
+/** @throws `bad_id`; `exists` if the run exists with another input */
+export async function startRun(
+  service: Service,
+  id: string,
+  start: Start,
+): Promise<{ isCreated: boolean; run: RunOut }> {
+  const { Input, StartAt, Labels: labels, Priority: priority, Callback } = start;
+  const request = fingerprint(canonical(Input));
+  const data = { ...dataOf(service, checkId(service, id), start), request };
+  const run = { id, data, labels, priority, ...(StartAt !== undefined && { startAt: StartAt }) };
+  const isCreated = await create(service, id, firstState(run, await encode(service, data), Callback));
+  if (!isCreated) {
+    const { run: known, done } = await seeRun(service, id).catch((error: unknown) => {
+      throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
+    });
+    // Its schema may have changed the input, and an SDK stores no request.
+    const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
+    if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");
+  }
+  return { isCreated, run: await readRun(service, id) };
+}
+
+/** @returns the name of its workflow or queue. @throws `bad_id` */
+export function checkId(service: Service, id: string): string {
+  const own = splitId(id).id;
+  const name = typeOf(own);
+  if (isProcessName(name) && runId(name, own.slice(name.length + 1)) === own) return name;
+  const rule = `The ID of a run is a type, a slash and a key, such as order/17, with at most ${idBytesMax} bytes`;
+  throw service.error("bad_id", `${rule}. A type has letters, digits, dots, dashes and underscores.`);
+}
+
+/** @returns false if the state exists */
+export async function create(service: Service, id: string, body: object): Promise<boolean> {
+  try {
+    await service.request({ method: "PUT", path: statePath(id), body });
+    return true;
+  } catch (error) {
+    const { code, details } = error as { code?: string; details?: { reason?: string } };
+    if (code === "lock_error" && details?.reason === "exists") return false;
+    throw error;
+  }
+}
+
+export function taken(service: Service, id: string, why: string): Error {
+  return service.error("exists", `${JSON.stringify(id)} exists, and ${why}.`);
+}
+
+function dataOf(
+  service: Service,
+  name: string,
+  { Input, Activity, CodeVersion, Timeout, Headers = {} }: Start,
+): RunningData {
+  if (Activity !== undefined && CodeVersion !== undefined)
+    throw service.error("bad_request", "A task has no CodeVersion.");
+  const headers = headersOf(Headers);
+  if (headers === undefined) throw service.error("too_large", `Headers have at most ${headersLengthMax} characters.`);
+  const plain: StoredInput = Input === undefined ? { input: null, none: true } : { input: Input };
+  const input =
+    Activity === undefined ? plain : { input: { activity: Activity, ...(Input !== undefined && { input: Input }) } };
+  const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
+  const data = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
+  return { ...data, ...(Timeout !== undefined && timeLimitOf(data, Timeout)), ...headers };
+}
+
+/** The order of members does not count. */
+function canonical(input: Json | undefined = null): string {
+  return JSON.stringify(input, (_, value: Json) =>
+    typeof value === "object" && value !== null && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
+      : value,
+  );
+}

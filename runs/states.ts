@@ -1,0 +1,141 @@
+/**
+ * The requests about states and channels that the functions of this folder make, and the reading of a run from its state.
+ */
+import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
+import type { ErrorCode } from "../protocol/errors.js";
+import type { PatchBody } from "../protocol/requests.js";
+import {
+  isDoneData,
+  isEnvelope,
+  layouts,
+  type JournalEntry,
+  type RunningData,
+  type StoredData,
+} from "../protocol/run.js";
+import type { WorkerOut } from "../protocol/runs.js";
+import { see, type Seen } from "../protocol/summary.js";
+import type { Request, Service } from "./service.js";
+
+/** The most items that the service gives in one page. */
+export const pageMax = 1000;
+/** How long a change may hold a run. */
+export const holdMs = 10_000;
+/** How often a change begins again because somebody else has changed the run. */
+export const looksMax = 10;
+
+export const statePath = (id: string, rest = ""): string => `/state/${encodeURIComponent(id)}${rest}`;
+export const channelPath = (chan: string, rest = ""): string => `/channel/${encodeURIComponent(chan)}${rest}`;
+
+/** For `catch`: errors with these codes give undefined. A node and a client have different classes of errors. */
+export function unless(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!codes.includes((error as { readonly code?: ErrorCode } | null)?.code as ErrorCode)) throw error;
+  };
+}
+
+export function get<T>(service: Service, path: string, query: Request["query"] = {}): Promise<T> {
+  return service.request<T>({ method: "GET", path, query });
+}
+
+export function getChannel(service: Service, chan: string): Promise<ChannelOut | undefined> {
+  return get<ChannelOut>(service, channelPath(chan)).catch(unless("not_found"));
+}
+
+export function patchState(service: Service, id: string, body: PatchBody): Promise<PutAnswerOut> {
+  return service.request({ method: "PATCH", path: statePath(id), body });
+}
+
+/** @throws `lock_error` if somebody holds it; `version_mismatch` */
+export function lockState(
+  service: Service,
+  id: string,
+  how: { ifVersion?: number; Paused?: true },
+): Promise<StateOut & { Lock: string }> {
+  const { ifVersion, Paused } = how;
+  return service.request({
+    method: "POST",
+    path: statePath(id, "/lock"),
+    body: { For: holdMs / 1000, Paused },
+    ifVersion,
+  });
+}
+
+/** Undefined if they are not all known. */
+export async function workersOf(service: Service, prefix: string): Promise<readonly WorkerOut[] | undefined> {
+  const known = await service.workers?.(prefix);
+  return known?.Complete ? known.Workers : undefined;
+}
+
+export function encode(service: Service, value: object): Promise<object> {
+  return service.codec?.encode(value) ?? Promise.resolve(value);
+}
+
+export function decode(service: Service, value: Json | undefined): Promise<Json | undefined> {
+  return service.codec?.decode(value) ?? Promise.resolve(value);
+}
+
+// ---------------------------------------------------------------------------------------------------------------- runs
+
+/** Undefined if the state is no run. */
+export async function seeState(service: Service, state: StateOut): Promise<Seen | undefined> {
+  const data: unknown = await decode(service, state.Data);
+  return see(
+    state,
+    isDoneData(data) && isEnvelope(data.ran) ? { ...data, ran: await decode(service, data.ran as never) } : data,
+  );
+}
+
+/** @throws `not_found`, also for a state that is no run */
+export async function seeRun(service: Service, id: string, query?: Request["query"]): Promise<Seen> {
+  const state = await get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
+  const seen = state && (await seeState(service, state));
+  if (seen !== undefined) return seen;
+  const name = JSON.stringify(id);
+  throw service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
+}
+
+/** @throws `encoded` */
+export function checkReadable(service: Service, { state, codec }: Seen): void {
+  if (codec === undefined) return;
+  throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. Use a client that has this codec.`);
+}
+
+/** @returns undefined if entries were dropped since the state was read */
+export async function journalPage(
+  service: Service,
+  { ID, JournalID }: StateOut,
+  range: { readonly from: number; readonly limit: number },
+): Promise<readonly JournalEntry[] | undefined> {
+  const page = await get<JournalOut>(service, statePath(ID, "/journal"), range);
+  if (page.JournalID !== JournalID) return undefined;
+  return (await Promise.all(page.Entries.map((entry) => decode(service, entry)))) as unknown as JournalEntry[];
+}
+
+/** @throws `version_mismatch` if entries were dropped since the state was read */
+export async function withJournal(service: Service, state: StateOut, data: StoredData): Promise<RunningData> {
+  if (data.slct !== layouts.apart) return { journal: [], ...data };
+  const journal: JournalEntry[] = [];
+  for (const length = state.JournalLength ?? 0; journal.length < length;) {
+    const page = await journalPage(service, state, {
+      from: journal.length,
+      limit: Math.min(pageMax, length - journal.length),
+    });
+    if (page === undefined) throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
+    journal.push(...page);
+  }
+  return { ...data, journal };
+}
+
+/**
+ * Calls `act` with the run as it is, and again whenever somebody else was faster.
+ * @throws `busy`
+ */
+export async function withRun<T>(service: Service, id: string, act: (seen: Seen) => Promise<T>): Promise<T> {
+  for (let looks = 0, wait = {}; looks < looksMax; looks++) {
+    const seen = await seeRun(service, id, wait);
+    const done = await act(seen).then((value) => ({ value }), unless("lock_error", "version_mismatch"));
+    if (done) return done.value;
+    wait = { after: seen.state.Version, wait: holdMs / 5000 };
+  }
+  throw service.error("busy", `Somebody else holds ${id}.`);
+}

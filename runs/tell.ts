@@ -1,0 +1,55 @@
+/**
+ * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
+ */
+import type { ResultOut } from "../protocol/answers.js";
+import { longFingerprint } from "../protocol/fingerprint.js";
+import { inboxChannel, resultChannel } from "../protocol/names.js";
+import type { CaseBody } from "../protocol/requests.js";
+import { lettersMax, type Letter } from "../protocol/run.js";
+import type { Service } from "./service.js";
+import { channelPath, encode, get, statePath, unless } from "./states.js";
+
+export interface Message {
+  readonly inbox: string;
+  readonly letter: Letter;
+  /** The name of the sender's token. */
+  readonly from?: string | undefined;
+  readonly requestId?: string | undefined;
+}
+
+/** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */
+export async function tell(service: Service, id: string, { inbox, letter, from, requestId }: Message): Promise<void> {
+  const Chan = inboxChannel(id, inbox);
+  const Data = await encode(service, {
+    ...(from !== undefined && { from }),
+    t: Math.floor(service.nowMs()),
+    ...letter,
+  });
+  // The end is the first case, so that a run that has ended gets no message.
+  const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
+  const select = (Cases: readonly CaseBody[], requestId?: string) =>
+    service
+      .request<ResultOut>({ method: "POST", path: "/select", body: { Cases, Choice: "order" }, requestId })
+      .catch(unless("not_ready"));
+  const offer = async (round = 0): Promise<ResultOut | undefined> => {
+    // The service keeps one set of request IDs for all selects.
+    const answer = await select(
+      [ended, { Op: 2, Chan, Data }],
+      requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
+    );
+    // It also remembers the answer `ended`, but the run may have been retried since.
+    return requestId && answer?.Case === 0 && !(await select([ended])) ? offer(round + 1) : answer;
+  };
+  let answer = await offer();
+  if (answer === undefined) {
+    const isThere = await get(service, statePath(id)).catch(unless("not_found"));
+    if (!isThere) throw service.error("not_found", `There is no run ${JSON.stringify(id)}.`);
+    const body = { Buffer: lettersMax, KeepWaiters: true, Owner: id };
+    // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
+    await service.request({ method: "PUT", path: channelPath(Chan), body }).catch(unless("exists"));
+    answer = await offer();
+  }
+  if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread messages.`);
+  if (answer.Case === 0) throw service.error("ended", `${id} has ended.`);
+  if (answer.Error) throw service.error("closed", `${Chan} is closed.`);
+}

@@ -1,0 +1,103 @@
+/**
+ * Reads a page of the timeline of a run: its journal, its inboxes, and the senders that only its history knows.
+ */
+import type { ChannelsOut, Json } from "../protocol/answers.js";
+import type { HistoryOut, ValuesOut } from "../protocol/inspection.js";
+import { inboxPrefix } from "../protocol/names.js";
+import { layouts, letterOf } from "../protocol/run.js";
+import type { RecordOut, TimelineOut } from "../protocol/runs.js";
+import type { Seen } from "../protocol/summary.js";
+import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
+import { surveyOf } from "./read.js";
+import type { Service } from "./service.js";
+import { channelPath, checkReadable, decode, get, journalPage, pageMax, statePath, withRun } from "./states.js";
+
+export interface TimelineQuery {
+  readonly cursor?: string | undefined;
+  /** Entries of the journal. A page also ends after 1 MiB of them. */
+  readonly limit?: number | undefined;
+  /** Which end of the timeline the first page has. */
+  readonly order?: "oldest" | "newest" | undefined;
+  readonly values?: Page["values"] | undefined;
+}
+
+/** Inboxes that are looked at, and unread messages that a timeline shows. */
+const inboxesMax = 100;
+const unreadMax = 100;
+
+/** The cursor is a position in the journal. @throws `not_found`, `encoded`, `bad_request` */
+export function readTimeline(service: Service, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
+  const { cursor, order = "oldest", values = "cut" } = query;
+  if (cursor && !/^\d{1,9}$/.test(cursor)) throw service.error("bad_request", "This is not a cursor of a timeline.");
+  return withRun(service, id, async (seen) => {
+    checkReadable(service, seen);
+    const { from, entries, length } = await entriesOf(service, seen, query);
+    const [isFirst, isLast] = [from === 0, from + entries.length >= length];
+    const { summary, holder } = await surveyOf(service, seen);
+    const unread = isLast ? await unreadOf(service, id) : [];
+    const timeline = timelineOf(seen, { entries, isFirst, isLast, values, holder, problem: summary.Problem, unread });
+    const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
+    return {
+      ...timeline,
+      Records: await withSenders(service, id, timeline.Records),
+      Cursor: next ? String(next) : null,
+    };
+  });
+}
+
+async function entriesOf(service: Service, { state, run }: Seen, { cursor, limit = pageMax, order }: TimelineQuery) {
+  const own = run?.slct === layouts.apart ? undefined : (run?.journal ?? []);
+  const length = own?.length ?? state.JournalLength ?? 0;
+  const at = Math.min(length, cursor ? Number(cursor) : order === "newest" ? length : 0);
+  for (let count = Math.min(limit, order === "newest" ? at : length - at); ;) {
+    const from = order === "newest" ? at - count : at;
+    const entries =
+      count === 0
+        ? []
+        : (own?.slice(from, from + count) ?? (await journalPage(service, state, { from, limit: count })));
+    if (entries === undefined) throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
+    if (order !== "newest" || entries.length >= count) return { from, entries, length };
+    // The size has ended the page before the position from which it was to reach back.
+    count = entries.length;
+  }
+}
+
+async function unreadOf(service: Service, id: string): Promise<Unread[]> {
+  const prefix = inboxPrefix(id);
+  const { Channels } = await get<ChannelsOut>(service, "/channel", { prefix, limit: inboxesMax });
+  const unread: Unread[] = [];
+  for (const { Chan } of Channels.filter(({ Values }) => Values > 0)) {
+    if (unread.length >= unreadMax) break;
+    const { Values } = await get<ValuesOut>(service, channelPath(Chan, "/values"), {
+      limit: unreadMax - unread.length,
+    });
+    for (const value of Values) unread.push({ inbox: Chan.slice(prefix.length), ...(await letterIn(service, value)) });
+  }
+  return unread;
+}
+
+/** How a letter begins whose text is cut. */
+const head = /^(\{(?:"from":"(?:[^"\\]|\\.)*",)?(?:"t":\d+,)?"value":)(.*)$/s;
+
+async function letterIn(
+  service: Service,
+  { Text, Bytes }: ValuesOut["Values"][number],
+): Promise<Omit<Unread, "inbox">> {
+  if (new TextEncoder().encode(Text).length >= Bytes)
+    return { letter: letterOf(await decode(service, JSON.parse(Text) as Json)) };
+  const [, start = '{"value":', rest = Text] = head.exec(Text) ?? [];
+  return { letter: { ...letterOf(JSON.parse(`${start}null}`) as Json), value: rest }, cut: Bytes - start.length - 1 };
+}
+
+/** A value on a plain channel does not name its sender. The last changes of the run do. */
+async function withSenders(service: Service, id: string, records: readonly RecordOut[]): Promise<readonly RecordOut[]> {
+  const isAnonymous = ({ Kind, Cases, Case = -1, From }: RecordOut) =>
+    Kind !== "call" && !From && Cases?.[Case]?.Op === "recv";
+  if (!records.some(isAnonymous)) return records;
+  const { Changes } = await get<HistoryOut>(service, statePath(id, "/history"));
+  const senders = new Map(Changes.map(({ Select, Other }) => [Select, Other?.ID]));
+  return records.map((record) => {
+    const From = isAnonymous(record) ? senders.get(record.Op) : undefined;
+    return From === undefined ? record : { ...record, From };
+  });
+}

@@ -1,0 +1,208 @@
+/**
+ * Calls that show and steer runs. Their answers: docs/api/runs.md.
+ *
+ * Most are one request. What needs the data of a run is done here with runs/, because only a client has the codecs.
+ */
+import type {
+  QueuesOut,
+  RetryOut,
+  RunOut,
+  RunsChangedOut,
+  RunsOut,
+  RunStatus,
+  RunStatusFilter,
+} from "../../protocol/runs.js";
+import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
+import { fork } from "../../runs/fork.js";
+import { isReached, readRun } from "../../runs/read.js";
+import { retry } from "../../runs/retry.js";
+import { readTimeline } from "../../runs/timeline.js";
+import type { Duration } from "../values/duration.js";
+import { unless } from "../values/errors.js";
+import { serviceOf, type Access } from "./access.js";
+import type { Started } from "./processes.js";
+import {
+  inLegs,
+  pageMax,
+  pages,
+  type CallOptions,
+  type MutationOptions,
+  type Page,
+  type ReadOptions,
+} from "./request.js";
+import type { RetryRunOptions } from "./retries.js";
+import { listQuery, type ListStatesOptions } from "./states.js";
+
+/** The ID of a run, or what `start` has returned. */
+export type RunRef = string | { readonly id: string };
+
+/** Options of `client.getRun`. */
+export interface GetRunOptions extends ReadOptions {
+  /** Waits for this status. An end or a pause also ends the wait. */
+  readonly until?: RunStatus | "ended";
+  /** Waits for a higher `Version`. */
+  readonly after?: number;
+  /** How long to wait. Default 0. */
+  readonly wait?: Duration;
+}
+
+/** Options of `client.getTimeline`. */
+export interface TimelineOptions extends ReadOptions {
+  readonly cursor?: string;
+  /** Entries of the journal: 1–1000, default 1000. */
+  readonly limit?: number;
+  /** `newest`: the first page has the end of the timeline. */
+  readonly order?: "oldest" | "newest";
+  /** Default `cut`: at 1,024 characters. */
+  readonly values?: "cut" | "full" | "none";
+}
+
+/** Options of `client.listRuns`. */
+export interface ListRunsOptions extends Omit<ListStatesOptions, "status" | "data"> {
+  readonly status?: RunStatusFilter;
+}
+
+/** Options of `client.fork`. */
+export interface ForkOptions extends MutationOptions {
+  /** The key or the ID of the new run. The same fork is made once with it. Default: a random key. */
+  readonly id?: string;
+  /** The first operation that runs again: its `Op`, or the name of a step or a called run. Default: the beginning. */
+  readonly from?: string;
+  /** Default: that of the original. */
+  readonly version?: string | number;
+}
+
+/** Which runs an action changes. It needs a `type` or a `prefix`, and no member may be undefined or empty. */
+export interface RunFilter {
+  readonly type?: string;
+  readonly prefix?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly status?: RunStatusFilter;
+}
+
+/** Options of `client.changeRuns`. */
+export interface ChangeRunsOptions extends RetryRunOptions {
+  /** Only tells which runs would be changed. */
+  readonly dryRun?: boolean;
+  /** Of a cancellation or a termination. */
+  readonly reason?: string;
+}
+
+/** Runs that one request of `changeRuns` changes. Each takes several writes. */
+const changedMax = pageMax / 10;
+
+export type RunCalls = ReturnType<typeof runCalls>;
+
+export function runCalls(access: Access) {
+  return { ...reads(access), ...changes(access) };
+}
+
+/** checks.ts has replaced a handle by its ID. */
+const runPath = (run: RunRef, rest = "") => `/run/${encodeURIComponent(run as string)}${rest}`;
+
+function reads(access: Access) {
+  const { requester, codecs } = access;
+  const list =
+    <T>(path: string) =>
+    (options: ReadOptions & { readonly prefix?: string } = {}) =>
+      requester.call<T>("GET", path, options, { query: { prefix: options.prefix } });
+  return {
+    /**
+     * Reads a run: its status, input, output, open steps and waits, and its problem. After `wait` it gives the run as it is.
+     * @throws SlctError `not_found`
+     */
+    async getRun(run: RunRef, options: GetRunOptions = {}): Promise<RunOut> {
+      const { until, after, wait = 0 } = options;
+      let found!: RunOut;
+      await inLegs(requester, wait, async ({ waitMs }) => {
+        found = await requester.call<RunOut>("GET", runPath(run), options, { query: { until, after }, waitMs });
+        return isReached(found, options) || undefined;
+      });
+      const { Codec, Worker, Problem } = found;
+      if (Codec === undefined || codecs.length === 0) return found;
+      return {
+        ...(Worker && { Worker }),
+        ...(await readRun(serviceOf(access, options), run as string)),
+        ...(Problem && { Problem }),
+      };
+    },
+
+    /** Reads a page of the steps, waits, messages and children of a run. @throws SlctError `not_found`, `encoded` */
+    async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
+      const { cursor, limit, order, values } = options;
+      const query = { cursor, limit, order, values };
+      const asked = requester.call<TimelineOut>("GET", runPath(run, "/timeline"), options, { query });
+      if (codecs.length === 0) return asked;
+      return (await asked.catch(unless("encoded"))) ?? readTimeline(serviceOf(access, options), run as string, query);
+    },
+
+    /** Lists one page of runs. `Cursor` in the answer leads to the next. */
+    listRuns: (options: ListRunsOptions = {}) =>
+      requester.call<RunsOut>("GET", "/run", options, { query: listQuery(requester, options) }),
+
+    /** Lists the workers that have polled in the last five minutes. */
+    listWorkers: list<WorkersOut>("/workers"),
+    /** Reads how many runs of each type wait for a worker. */
+    listQueues: list<QueuesOut>("/queues"),
+  };
+}
+
+function changes(access: Access) {
+  const { requester } = access;
+  return {
+    /**
+     * Ends a run at once, without its code and without a worker. Nothing is undone. Its callers get the Failure `terminated`.
+     * @returns false if it had ended in another way. @throws SlctError `not_found`
+     */
+    async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
+      const asked = requester.call("POST", runPath(run, "/terminate"), options, { body: { Reason: reason } });
+      return (await asked.catch(unless("ended"))) !== undefined;
+    },
+
+    /** Tells what `retry` would run again, and changes nothing. @throws SlctError `not_failed`, and as `retry` */
+    previewRetry(run: RunRef, { from, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
+      return retry(serviceOf(access, options), run as string, { from, isDryRun: true });
+    },
+
+    /**
+     * Starts a new run with the input and the first steps of another one, which stays as it is.
+     * @throws SlctError `not_found`, `exists`; `bad_request` if the run cannot be forked at `from`
+     */
+    async fork<Output>(
+      run: string | Pick<Started<Output>, "id" | "~output">,
+      given: ForkOptions = {},
+    ): Promise<Started<Output>> {
+      const { id, from, version, requestId, ...options } = given;
+      const made = await fork(serviceOf(access, options), run as string, {
+        id,
+        from,
+        version: version?.toString(),
+        requestId,
+      });
+      return { id: made.id, created: made.isCreated };
+    },
+
+    /**
+     * Cancels, terminates or retries all runs that pass the filter and existed when it began.
+     * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a member that is unknown, undefined or empty
+     */
+    async changeRuns(
+      action: "cancel" | "terminate" | "retry",
+      { type: Type, prefix: Prefix, labels: Labels, status: Status }: RunFilter,
+      { dryRun: DryRun = false, reason: Reason, from: From, ...options }: ChangeRunsOptions & CallOptions = {},
+    ): Promise<RunsChangedOut> {
+      const ask = ({ cursor: Cursor }: Page) => {
+        const body = { Type, Prefix, Labels, Status, DryRun, Reason, From, Cursor, Limit: changedMax };
+        return requester.call<RunsChangedOut>("POST", `/run/${encodeURIComponent(action)}`, options, { body });
+      };
+      const all: RunsChangedOut[] = [];
+      for await (const page of pages(ask, {})) all.push(page);
+      return {
+        DryRun,
+        Changed: all.flatMap(({ Changed }) => Changed),
+        Refused: all.flatMap(({ Refused }) => Refused),
+        Cursor: null,
+      };
+    },
+  };
+}
