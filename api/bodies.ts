@@ -149,6 +149,48 @@ const BatchItem = Type.Object({
   IfVersion: maybe(["integer"], { description: "As the header If-Match." }),
 });
 
+const point = maybe(["string", "integer"], { description: "An Op of the timeline, or the name of a step." });
+const headers = json("An object of strings, which goes with the run to all that it starts.");
+const reason = maybe(["string"], { maxLength: 1024 });
+const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
+/** A name that is ignored could be meant to narrow the change. */
+const strict = { additionalProperties: false };
+
+const selection = {
+  Type: Type.Optional(Type.String({ description: "The workflow or queue. This or Prefix is needed." })),
+  Prefix: Type.Optional(Type.String({ description: "Only runs whose ID begins with this." })),
+  Labels: json("Only runs with all of these labels: an object of strings."),
+  Status: Type.Optional(Type.String({ description: "Only runs of this status, or those that are retrying." })),
+  DryRun: dryRun,
+  Limit: maybe(["integer"], { description: "Runs to look at, 1–1000; default 100." }),
+  Cursor: maybe(["string"], { description: "From the answer before." }),
+};
+
+const runBodies = {
+  StartBody: Type.Object({
+    Input: json("Any JSON. The worker applies the schema of the workflow."),
+    CodeVersion: maybe(["string", "integer"], { description: "Default: the newest that the first worker has." }),
+    Activity: maybe(["string"], { description: "Starts a task of this activity. The type in the ID is its queue." }),
+    StartAt: instant(),
+    Timeout: maybe(["number", "string"], { description: 'Time limit of the run: milliseconds or "1h30m".' }),
+    Labels: json("An object of at most 16 strings, by which lists find the run."),
+    Priority: maybe(["integer"], { description: "Workers get higher ones first; default 0." }),
+    Headers: headers,
+    Callback: content.Callback,
+  }),
+  TellBody: Type.Object({ Inbox: name, Data: json("Any JSON: what p.inbox gives."), Headers: headers }),
+  CancelBody: Type.Object({ Reason: json("Any JSON. The code of the run gets it.") }),
+  TerminateBody: Type.Object({ Reason: reason }),
+  RetryRunBody: Type.Object({ From: point, DryRun: dryRun }, strict),
+  ForkBody: Type.Object({
+    ID: maybe(["string"], { description: "Of the new run, or only its key. Default: a new key." }),
+    From: point,
+    CodeVersion: maybe(["string", "integer"], { description: "Of the new run." }),
+  }),
+  EndRunsBody: Type.Object({ ...selection, Reason: reason }, strict),
+  RetryRunsBody: Type.Object({ ...selection, From: point }, strict),
+};
+
 /** Every body by its name in the components of /openapi.json. */
 export const bodySchemas = {
   Case,
@@ -188,6 +230,7 @@ export const bodySchemas = {
   }),
   AddressBody: Type.Object(addresses),
   TransferBody: Type.Object({ To: Type.String({ description: "The member that is to lead." }) }),
+  ...runBodies,
   BatchItem,
   BatchBody: Type.Object({
     Requests: Type.Unsafe<readonly Static<typeof BatchItem>[]>({ type: "array", items: ref("BatchItem") }),

@@ -49,8 +49,17 @@ export interface Exchange {
   /** Parameters of the path, percent-decoded once. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: Query;
-  /** Of one request in a batch. `res` is then the response of the whole batch. */
-  readonly inBatch?: { readonly body: Buffer | undefined; readonly mayShare: boolean; readonly onSubmit: () => void };
+  /** Of a request that the node makes for a client (inner.ts). `res` is then the response to that client. */
+  readonly inner?: Inner;
+}
+
+export interface Inner {
+  readonly body: Buffer | undefined;
+  /** Its command may have the same log entry as others. */
+  readonly mayShare?: boolean;
+  readonly onSubmit?: () => void;
+  /** Ends its wait. */
+  readonly signal?: AbortSignal;
 }
 
 export interface Reply {
@@ -145,9 +154,9 @@ export async function giveWay({ req }: Pick<Exchange, "req">): Promise<void> {
 }
 
 async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Promise<BodyOf<N> | undefined> {
-  const { api, res, inBatch } = exchange;
+  const { api, res, inner } = exchange;
   const { limits } = api.rules;
-  const bytes = inBatch ? inBatch.body : await receiveBody(res.req, limits);
+  const bytes = inner ? inner.body : await receiveBody(res.req, limits);
   if (bytes === undefined) return undefined;
   if (bytes.length > limits.bodyBytesSoft) {
     warn(res, "soft-limit");
@@ -183,7 +192,8 @@ export function waitMsOf({ api, query }: Pick<Exchange, "api" | "query">): numbe
 }
 
 /** Aborts if the client disconnects before it has the answer. */
-export function signalOf({ res }: Exchange): AbortSignal {
+export function signalOf({ res, inner }: Exchange): AbortSignal {
+  if (inner?.signal) return inner.signal;
   const controller = new AbortController();
   if (res.destroyed) controller.abort();
   res.once("close", () => {
@@ -218,9 +228,9 @@ export async function reachMinIndex({ api, req }: Exchange): Promise<void> {
 }
 
 /** Replicates the one command of a request. */
-export function submit<C extends Command>({ api, inBatch }: Exchange, command: C): Promise<Committed<AnswerOf<C>>> {
-  const committed = api.node.submit(command, inBatch?.mayShare);
-  inBatch?.onSubmit();
+export function submit<C extends Command>({ api, inner }: Exchange, command: C): Promise<Committed<AnswerOf<C>>> {
+  const committed = api.node.submit(command, inner?.mayShare);
+  inner?.onSubmit?.();
   return committed;
 }
 

@@ -1,8 +1,9 @@
 /**
  * All routes of the API, in the order in which they are tried. Their descriptions: openapi/routes.ts.
  */
+import { actions } from "../runs/bulk.js";
 import { readBackup } from "./handlers/backup.js";
-import { runBatch, type Change } from "./handlers/batch.js";
+import { runBatch } from "./handlers/batch.js";
 import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./handlers/channel.js";
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
@@ -13,10 +14,14 @@ import { addMember, moveMember, removeMember, transferLeadership } from "./handl
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
+import { cancelRun, changeByFilter, forkRun, getRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
+import { retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
+import type { InnerRoutes } from "./inner.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
+import { openService } from "./run-service.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
@@ -63,6 +68,19 @@ export const routes: readonly Route[] = [
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
   { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
   { path: "/batch", right: "token", methods: { POST: (exchange) => runBatch(exchange, changes) } },
+  { path: "/run", right: "names", methods: { GET: overStates(getRuns) } },
+  ...actions.map((action): Route => ({
+    path: `/run/${action}`,
+    right: "names",
+    methods: { POST: overStates(changeByFilter(action)) },
+  })),
+  { path: "/run/:id", right: "names", methods: { GET: overStates(getRun), PUT: overStates(putRun) } },
+  { path: "/run/:id/timeline", right: "names", methods: { GET: overStates(getTimeline) } },
+  { path: "/run/:id/tell", right: "names", methods: { POST: overStates(tellRun) } },
+  { path: "/run/:id/cancel", right: "names", methods: { POST: overStates(cancelRun) } },
+  { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },
+  { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },
+  { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
   { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },
@@ -86,11 +104,24 @@ export const routes: readonly Route[] = [
   { path: "/openapi.json", right: "token", methods: { GET: getOpenapi } },
 ];
 
-/** What a batch can have. */
-const changes = new Map<string, Change>();
-for (const route of routes.filter(({ path }) => /^\/(state\/:id|channel\/:chan|select$)/.test(path)))
-  for (const [method, handler] of Object.entries(route.methods) as [Method, Handler][])
-    if (method !== "GET") changes.set(`${method} ${route.path}`, { handler, parameters: parametersOf(route, method) });
+/** What a route for runs can ask for. */
+const ofStates: InnerRoutes = new Map(
+  routes
+    .filter(({ path }) => /^\/(state|channel)(\/:|$)|^\/select$/.test(path))
+    .flatMap((route) =>
+      (Object.entries(route.methods) as [Method, Handler][]).map(
+        ([method, handler]) =>
+          [`${method} ${route.path}`, { handler, parameters: parametersOf(route, method) }] as const,
+      ),
+    ),
+);
+
+/** What a batch can have: the changes of one state or channel, and a select. */
+const changes: InnerRoutes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));
+
+function overStates(handler: RunHandler): Handler {
+  return async (exchange) => handler(exchange, await openService(exchange, ofStates));
+}
 
 /** The names that the query of a route may have: those of its description. */
 export function parametersOf({ path }: Route, method: Method): ReadonlySet<string> {

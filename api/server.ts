@@ -184,10 +184,14 @@ function noRoute(req: IncomingMessage): SlctError {
   const path = req.url?.split("?", 1)[0] ?? "";
   if (emptyName.test(path)) return new SlctError("bad_id", `The path ${path} has an empty name.`);
   const [, kind, name = ""] = namedPath.exec(path) ?? [];
-  const hint = kind === undefined ? "" : ` A / in a name is %2F: /${kind}/${name.replaceAll("/", "%2F")}`;
+  const [end = ""] = (kind === "run" && runEnd.exec(name)) || [];
+  const encoded = name.slice(0, name.length - end.length).replaceAll("/", "%2F") + end;
+  const isEncoded = kind === undefined || (kind === "run" && /%2F/i.test(name));
+  const hint = isEncoded ? "" : ` A / in a name is %2F: /${kind}/${encoded}`;
   return new SlctError("not_found", `There is no route ${path}.${hint}`);
 }
 
 /** More parts than a route has. */
-const namedPath = /^\/(state|channel)\/(.+\/.+)$/;
-const emptyName = /^\/(state|channel)\/(\/|$)/;
+const namedPath = /^\/(state|channel|run)\/(.+\/.+)$/;
+const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork)$/;
+const emptyName = /^\/(state|channel|run)\/(\/|$)/;

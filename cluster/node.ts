@@ -15,6 +15,8 @@ export interface Node {
   readonly appliedIndex: Index;
   /** As of that index (protocol/features.ts). It never falls. */
   readonly clusterVersion: number;
+  /** The time that the leader would give to an entry now, unix ms. */
+  nowMs(): number;
   /**
    * Replicates `command` and waits until this node has applied it.
    * @param mayShare the command is small, and may have the same entry and index as others

@@ -61,6 +61,10 @@ export class RestartingNode implements Node {
     return this.#clusterVersion;
   }
 
+  nowMs(): number {
+    return this.#replica?.stampMs() ?? Date.now();
+  }
+
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
     return this.#serving().submit(this.#inVersion(command), mayShare && this.#has("sharedEntries"));
   }

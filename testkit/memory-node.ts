@@ -93,6 +93,7 @@ export class MemoryNode implements Node {
     return (isPlain ? this.#plain : this.#polls).submit(build, options);
   };
 
+  nowMs: Node["nowMs"] = () => this.#time.wallMs();
   sharesId: Node["sharesId"] = () => Promise.resolve(false);
   fresh: Node["fresh"] = ({ minIndex }) => {
     if (minIndex <= this.#index) return Promise.resolve();

@@ -49,6 +49,10 @@ export class GuardedNode implements Node {
     return this.#node.clusterVersion;
   }
 
+  nowMs(): number {
+    return this.#node.nowMs();
+  }
+
   async submit<C extends Command>(command: C, mayShare = false): Promise<Committed<AnswerOf<C>>> {
     const token = this.#token;
     checkCommand(token, command);

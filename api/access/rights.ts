@@ -31,7 +31,7 @@ export function checkRight({ name, rights }: Token, right: "admin" | "metrics"):
 }
 
 /** Prefixes of the names that an answer may show to the token. */
-export function visibleTo({ rights }: Token): readonly string[] {
+export function visibleTo({ rights }: Pick<Token, "rights">): readonly string[] {
   return rights.admin ? [""] : [...rights.read, ...rights.write];
 }
 

@@ -7,25 +7,17 @@ import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { SlctError } from "../../protocol/errors.js";
 import type { BodyOf } from "../bodies.js";
-import { chunks, neededBodyOf, reachMinIndex, warnIgnored } from "../exchange.js";
+import { chunks, neededBodyOf, reachMinIndex } from "../exchange.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
+import { openInner, type InnerRoutes } from "../inner.js";
 import { audit, report } from "../log.js";
 import { problemBody, toProblem } from "../problem.js";
 import type { Chunk } from "../wire/json-writer.js";
 import { isNull, rawOf } from "../wire/parts.js";
-import { parseQuery, preconditionsOf } from "../wire/query.js";
+import { preconditionsOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";
 
 type Item = BodyOf<"BatchItem">;
-
-/** A route that changes one state or channel. */
-export interface Change {
-  readonly handler: Handler;
-  readonly parameters: ReadonlySet<string>;
-}
-
-/** By method and path, such as `PUT /state/:id`. */
-type Changes = ReadonlyMap<string, Change>;
 
 const requestsMax = 1000;
 /** Others get a turn after so many requests or bytes: some milliseconds. */
@@ -39,7 +31,7 @@ const takersMax = 32;
 /** With so much in its answer, a batch refuses its remaining requests. */
 const answerBytesMax = 4 * 1024 * 1024;
 
-export async function runBatch(exchange: Exchange, changes: Changes): Promise<Reply> {
+export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promise<Reply> {
   const { Requests, ShareIndex } = await neededBodyOf(exchange, "BatchBody");
   if (Requests.length > requestsMax) throw new SlctError("too_many", `A batch has at most ${requestsMax} requests.`);
   await reachMinIndex(exchange);
@@ -60,13 +52,13 @@ export async function runBatch(exchange: Exchange, changes: Changes): Promise<Re
 
 class Batch {
   readonly #whole: Exchange;
-  readonly #changes: Changes;
+  readonly #changes: InnerRoutes;
   readonly #shares: boolean;
   /** Begins the Request-Id of requests that have none of their own. */
   readonly #name: string | undefined;
   #answerBytes = 0;
 
-  constructor(whole: Exchange, changes: Changes, shares: boolean) {
+  constructor(whole: Exchange, changes: InnerRoutes, shares: boolean) {
     const { requestId } = preconditionsOf(whole.req);
     this.#whole = whole;
     this.#changes = changes;
@@ -94,40 +86,21 @@ class Batch {
   }
 
   #open(item: Item, position: number, onSubmit: () => void): [Handler, Exchange] {
-    const { api, caller, req: whole, res } = this.#whole;
+    const { api, caller, req: whole } = this.#whole;
     if (this.#answerBytes > answerBytesMax)
       throw new SlctError("overloaded", "The answer of the batch is full; nothing was done. Send this request again.");
     // The batch itself has counted for the first one.
     if (caller && position > 0) api.access.callerOf(whole, "names", true);
-    const { Method: method, Path: url, RequestId = null, IfVersion = null } = item;
-    const { pattern, params } = readPath(url);
-    const change = this.#changes.get(`${method} ${pattern}`);
-    if (change === undefined) refuse(`A batch takes only these requests: ${[...this.#changes.keys()].join(", ")}.`);
-    const { query, ignored } = parseQuery(url, change.parameters);
-    if (query.has("wait")) refuse("A request in a batch cannot wait.");
-    warnIgnored(res, ignored);
     const text = rawOf(item.Body) as Buffer | undefined;
     const body = text && !isNull(text) ? text : undefined;
-    const headers = {
-      "request-id": RequestId ?? (this.#name && `${this.#name}/${position}`),
-      "if-match": IfVersion === null ? undefined : `"${IfVersion}"`,
-      "slct-worker": whole.headers["slct-worker"],
-      "content-length": String(body?.length ?? 0),
-    };
-    const req = { method, url, headers, socket: whole.socket };
-    const mayShare = this.#shares && (body?.length ?? 0) <= sharedBytesMax;
-    return [change.handler, { api, caller, req, res, params, query, inBatch: { body, mayShare, onSubmit } }];
-  }
-}
-
-function readPath(url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
-  const [path = ""] = url.split("?", 1);
-  const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
-  if (name === undefined) return { pattern: path, params: {} };
-  const param = kind === "state" ? "id" : "chan";
-  try {
-    return { pattern: `/${kind}/:${param}${rest}`, params: { [param]: decodeURIComponent(name) } };
-  } catch {
-    throw new SlctError("bad_id", "The path is not valid percent-encoded UTF-8.");
+    const opened = openInner(this.#whole, this.#changes, {
+      ...{ method: item.Method, url: item.Path, body, onSubmit },
+      requestId: item.RequestId ?? (this.#name && `${this.#name}/${position}`),
+      ifVersion: item.IfVersion ?? undefined,
+      mayShare: this.#shares && (body?.length ?? 0) <= sharedBytesMax,
+    });
+    if (opened === undefined) refuse(`A batch takes only these requests: ${[...this.#changes.keys()].join(", ")}.`);
+    if (opened[1].query.has("wait")) refuse("A request in a batch cannot wait.");
+    return opened;
   }
 }

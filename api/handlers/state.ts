@@ -24,7 +24,7 @@ import {
   type Reply,
 } from "../exchange.js";
 import { checkFeature } from "../features.js";
-import { flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
+import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
 
@@ -117,9 +117,7 @@ function wantedOf(exchange: Exchange): Wanted | undefined {
   const waitMs = waitMsOf(exchange);
   const until = oneOf(untils, query.get("until"), "until");
   const status = until === "done" ? "ended" : until;
-  const after = query.has("after")
-    ? wholeOf(query, "after", { min: 0, max: Number.MAX_SAFE_INTEGER, default: 0 })
-    : undefined;
+  const after = afterOf(query);
   if (waitMs === 0 || (status === undefined && after === undefined)) return undefined;
   return { waitMs, until: { ...(status && { status }), ...(after !== undefined && { after }) } };
 }

@@ -4,6 +4,7 @@
 import type { ErrorCode } from "../../protocol/errors.js";
 import { examples } from "./examples.js";
 import { inspectionSchemas } from "./inspection.js";
+import { runSchemas } from "./runs.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
 import { problems } from "../problem.js";
@@ -13,6 +14,7 @@ import { parameters, index } from "./parameters.js";
 
 /** By the beginning of the path. */
 const tags: Readonly<Record<string, string>> = {
+  run: "Runs",
   state: "States",
   leases: "States",
   pulse: "States",
@@ -55,7 +57,7 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: { ...bodySchemas, ...answerSchemas, ...inspectionSchemas }, parameters },
+    components: { schemas: { ...bodySchemas, ...answerSchemas, ...inspectionSchemas, ...runSchemas }, parameters },
   };
 }
 

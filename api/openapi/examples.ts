@@ -16,6 +16,14 @@ const Selects = [
 
 export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   PutBody: { Data: { step: "wait for payment" }, Selects },
+  StartBody: { Input: { total: 30 }, Labels: { tenant: "acme" }, Timeout: "7 days" },
+  TellBody: { Inbox: "approve", Data: { yes: true } },
+  CancelBody: { Reason: "the customer has called" },
+  TerminateBody: { Reason: "its code is gone" },
+  RetryRunBody: { DryRun: true },
+  ForkBody: { ID: "18" },
+  EndRunsBody: { Type: "order", Labels: { tenant: "acme" }, Status: "paused", DryRun: true },
+  RetryRunsBody: { Type: "order", DryRun: true },
   PatchBody: { Data: { step: "ship" }, Add: [{ ID: "2", Cases: [{ Op: 1, Chan: "shipped/17" }] }] },
   LockBody: { For: 60 },
   PauseBody: { Reason: "the shop is closed" },

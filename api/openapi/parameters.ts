@@ -1,8 +1,10 @@
 /**
  * Parameters of paths, queries and headers, for /openapi.json.
  */
+import { runStatuses } from "../../protocol/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, type Range } from "../wire/query.js";
+import { statusFilters } from "../wire/runs.js";
 
 interface Parameter {
   readonly name: string;
@@ -36,6 +38,13 @@ export const parameters = {
     description: "ID of the state: 1–512 bytes of UTF-8 without control characters, percent-encoded; not poll, . or ..",
     schema: text,
   },
+  runId: {
+    name: "id",
+    in: "path",
+    required: true,
+    description: "ID of the run: its type, a slash and a key, percent-encoded as order%2F17.",
+    schema: text,
+  },
   node: {
     name: "node",
     in: "path",
@@ -65,6 +74,18 @@ export const parameters = {
   prefix: query("prefix", text, "Only names that begin with this."),
   until: query("until", text, "Wait until the state has this status; ended: done or failed; stopped: ended or paused."),
   after: query("after", index, "Wait until the state has a newer version than this."),
+  untilRun: query(
+    "until",
+    { enum: [...runStatuses, "ended"] },
+    "Wait until the run has this status. Its end and a pause also end the wait.",
+  ),
+  runStatus: query("status", { enum: statusFilters }, "Only runs of this status, or those that are retrying a step."),
+  timelineOrder: query(
+    "order",
+    { enum: ["oldest", "newest"] },
+    "Which end of the timeline the first page has. Each page has its oldest record first.",
+  ),
+  values: query("values", { enum: ["cut", "full", "none"] }, "By default each value is cut at 1 KiB."),
   afterIndex: query("after", index, "Events behind this log index; default all that are kept, for a stream now."),
   status: query("status", text, "Only states of this status."),
   type: query("type", text, "Only states whose ID has this name before its first slash."),

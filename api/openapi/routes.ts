@@ -6,8 +6,9 @@ import type { BodyName } from "../bodies.js";
 import type { answerSchemas } from "../contract.js";
 import type { inspectionSchemas } from "./inspection.js";
 import type { parameters } from "./parameters.js";
+import type { runSchemas } from "./runs.js";
 
-type AnswerName = keyof typeof answerSchemas | keyof typeof inspectionSchemas;
+type AnswerName = keyof typeof answerSchemas | keyof typeof inspectionSchemas | keyof typeof runSchemas;
 
 export interface RouteDoc {
   readonly summary: string;
@@ -29,9 +30,84 @@ const page = ["prefix", "cursor", "limit", ...read] as const;
 const body = ["bad_json", "unsafe_number", "too_deep", "too_many", "too_large", "unsupported_media_type"] as const;
 const held = ["not_found", "lock_error", "version_mismatch"] as const;
 const resolved = ["already_resolved", "exists", "closed"] as const;
+const runMutation = ["runId", ...mutation] as const;
+
+function byFilter(verb: string, name: BodyName): RouteDoc {
+  return {
+    summary: `${verb} the runs that pass a filter, a page at a time. Repeat it with the cursor until that is null.`,
+    parameters: ["SlctMinIndex"],
+    body: name,
+    bodyRequired: true,
+    answers: { 200: "RunsChanged" },
+    errors: body,
+  };
+}
 
 /** By method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
+  "PUT /run/{id}": {
+    summary: "Start a run. 200 if it exists with the same input.",
+    parameters: runMutation,
+    body: "StartBody",
+    answers: { 200: "Run", 201: "Run" },
+    errors: [...body, "exists", "callback_blocked", "not_ready"],
+  },
+  "GET /run/{id}": {
+    summary: "Read a run, or wait for its end, a status or a newer version.",
+    parameters: ["runId", "wait", "untilRun", "after", ...read],
+    answers: { 200: "Run" },
+    errors: ["not_found"],
+  },
+  "GET /run/{id}/timeline": {
+    summary: "Read a page of what a run has done: steps, attempts, messages, waits and children.",
+    parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read],
+    answers: { 200: "Timeline" },
+    errors: ["not_found", "encoded"],
+  },
+  "POST /run/{id}/tell": {
+    summary: "Send a message to an inbox of a run.",
+    parameters: runMutation,
+    body: "TellBody",
+    bodyRequired: true,
+    answers: { 200: "Told" },
+    errors: [...body, "not_found", "ended", "closed"],
+  },
+  "POST /run/{id}/cancel": {
+    summary: "Ask the code of a run to stop. It can still undo its work.",
+    parameters: runMutation,
+    body: "CancelBody",
+    answers: { 200: "Run" },
+    errors: [...body, "not_found", "ended"],
+  },
+  "POST /run/{id}/terminate": {
+    summary: "End a run at once, without a worker. Nothing is undone.",
+    parameters: runMutation,
+    body: "TerminateBody",
+    answers: { 200: "Run" },
+    errors: [...body, "not_found", "ended", "busy", "not_ready"],
+  },
+  "POST /run/{id}/retry": {
+    summary: "Continue a failed run where it has failed, or say what that would run again.",
+    parameters: runMutation,
+    body: "RetryRunBody",
+    answers: { 200: "Retried" },
+    errors: [...body, "not_found", "not_failed", "encoded", "busy"],
+  },
+  "POST /run/{id}/fork": {
+    summary: "Start a new run that has the results of this one before From. 200 if that fork exists.",
+    parameters: runMutation,
+    body: "ForkBody",
+    answers: { 200: "Run", 201: "Run" },
+    errors: [...body, "not_found", "exists", "encoded", "busy"],
+  },
+  "GET /run": {
+    summary: "List and count runs by prefix, type, status, label, time, or the channel they wait on.",
+    parameters: [...page, "type", "runStatus", "label", "since", "changedBefore", "chanFilter", "order", "counts"],
+    answers: { 200: "Runs" },
+  },
+  "POST /run/cancel": byFilter("Cancel", "EndRunsBody"),
+  "POST /run/terminate": byFilter("Terminate", "EndRunsBody"),
+  "POST /run/retry": byFilter("Retry", "RetryRunsBody"),
   "GET /state/poll": {
     summary: "Take pending states without callback, by priority and then oldest first; waits for one if there is none.",
     parameters: ["prefix", "wait", "max", "lease", "serves", "SlctWorker", "SlctMinIndex"],

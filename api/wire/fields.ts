@@ -3,7 +3,7 @@
  *
  * Letter case does not count. Members that only answers have are skipped, because clients send back what they got. A
  * name that is probably a mistake is refused together with the right one, and so is a body without any known name. Any
- * other name is ignored and reported.
+ * other name is ignored and reported, unless the schema allows no others.
  */
 import { bodySchemas, type BodyName } from "../bodies.js";
 import { answerSchemas } from "../contract.js";
@@ -25,6 +25,8 @@ export interface Fields {
   readonly anyCase: ReadonlyMap<string, Field>;
   /** Members that only answers have, in lower case. */
   readonly answers: ReadonlySet<string>;
+  /** No name is ignored. */
+  readonly isStrict: boolean;
 }
 
 type AnswerName = keyof typeof answerSchemas;
@@ -52,7 +54,7 @@ const echoes: Readonly<Partial<Record<BodyName, readonly AnswerName[]>>> = {
  * Names that are no typos and yet meant for a field, as long as that field is missing. Only optional fields are here
  * (without one of the others a body is refused anyway), and the address of a callback.
  */
-const synonyms: ReadonlyMap<string, string> = new Map([
+const synonyms: readonly (readonly [string, string])[] = [
   // Written out.
   ["channel", "Chan"],
   ["variables", "Vars"],
@@ -62,6 +64,8 @@ const synonyms: ReadonlyMap<string, string> = new Map([
   ["add", "Selects"],
   ["selects", "Add"],
   ["lease", "For"],
+  ["data", "Input"],
+  ["version", "CodeVersion"],
   // It stands one level too high.
   ["cases", "Selects"],
   ["op", "Cases"],
@@ -71,7 +75,7 @@ const synonyms: ReadonlyMap<string, string> = new Map([
   ["size", "Buffer"],
   ["timeout", "After"],
   ["url", "URI"],
-]);
+];
 
 const built = new Map<BodyName, Fields>();
 
@@ -95,6 +99,7 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
     exact: new Map(members.map((field) => [field.name, field])),
     anyCase: new Map(members.map((field) => [field.name.toLowerCase(), field])),
     answers: new Set(answers.map((name) => name.toLowerCase())),
+    isStrict: schema["additionalProperties"] === false,
   };
 }
 
@@ -153,7 +158,7 @@ export function judgeNames({ fields, positions, given, others }: Oddity): string
     if (right !== undefined) refuse(`${quoted(name)}${where} is not a field. Use ${quoted(right)}.`);
     return true;
   });
-  if (!isKnown) {
+  if (!isKnown || fields.isStrict) {
     const possible = exact.size === 0 ? "This request takes none" : `Possible are ${[...exact.keys()].join(", ")}`;
     refuse(`${[...others].slice(0, 3).map(quoted).join(", ")}${where}: no field has this name. ${possible}.`);
   }

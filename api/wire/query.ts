@@ -123,6 +123,12 @@ export function flagOf(query: Query, name: string): boolean {
   return lower === "true";
 }
 
+/** The version of a state that a wait has to pass. */
+export function afterOf(query: Query): number | undefined {
+  const range = { min: 0, max: Number.MAX_SAFE_INTEGER, default: 0 };
+  return query.has("after") ? wholeOf(query, "after", range) : undefined;
+}
+
 /** What the worker of a poll can run. An empty value is ignored. */
 export function servesOf(query: Query): string[] | undefined {
   const text = filterOf(query, "serves");

@@ -82,7 +82,8 @@ export class Inspector {
     if (record === undefined) return { index };
     const reading = { index, record };
     const untilMs = beganMs + Math.min(reuseMsMax, (this.#time.nowMs() - beganMs) * reuseFactor);
-    if (stale) this.#kept.set(key, { reading, untilMs });
+    // The list of workers is in memory anyway, and changes without any entry.
+    if (stale && question.kind !== "workers") this.#kept.set(key, { reading, untilMs });
     for (const oldest of this.#kept.keys()) if (this.#kept.size > keptMax) this.#kept.delete(oldest);
     return reading;
   }

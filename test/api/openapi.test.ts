@@ -1,6 +1,7 @@
 /**
  * The OpenAPI document: complete, closed under its references, true to the routes and to real answers.
  */
+import { basename } from "node:path";
 import { Ajv } from "ajv";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openapiDocument } from "../../api/openapi/document.js";
@@ -55,7 +56,8 @@ describe("structure", () => {
       expect(Object.keys(operation.responses).some((status) => status.startsWith("2"))).toBe(true);
       expect(operation.responses).toHaveProperty("500");
       for (const [, name = ""] of path.matchAll(/\{(\w+)\}/g)) {
-        expect(operation.parameters).toContainEqual({ $ref: `#/components/parameters/${name}` });
+        const given = operation.parameters?.map(({ $ref }) => document.components["parameters"]?.[basename($ref)]);
+        expect(given).toContainEqual(expect.objectContaining({ name, in: "path" }));
       }
     }
   });
@@ -70,7 +72,8 @@ describe("examples are right", () => {
 
   const bodies = operations.flatMap(({ route, operation }) => {
     const example = operation.requestBody?.content["application/json"]?.example;
-    return example === undefined ? [] : [{ route, example }];
+    // Those of one run need a worker: runs.test.ts sends them.
+    return example === undefined || route.includes("/run/{id}") ? [] : [{ route, example }];
   });
 
   test.each(bodies)("$route", async ({ route, example }) => {

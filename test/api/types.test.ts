@@ -1,11 +1,12 @@
 /** The types that are written out for the SDK say the same as the schemas. The compiler checks it. */
 import { expectTypeOf, test } from "vitest";
 import type * as answers from "../../protocol/answers.js";
-import type { bodySchemas } from "../../api/bodies.js";
+import type { BodyOf, bodySchemas } from "../../api/bodies.js";
 import type { answerSchemas } from "../../api/contract.js";
 import type * as requests from "../../protocol/requests.js";
 import type { Schema, Static } from "../../api/schema.js";
 import type { inspectionSchemas } from "../../api/openapi/inspection.js";
+import type { runSchemas } from "../../api/openapi/runs.js";
 import type * as inspection from "../../protocol/inspection.js";
 import type * as runs from "../../protocol/runs.js";
 
@@ -58,6 +59,16 @@ interface Inspections {
   Token: inspection.TokenOut;
 }
 
+interface Runs {
+  Run: runs.RunOut;
+  RunError: runs.ErrorOut;
+  RunRecord: runs.RecordOut;
+  Runs: runs.RunsOut;
+  Timeline: runs.TimelineOut;
+  Retried: runs.RetryOut;
+  RunsChanged: runs.RunsChangedOut;
+}
+
 type Flat<T> = { readonly [Name in keyof T]: T[Name] };
 type Same<A, B> = (<T>() => T extends Flat<A> ? 1 : 2) extends <T>() => T extends Flat<B> ? 1 : 2 ? true : false;
 /** The names whose type differs from the schema. */
@@ -74,5 +85,10 @@ type Different<Types, Schemas> = {
 test("types and schemas agree", () => {
   expectTypeOf<Different<Bodies, typeof bodySchemas>>().toBeNever();
   expectTypeOf<Different<Inspections, typeof inspectionSchemas>>().toBeNever();
+  expectTypeOf<Different<Runs, typeof runSchemas>>().toBeNever();
+  // These schemas also take null, and numbers for versions.
+  expectTypeOf<keyof runs.StartBody>().toEqualTypeOf<keyof BodyOf<"StartBody">>();
+  expectTypeOf<keyof runs.TellBody>().toEqualTypeOf<keyof BodyOf<"TellBody">>();
+  expectTypeOf<runs.StartBody>().toExtend<BodyOf<"StartBody">>();
   expectTypeOf<Different<Answers, typeof answerSchemas>>().toBeNever();
 });

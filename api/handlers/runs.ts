@@ -1,0 +1,123 @@
+/**
+ * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
+ */
+import { changeRuns, type Action } from "../../runs/bulk.js";
+import { cancel, terminate } from "../../runs/end.js";
+import { fork } from "../../runs/fork.js";
+import { listRuns } from "../../runs/list.js";
+import { readRun } from "../../runs/read.js";
+import { retry } from "../../runs/retry.js";
+import type { Service } from "../../runs/service.js";
+import { startRun } from "../../runs/start.js";
+import { tell } from "../../runs/tell.js";
+import { readTimeline } from "../../runs/timeline.js";
+import { runStatuses } from "../../protocol/runs.js";
+import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { afterOf, filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
+import { forkOf, letterOf, pointOf, selectionOf, startOf, statusFilters, textOf, valueOf } from "../wire/runs.js";
+import { refuse } from "../wire/values.js";
+
+export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply>;
+
+const untils = [...runStatuses, "ended"] as const;
+
+function answer({ api }: Exchange, value: object, { status = 200, isChanged = true } = {}): Reply {
+  return { ...json(status, value, api.node.appliedIndex), ...(!isChanged && { changed: false }) };
+}
+
+// ---------------------------------------------------------------------------------------------------------- reading
+
+export const getRun: RunHandler = async (exchange, service) => {
+  const { query } = exchange;
+  const wait = { until: oneOf(untils, query.get("until"), "until"), after: afterOf(query), waitMs: waitMsOf(exchange) };
+  return answer(exchange, await readRun(service, idOf(exchange), wait));
+};
+
+export const getTimeline: RunHandler = async (exchange, service) => {
+  const { query } = exchange;
+  const page = {
+    cursor: filterOf(query, "cursor"),
+    limit: filterOf(query, "limit") === undefined ? undefined : limitOf(query),
+    order: oneOf(["oldest", "newest"], filterOf(query, "order"), "order"),
+    values: oneOf(["cut", "full", "none"], filterOf(query, "values"), "values"),
+  };
+  return answer(exchange, await readTimeline(service, idOf(exchange), page));
+};
+
+/** `GET /state` checks the filters that are passed on as text. */
+export const getRuns: RunHandler = async (exchange, service) => {
+  const { query } = exchange;
+  const texts = ["prefix", "type", "since", "before", "chan", "order", "cursor"] as const;
+  const runs = await listRuns(service, {
+    ...Object.fromEntries(texts.map((name) => [name, filterOf(query, name)])),
+    status: oneOf(statusFilters, filterOf(query, "status"), "status"),
+    label: labelsOf(query),
+    counts: flagOf(query, "counts"),
+    limit: limitOf(query),
+  });
+  return answer(exchange, runs);
+};
+
+// --------------------------------------------------------------------------------------------------------- changing
+
+/** @throws SlctError `bad_request` for a condition that would not be checked */
+function changeOf(exchange: Exchange): { readonly id: string; readonly requestId: string | undefined } {
+  const { requestId, ifVersion } = preconditionsOf(exchange.req);
+  if (ifVersion !== undefined) refuse("The routes for runs take no If-Match.");
+  return { id: idOf(exchange), requestId };
+}
+
+export const putRun: RunHandler = async (exchange, service) => {
+  const { id } = changeOf(exchange);
+  const { isCreated, run } = await startRun(service, id, startOf(await bodyOf(exchange, "StartBody")));
+  return answer(exchange, run, { status: isCreated ? 201 : 200, isChanged: isCreated });
+};
+
+export const tellRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  const body = await neededBodyOf(exchange, "TellBody");
+  const inbox = textOf(body.Inbox, "Inbox") ?? "";
+  await tell(service, id, { inbox, letter: letterOf(body), from: exchange.caller?.name, requestId });
+  return answer(exchange, { ID: id, Inbox: inbox });
+};
+
+export const cancelRun: RunHandler = async (exchange, service) => {
+  const { id } = changeOf(exchange);
+  const isChanged = await cancel(service, id, valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason"));
+  return answer(exchange, await readRun(service, id), { isChanged });
+};
+
+export const terminateRun: RunHandler = async (exchange, service) => {
+  const { id } = changeOf(exchange);
+  const isChanged = await terminate(service, id, textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason"));
+  return answer(exchange, await readRun(service, id), { isChanged });
+};
+
+export const retryRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  checkNoQuery(exchange);
+  const { From, DryRun: isDryRun } = await bodyOf(exchange, "RetryRunBody");
+  const retried = await retry(service, id, { from: pointOf(From), isDryRun, requestId });
+  return answer(exchange, retried, { isChanged: !isDryRun });
+};
+
+export const forkRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  const made = await fork(service, id, { ...forkOf(await bodyOf(exchange, "ForkBody")), requestId });
+  const { isCreated: isChanged } = made;
+  return answer(exchange, await readRun(service, made.id), { status: isChanged ? 201 : 200, isChanged });
+};
+
+export function changeByFilter(action: Action): RunHandler {
+  return async (exchange, service) => {
+    checkNoQuery(exchange);
+    const body = await bodyOf(exchange, action === "retry" ? "RetryRunsBody" : "EndRunsBody");
+    const page = await changeRuns(service, action, selectionOf(body, exchange.api.rules.limits.idBytesMax));
+    return answer(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
+  };
+}
+
+/** To ignore a filter or a dry run there would change more than was meant. */
+function checkNoQuery({ req }: Exchange): void {
+  if (/\?./.test(req.url ?? "")) refuse("This route takes no query. Put DryRun and all else into the body.");
+}

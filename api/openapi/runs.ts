@@ -1,0 +1,124 @@
+/**
+ * Schemas of the answers of docs/api/runs.md. Their types: protocol/runs.ts.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { problemCodes, recordKinds, recordStatuses, runStatuses } from "../../protocol/runs.js";
+import type { ErrorOut, RecordOut } from "../../protocol/runs.js";
+import { ref } from "../bodies.js";
+import { cursor, list, maybe, ms, text, whole, yes } from "../contract.js";
+import { Type, type Schema, type Static } from "../schema.js";
+
+const json = (description: string) => maybe(Type.Unsafe<Json>({ description }));
+const byName = <T extends Schema>(value: T) =>
+  Type.Unsafe<{ readonly [name: string]: Static<T> }>({ type: "object", additionalProperties: value });
+const about = (description: string) => maybe(Type.String({ description }));
+const error = ref<ErrorOut>("RunError");
+const records = list(ref<RecordOut>("RunRecord"));
+export const problemCode = Type.Enum(problemCodes, { type: "string" });
+
+const RunError = Type.Object({ Message: text, Code: maybe(text), Details: json("Any JSON."), Cause: maybe(error) });
+
+const RunSummary = Type.Object({
+  ID: text,
+  Type: Type.String({ description: "The workflow, or the queue of a task." }),
+  Status: Type.Enum(runStatuses, { type: "string" }),
+  CodeVersion: about("Absent until a worker has chosen it."),
+  Activity: about("Only of a task."),
+  Parent: about("The run that has started this one."),
+  Labels: maybe(byName(text)),
+  Priority: maybe(whole),
+  CreatedAt: ms,
+  UpdatedAt: ms,
+  EndedAt: maybe(ms),
+  Version: Type.Integer({ description: "Grows with each change. Pass it as after to wait for the next one." }),
+  Error: maybe(error),
+  Problem: maybe(
+    Type.Object(
+      { Code: problemCode, Message: text, Since: ms, Op: maybe(text), NextAt: maybe(ms) },
+      { description: "Why the run does not go on." },
+    ),
+  ),
+  PausedReason: maybe(text),
+  Codec: about("The codec that hides the data of this run from the nodes."),
+});
+
+const Run = Type.Object({
+  ...RunSummary.properties,
+  Input: json("Absent if there was none, or it was not kept."),
+  Output: json("Of a completed run."),
+  Vars: maybe(byName(Type.Unsafe<Json>({}))),
+  ForkOf: maybe(text),
+  Worker: about("The worker that has it now."),
+  Streams: maybe(byName(whole)),
+  Now: records,
+});
+
+const Counts = Type.Object({
+  ...{ pending: whole, running: whole, waiting: whole, paused: whole },
+  ...{ completed: whole, failed: whole, cancelled: whole, terminated: whole, retrying: whole },
+});
+
+const Attempt = Type.Object({
+  Attempt: whole,
+  StartedAt: maybe(ms),
+  EndedAt: maybe(ms),
+  Worker: maybe(text),
+  Error: error,
+});
+
+const Case = Type.Object({
+  Op: Type.Enum(["recv", "send", "time", "default"]),
+  Chan: maybe(Type.Union([text, Type.Null()])),
+});
+
+const RunRecord = Type.Object({
+  Op: Type.String({ description: "Unique within the run. 3.2 is the second operation of the thread that 3 started." }),
+  Kind: Type.Enum(recordKinds, { type: "string" }),
+  Name: maybe(text),
+  Status: Type.Enum(recordStatuses, { type: "string" }),
+  StartedAt: maybe(ms),
+  EndedAt: maybe(ms),
+  QueuedMs: maybe(whole),
+  Attempt: maybe(whole),
+  AttemptAt: maybe(ms),
+  Attempts: maybe(list(Attempt)),
+  Worker: maybe(text),
+  DueAt: maybe(ms),
+  Cases: maybe(list(Case)),
+  Case: maybe(whole),
+  Child: maybe(text),
+  From: about("The run or the token that has sent a message. Writers of the raw channel can forge it."),
+  SentAt: maybe(ms),
+  Output: json("Of start: the input. Of a step that runs: its last heartbeat. Otherwise what the code got."),
+  Cut: maybe(Type.Integer({ description: "Output is the beginning of a JSON text with so many characters." })),
+  Error: maybe(error),
+  Past: maybe(Type.Unsafe<true>({ const: true, description: "It belongs to an iteration that has ended." })),
+  Iteration: maybe(whole),
+  Problem: maybe(problemCode),
+});
+
+const { Op, Kind, Name, Status, Child } = RunRecord.properties;
+const again = list(Type.Object({ ID: text, Op, Kind, Name, Status, Child, Keys: Type.Enum(["same", "new"]) }));
+
+export const runSchemas = {
+  Run,
+  RunError,
+  RunRecord,
+  Runs: Type.Object({ Runs: list(RunSummary), Cursor: cursor, Counts: maybe(Counts), Complete: maybe(yes) }),
+  Timeline: Type.Object({
+    ID: text,
+    Records: records,
+    Totals: maybe(list(Type.Object({ Name: text, Count: whole, Ms: whole }))),
+    Missing: maybe(list(Type.Enum(["times", "steps"]))),
+    Version: whole,
+    Cursor: cursor,
+  }),
+  Told: Type.Object({ ID: text, Inbox: text }),
+  Retried: Type.Object({ ID: text, DryRun: yes, Again: again, MaybeAgain: again, Complete: yes }),
+  RunsChanged: Type.Object({
+    DryRun: yes,
+    Changed: list(text),
+    Refused: list(Type.Object({ ID: text, Error: error })),
+    Cursor: cursor,
+  }),
+};

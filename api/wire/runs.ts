@@ -1,0 +1,135 @@
+/**
+ * Checks the bodies of the routes for runs, and gives them the form that runs/ takes. What becomes a member of a state, such as a
+ * priority or a callback, is checked there.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { SlctError } from "../../protocol/errors.js";
+import type { Letter } from "../../protocol/run.js";
+import { runStatuses } from "../../protocol/runs.js";
+import { headersLengthMax, headersOf } from "../../protocol/start.js";
+import type { Selection } from "../../runs/bulk.js";
+import type { ForkOptions } from "../../runs/fork.js";
+import type { Start } from "../../runs/start.js";
+import type { BodyOf } from "../bodies.js";
+import { rawOf } from "./parts.js";
+import { clamp, oneOf, ranges } from "./query.js";
+import { afterMs, instantMs } from "./times.js";
+import { checkedLabels } from "./traits.js";
+import { namePrefix, plainText, refuse } from "./values.js";
+
+export const statusFilters = [...runStatuses, "retrying"] as const;
+
+/** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
+const nameLengthMax = 1024;
+const decoder = new TextDecoder();
+
+export function startOf(body: BodyOf<"StartBody">): Start {
+  const { StartAt, Timeout, Priority, Callback } = body;
+  const timeoutMs = Timeout == null ? undefined : afterMs(Timeout, "Timeout");
+  if (timeoutMs === 0) refuse("Timeout must be above 0. Leave it out for a run without a time limit.");
+  return {
+    Input: valueOf(body.Input, "Input"),
+    CodeVersion: versionOf(body.CodeVersion),
+    Activity: textOf(body.Activity, "Activity"),
+    StartAt: StartAt == null ? undefined : instantMs(StartAt, "StartAt"),
+    Timeout: timeoutMs,
+    Labels: labelsOf(body.Labels),
+    Priority: Priority ?? undefined,
+    Headers: textsOf(body.Headers, "Headers"),
+    Callback: Callback ?? undefined,
+  };
+}
+
+export function letterOf({ Data, Headers }: BodyOf<"TellBody">): Letter {
+  const headers = headersOf(textsOf(Headers, "Headers") ?? {});
+  if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
+  return { value: valueOf(Data, "Data") ?? null, ...headers };
+}
+
+export function forkOf({ ID, From, CodeVersion }: BodyOf<"ForkBody">): ForkOptions {
+  return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion) };
+}
+
+export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBody">>;
+
+/** An empty filter is often a variable that was not set. Without it, the action would reach more runs than were meant. */
+export function selectionOf(body: SelectionBody, idBytesMax: number): Selection {
+  const { Type, Prefix, Status, DryRun, Cursor, Limit } = body;
+  const Labels = labelsOf(body.Labels);
+  for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels }))
+    if (name in body && !value) refuse(`${name} is empty. Give it a value, or leave it out.`);
+  return {
+    Type: Type && namePrefix(Type, "Type", idBytesMax),
+    Prefix: Prefix && namePrefix(Prefix, "Prefix", idBytesMax),
+    Labels,
+    Status: oneOf(statusFilters, Status, "Status"),
+    DryRun,
+    Cursor: Cursor ?? undefined,
+    Limit: clamp(Limit ?? ranges.limit.default, ranges.limit),
+    Reason: textOf(body.Reason, "Reason"),
+    From: pointOf(body.From),
+  };
+}
+
+export function textOf(text: string | null | undefined, where: string): string | undefined {
+  return text == null ? undefined : plainText(text, where, nameLengthMax);
+}
+
+/** An operation, or the name of a step. */
+export function pointOf(from: string | number | null | undefined): string | undefined {
+  return textOf(from?.toString(), "From");
+}
+
+function versionOf(version: string | number | null | undefined): string | undefined {
+  return textOf(version?.toString(), "CodeVersion");
+}
+
+/** Undefined if there are none. */
+function labelsOf(raw: unknown): Record<string, string> | undefined {
+  const labels = textsOf(raw, "Labels");
+  return checkedLabels(Object.entries(labels ?? {})).length > 0 ? labels : undefined;
+}
+
+function textsOf(raw: unknown, where: string): Record<string, string> | undefined {
+  const given = valueOf(raw, where) ?? undefined;
+  if (given === undefined) return undefined;
+  if (typeof given !== "object" || Array.isArray(given) || Object.values(given).some((one) => typeof one !== "string"))
+    refuse(`${where} must be an object of texts, such as {"tenant": "acme"}.`);
+  return given as Record<string, string>;
+}
+
+// ------------------------------------------------------------------------------------------------------- values of users
+
+/** Shorter numbers always survive. */
+const mayRound = /[\d.]{16}|\d[eE]/;
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|(\d[\d.]*)(?:[eE][+-]?\d+)?/g;
+/** With so many digits every double can be written. */
+const digitsMax = 17;
+
+/**
+ * A state keeps the text of its data, but the code of a run gets doubles.
+ * @throws SlctError `unsafe_number` if it would get another number than was written
+ */
+export function valueOf(raw: unknown, where: string): Json | undefined {
+  const bytes = rawOf(raw);
+  if (bytes === undefined) return undefined;
+  const text = decoder.decode(bytes);
+  for (const [number, mantissa] of mayRound.test(text) ? text.matchAll(stringOrNumber) : []) {
+    if (mantissa === undefined || isExact(Number(number), digitsOf(mantissa))) continue;
+    const shown = number.slice(0, 64);
+    throw new SlctError("unsafe_number", `${where} has the number ${shown}, which would be rounded. Send it as text.`);
+  }
+  return JSON.parse(text) as Json;
+}
+
+function isExact(value: number, written: string): boolean {
+  if (written === "") return true;
+  // JSON.stringify writes it as a whole number, which no body may have.
+  if (written.length > digitsMax || (value > Number.MAX_SAFE_INTEGER && value < 1e21)) return false;
+  return [value.toExponential(), value.toExponential(written.length - 1)].some((one) => digitsOf(one) === written);
+}
+
+/** The significant ones. */
+function digitsOf(number: string): string {
+  return /[1-9](\d*[1-9])?/.exec(number.replace(/e.*|\./g, ""))?.[0] ?? "";
+}
