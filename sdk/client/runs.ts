@@ -13,6 +13,7 @@ import type {
   RunStatusFilter,
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
+import { changeRuns } from "../../runs/bulk.js";
 import { fork } from "../../runs/fork.js";
 import { isReached, readRun } from "../../runs/read.js";
 import { retry } from "../../runs/retry.js";
@@ -191,8 +192,11 @@ function changes(access: Access) {
       { type: Type, prefix: Prefix, labels: Labels, status: Status }: RunFilter,
       { dryRun: DryRun = false, reason: Reason, from: From, ...options }: ChangeRunsOptions & CallOptions = {},
     ): Promise<RunsChangedOut> {
+      // A retry rewrites the journal, which a node cannot do if it is encoded.
+      const isLocal = action === "retry" && access.codecs.length > 0;
       const ask = ({ cursor: Cursor }: Page) => {
         const body = { Type, Prefix, Labels, Status, DryRun, Reason, From, Cursor, Limit: changedMax };
+        if (isLocal) return changeRuns(serviceOf(access, options), action, body);
         return requester.call<RunsChangedOut>("POST", `/run/${encodeURIComponent(action)}`, options, { body });
       };
       const all: RunsChangedOut[] = [];

@@ -38,12 +38,17 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
 export async function decode(codecs: Codecs, value: Json | undefined): Promise<Json | undefined> {
   if (!isEnvelope(value)) return value;
   const codec = codecs.find(({ name }) => name === value.codec);
-  if (codec === undefined) throw new SlctError("bad_answer", `nothing here reads what the codec ${value.codec} wrote`);
+  const details = { Codec: value.codec };
+  if (codec === undefined)
+    throw new SlctError("bad_answer", `nothing here reads what the codec ${value.codec} wrote`, { details });
   try {
     return JSON.parse(await codec.decode(fromBase64(value.bytes))) as Json;
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new SlctError("bad_answer", `the codec ${value.codec} cannot read what was stored: ${why}`, { cause });
+    throw new SlctError("bad_answer", `the codec ${value.codec} cannot read what was stored: ${why}`, {
+      cause,
+      details,
+    });
   }
 }
 
