@@ -5,7 +5,7 @@ import type { StateOut } from "./answers.js";
 import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
 import { problemOf } from "./problem.js";
 import { isEnvelope, isProcessData, layouts, markLabel, runOf, shortError, taskOf, withoutMark } from "./run.js";
-import type { DoneData, StoredData, WrittenError } from "./run.js";
+import type { DoneData, StepRetry, StoredData, WrittenError } from "./run.js";
 import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "./runs.js";
 
 /** A state that is a run. */
@@ -42,8 +42,10 @@ export function see(state: StateOut, data: unknown = state.Data): Seen | undefin
 }
 
 /** Anybody may write a state. One whose data only begins like that of a run must not break a list. */
-function isWellFormed(data: { readonly version?: unknown; readonly result?: unknown }): boolean {
-  const { version, result = {} } = data;
+function isWellFormed(data: { readonly [Member in "version" | "result" | "retries"]?: unknown }): boolean {
+  const { version, result = {}, retries } = data;
+  const steps = Object.values((retries ?? {}) as Record<string, Partial<StepRetry> | null>);
+  if (!steps.every((step) => typeof step?.is === "string" && typeof step.error?.message === "string")) return false;
   const { error = { message: "" } } = (result ?? { error: null }) as { readonly error?: WrittenError | null };
   return typeof version === "string" && typeof result === "object" && typeof error?.message === "string";
 }

@@ -89,9 +89,14 @@ export async function seeState(service: Service, state: StateOut): Promise<Seen 
 export async function seeRun(service: Service, id: string, query?: Request["query"]): Promise<Seen> {
   const state = await get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
   const seen = state && (await seeState(service, state));
-  if (seen !== undefined) return seen;
+  if (seen === undefined) throw noRun(service, id, state);
+  return seen;
+}
+
+/** @param state that with this ID, if there is one */
+export function noRun(service: Service, id: string, state: StateOut | undefined): Error {
   const name = JSON.stringify(id);
-  throw service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
+  return service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
 }
 
 /** @throws `encoded` */

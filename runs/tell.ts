@@ -1,13 +1,14 @@
 /**
  * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
  */
-import type { ResultOut } from "../protocol/answers.js";
+import type { ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { inboxChannel, resultChannel } from "../protocol/names.js";
 import type { CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";
+import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { channelPath, encode, get, statePath, unless } from "./states.js";
+import { channelPath, encode, get, noRun, statePath, unless } from "./states.js";
 
 export interface Message {
   readonly inbox: string;
@@ -42,8 +43,9 @@ export async function tell(service: Service, id: string, { inbox, letter, from, 
   };
   let answer = await offer();
   if (answer === undefined) {
-    const isThere = await get(service, statePath(id)).catch(unless("not_found"));
-    if (!isThere) throw service.error("not_found", `There is no run ${JSON.stringify(id)}.`);
+    const state = await get<StateOut>(service, statePath(id)).catch(unless("not_found"));
+    // The sender needs no codec for the data of the run.
+    if (!state || !see(state)) throw noRun(service, id, state);
     const body = { Buffer: lettersMax, KeepWaiters: true, Owner: id };
     // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
     await service.request({ method: "PUT", path: channelPath(Chan), body }).catch(unless("exists"));
