@@ -166,7 +166,7 @@ const selection = {
   Cursor: maybe(["string"], { description: "From the answer before." }),
 };
 
-const runBodies = {
+export const runBodies = {
   StartBody: Type.Object({
     Input: json("Any JSON. The worker applies the schema of the workflow."),
     CodeVersion: maybe(["string", "integer"], { description: "Default: the newest that the first worker has." }),

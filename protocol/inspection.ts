@@ -3,6 +3,7 @@
  *
  * The schemas: api/openapi/inspection.ts.
  */
+import type { RunProblemOut } from "./runs.js";
 
 type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
 
@@ -53,15 +54,19 @@ export interface LinkOut {
 
 /** Something that needs a person: a circle, a wait without a partner, a full buffer or a failure. */
 export interface FindingOut {
-  readonly Kind: "circle" | "orphan" | "full" | "failed";
+  readonly Kind:
+    | ("circle" | "orphan" | "full" | "failed")
+    | ("no_worker" | "no_version" | "code_changed" | "too_large" | "retrying");
   readonly Since: number;
-  /** IDs of states. Of `full`: the first senders. */
+  /** IDs of states. Of `full`: the first senders. Of `no_worker` and `no_version`: some of the runs of one type. */
   readonly Members: readonly string[];
   readonly Chan?: string;
   readonly Links?: readonly LinkOut[];
   /** The first timer that may end a circle. */
   readonly Until?: number;
   readonly Error?: string;
+  /** The code of the problem that these runs have. */
+  readonly Problem?: RunProblemOut["Code"];
 }
 
 /** What a state waits for, and who could serve it. */

@@ -3,6 +3,7 @@
  */
 import { cursor, list, maybe, ms, status, text, whole, yes } from "../contract.js";
 import { Type } from "../schema.js";
+import { problemCode } from "./runs.js";
 
 const side = Type.Enum(["recv", "send"]);
 const textOrNull = Type.Union([text, Type.Null()]);
@@ -26,13 +27,17 @@ const Wait = Type.Object({
 });
 
 const Finding = Type.Object({
-  Kind: Type.Enum(["circle", "orphan", "full", "failed"]),
+  Kind: Type.Enum([
+    ...(["circle", "orphan", "full", "failed"] as const),
+    ...(["no_worker", "no_version", "code_changed", "too_large", "retrying"] as const),
+  ]),
   Since: ms,
   Members: list(text),
   Chan: maybe(text),
   Links: maybe(Links),
   Until: maybe(ms),
   Error: maybe(text),
+  Problem: maybe(problemCode),
 });
 
 const Change = Type.Object({

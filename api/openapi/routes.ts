@@ -300,7 +300,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Values" },
   },
   "GET /findings": {
-    summary: "Circles, waits without a partner, full buffers and failed states.",
+    summary: "Circles, waits without a partner, full buffers, failed states, and runs that have a problem.",
     parameters: [...page, "older"],
     answers: { 200: "Findings" },
   },

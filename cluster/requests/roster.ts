@@ -32,17 +32,17 @@ export class Roster {
   }
 
   async workers(scope: Scope): Promise<WorkersOut> {
-    const workers = await this.#list(scope);
+    const workers = await this.list(scope);
     return { Workers: workers.slice(0, listedMax), ...this.#known(scope, workers.length <= listedMax) };
   }
 
   async queues(scope: Scope): Promise<QueuesOut> {
     const { reader, prefix } = scope;
     const polled = new Map<string, number>();
-    for (const { Active, Types } of await this.#list(scope))
+    for (const { Active, Types } of await this.list(scope))
       for (const { Type } of Types) polled.set(Type, (polled.get(Type) ?? 0) + Number(Active));
     const queues = new Map<string, Omit<QueueOut, "Workers">>();
-    const { types, isComplete } = await countTypes(this.#store, widened(prefix), (type) => reader.sees(type));
+    const { types, isComplete } = await countTypes(this.#store, prefix, (type) => reader.sees(type));
     for (const { scope: type, pending: Pending, running: Running, oldest } of types) {
       const [Type, state] = [typeFor(type), oldest === undefined ? undefined : reader.state(oldest)];
       const since = state?.status === "pending" && { OldestPendingAt: sinceOf(reader, state) };
@@ -64,7 +64,8 @@ export class Roster {
     return { KnownSince: Math.floor(this.#memory.sinceMs), Complete: isWhole && this.#memory.isComplete(nowMs) };
   }
 
-  async #list({ reader, prefix, nowMs }: Scope): Promise<WorkerOut[]> {
+  /** All of them, the active ones first. */
+  async list({ reader, prefix, nowMs }: Scope): Promise<WorkerOut[]> {
     if (!this.#isLoaded) await this.#load(nowMs);
     return this.#memory.list(
       nowMs,
@@ -83,9 +84,4 @@ export class Roster {
     await search(this.#store, { ...all, status: "running" }, (state) => (this.#memory.addRunning(state, nowMs), false));
     this.#isLoaded = true;
   }
-}
-
-/** A prefix within a type stands for that type. */
-function widened(prefix: string): string {
-  return prefix.includes("/") ? prefix.slice(0, prefix.indexOf("/") + 1) : prefix;
 }

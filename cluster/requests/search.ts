@@ -136,7 +136,10 @@ export interface TypeCount {
   readonly oldest: string | undefined;
 }
 
-/** The types under a prefix that have pending or running states. Its cost does not depend on the number of states. */
+/**
+ * The types that have pending or running states. The cost does not depend on the number of states.
+ * @param prefix one that is longer than a type stands for that type
+ */
 export function countTypes(
   store: Readable,
   prefix: string,
@@ -145,7 +148,7 @@ export function countTypes(
   const keysUnder = (rows: Rows, root: string, limit: number) =>
     rows.keys({ gte: root, lt: successor(root), reverse: false, limit });
   return withRows(store, async (rows) => {
-    const found = await keysUnder(rows, rowKeys.counts + prefix, typeRowsMax);
+    const found = await keysUnder(rows, rowKeys.counts + prefix.replace(/\/.*/s, "/"), typeRowsMax);
     const types: TypeCount[] = [];
     for (const scope of new Set(found.map((key) => key.slice(rowKeys.counts.length, key.lastIndexOf("\0"))))) {
       if (!scope.endsWith("/") || !isWanted(scope)) continue;

@@ -9,12 +9,10 @@ import { gaveUp } from "../../protocol/run.js";
 import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
+import { findingOf, membersMax, problemIn } from "./problems.js";
 import type { Reader } from "./reader.js";
 import { errorOf, sinceOf } from "./state.js";
 import { groupOf } from "./traffic.js";
-
-/** Senders that a finding names. */
-const membersMax = 10;
 
 export interface Survey {
   readonly prefix: string;
@@ -26,8 +24,13 @@ export interface Survey {
 export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
   const { id, status, paused } = state;
   const lastError = errorOf(reader, state) ?? paused?.reason;
-  if (status === "failed" || gaveUp(paused?.reason))
-    return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...(lastError && { Error: lastError }) };
+  const problem = paused && problemIn(reader, state);
+  const own = problem && findingOf(problem, id);
+  if (own) return own;
+  if (status === "failed" || problem || gaveUp(paused?.reason)) {
+    const about = { ...(lastError && { Error: lastError }), ...(problem && { Problem: problem.Code }) };
+    return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...about };
+  }
   if (status !== "waiting") return undefined;
   const circle = circleOf(reader, yield* reachOf(reader, state, false), id);
   if (circle === undefined) return orphanOf(reader, state, survey);

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens, writeRights } from "../../api/access/tokens.js";
-import { bodySchemas } from "../../api/bodies.js";
+import { bodySchemas, runBodies } from "../../api/bodies.js";
 import { routes } from "../../api/routes.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
 
@@ -69,6 +69,20 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /findings": ["/findings?prefix=NAME", readers],
   "GET /waits": ["/waits?prefix=NAME", readers],
   "GET /timers": ["/timers?prefix=NAME", readers],
+  "GET /workers": ["/workers?prefix=NAME", readers],
+  "GET /queues": ["/queues?prefix=NAME", readers],
+  "GET /run": ["/run?prefix=NAME", readers],
+  "GET /run/:id": ["/run/NAME", readers],
+  "GET /run/:id/timeline": ["/run/NAME/timeline", readers],
+  "PUT /run/:id": ["/run/NAME%2Frun", writers, { StartAt: "2100-01-01T00:00Z" }],
+  "POST /run/:id/tell": ["/run/NAME/tell", writers, { Inbox: "a" }],
+  "POST /run/:id/cancel": ["/run/NAME/cancel", writers],
+  "POST /run/:id/terminate": ["/run/NAME/terminate", writers],
+  "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],
+  "POST /run/:id/fork": ["/run/NAME/fork", writers],
+  "POST /run/cancel": ["/run/cancel", writers, { Prefix: "NAME", DryRun: true }],
+  "POST /run/terminate": ["/run/terminate", writers, { Prefix: "NAME", DryRun: true }],
+  "POST /run/retry": ["/run/retry", writers, { Prefix: "NAME", DryRun: true }],
   // batch.test.ts tries the requests in it.
   "POST /batch": ["/batch", everybody, { Requests: [] }],
   "GET /leases": ["/leases?prefix=NAME", writers],
@@ -162,7 +176,9 @@ describe("fields", () => {
   test("every text of a body is known to be a name or none", () => {
     const isText = ({ type, items, anyOf }: { type?: unknown; items?: object; anyOf?: object[] }): boolean =>
       [type].flat().includes("string") || (items !== undefined && isText(items)) || (anyOf ?? []).some(isText);
-    const found = Object.entries(bodySchemas).flatMap(([body, { properties }]) =>
+    // The routes for runs make no commands of their own: their names reach the node in the other bodies.
+    const ofStates = Object.entries(bodySchemas).filter(([body]) => !(body in runBodies));
+    const found = ofStates.flatMap(([body, { properties }]) =>
       Object.entries(properties).flatMap(([member, schema]) => (isText(schema as object) ? [`${body}.${member}`] : [])),
     );
     // The prefix is in the table of routes.

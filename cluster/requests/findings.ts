@@ -1,0 +1,151 @@
+/**
+ * One page of `GET /findings`: it walks through several lists of suspects, and gives each a share of the page.
+ * select/inspect/ decides what each record is.
+ */
+import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
+import { markLabel } from "../../protocol/run.js";
+import type { WorkerOut } from "../../protocol/runs.js";
+import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
+import { awaitsRetry, lacksOf, retryingOf } from "../../select/inspect/problems.js";
+import { typeFor } from "../../select/inspect/workers.js";
+import { compareKeys } from "../../select/keys.js";
+import type { Chan, State } from "../../select/types.js";
+import type { StateQuery } from "../node.js";
+import { examinedMax, type Pacer } from "./pacer.js";
+import { countTypes, search, searchFull, type Readable } from "./search.js";
+
+/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four. */
+const lists = ["failed", "paused", "full", "waiting", "retrying", "types"] as const;
+/** The most urgent first. `types`: those with runs that wait for a worker. */
+const byUrgency = ["types", "failed", "paused", "retrying", "full", "waiting"] as const satisfies readonly List[];
+type List = (typeof lists)[number];
+
+/** The part of a page that is kept for each later list, so that many failures do not hide a circle. */
+const listShare = 0.1;
+/** No name has a control character. */
+const atStart = "\u0001";
+/** Of each type, so many runs are examined at each end of its queue, however long that is. */
+const sampledMax = 20;
+const retrying = `${markLabel}=retrying`;
+
+export interface FindingsQuery extends Survey {
+  readonly cursor: string | undefined;
+  readonly limit: number;
+  /** Undefined if they are not all known. */
+  readonly workers: readonly WorkerOut[] | undefined;
+}
+
+export class Findings {
+  readonly #store: Readable;
+  readonly #pacer: Pacer;
+  readonly #query: FindingsQuery;
+  readonly #found: FindingOut[] = [];
+  /** The size of the page at which the current list ends. */
+  #most = 0;
+
+  constructor(store: Readable, pacer: Pacer, query: FindingsQuery) {
+    this.#store = store;
+    this.#pacer = pacer;
+    this.#query = query;
+  }
+
+  /** The cursor has a position for each list, which is empty at the end of the list. */
+  async page(): Promise<Pick<FindingsOut, "Findings" | "Cursor">> {
+    const { cursor, limit } = this.#query;
+    const written = cursor?.split("\0");
+    const positions = new Map(lists.map((list, at) => [list, written ? (written[at] ?? "") : atStart]));
+    for (const [at, list] of byUrgency.entries()) {
+      const later = byUrgency.slice(at + 1).filter((one) => positions.get(one)).length;
+      const position = positions.get(list);
+      this.#most = limit - Math.floor(limit * listShare) * later;
+      if (!position || this.#found.length >= this.#most) continue;
+      positions.set(list, (await this.#walk(list, position === atStart ? undefined : position)) ?? "");
+    }
+    const next = [...positions.values()];
+    return { Findings: this.#found, Cursor: next.some(Boolean) ? next.join("\0") : null };
+  }
+
+  /** @returns the position of the last suspect, or null at the end of the list */
+  #walk(list: List, cursor: string | undefined): Promise<string | null> {
+    const [pacer, survey] = [this.#pacer, this.#query];
+    const { reader } = pacer;
+    const range = { prefix: survey.prefix, limit: examinedMax, ...(cursor !== undefined && { cursor }) };
+    const states = (query: Partial<StateQuery>, find: (state: State) => Promise<FindingOut | undefined>) =>
+      pacer.page<State>(
+        (visit) => search(this.#store, { ...range, ...query }, visit),
+        async (state) => this.#add(await find(state)),
+      );
+    const inState = (state: State) => pacer.run(findInState(reader, state, survey));
+    switch (list) {
+      case "failed":
+      case "paused":
+        return states({ status: list, order: "newest" }, inState);
+      case "retrying":
+        // By ID: each attempt moves a run in the order of time.
+        return states({ labels: [retrying] }, (state) => Promise.resolve(retryingOf(reader, state, survey)));
+      case "waiting":
+        return states({ status: list, order: "oldest" }, async (state) => {
+          // Workers up to 0.2 set no label, and a run may have no room for it.
+          const lacksLabel = awaitsRetry(state) && !state.labels?.includes(retrying);
+          return (await inState(state)) ?? (lacksLabel ? retryingOf(reader, state, survey) : undefined);
+        });
+      case "full":
+        return pacer.page<Chan>(
+          (visit) => searchFull(this.#store, range, visit),
+          async (chan) => this.#add(await pacer.run(findInChan(reader, chan, survey))),
+        );
+      case "types":
+        return this.#types(cursor);
+    }
+  }
+
+  async #types(cursor: string | undefined): Promise<string | null> {
+    const { prefix, limit, workers } = this.#query;
+    const { reader } = this.#pacer;
+    const isLeft = (scope: string) => cursor === undefined || compareKeys(scope, cursor) > 0;
+    const { types, isComplete } = await countTypes(this.#store, prefix, isLeft);
+    if (workers === undefined || !isComplete) reader.isComplete = false;
+    if (workers === undefined) return null;
+    const offers = byType(workers);
+    return this.#pacer.page<string>(
+      (visit) => Promise.resolve(types.find(({ scope }) => visit(scope, scope))?.scope),
+      async (scope) => {
+        const own = offers.get(typeFor(scope)) ?? [];
+        // A token for a part of a type is not shown its workers.
+        const states = reader.sees(scope) ? await this.#sample(scope, own.length > 0) : [];
+        this.#found.push(...(await this.#pacer.run(lacksOf(reader, states, own))));
+        if (this.#found.splice(limit).length > 0) reader.isComplete = false;
+        return this.#found.length >= this.#most;
+      },
+    );
+  }
+
+  /** A worker that lacks the version of a run takes it for a moment, and gives it back to the end of the queue. */
+  async #sample(scope: string, hasWorkers: boolean): Promise<Iterable<State>> {
+    const prefix = this.#query.prefix.startsWith(scope) ? this.#query.prefix : scope;
+    const states = new Map<string, State>();
+    const take = (status: "pending" | "running", order: "oldest" | "newest") => {
+      const full = states.size + sampledMax;
+      const query = { prefix, status, order, limit: sampledMax };
+      return search(this.#store, query, (state) => states.set(state.id, state).size >= full);
+    };
+    await take("pending", "oldest");
+    if (states.size >= sampledMax) await take("pending", "newest");
+    if (hasWorkers) await take("running", "newest");
+    return states.values();
+  }
+
+  /** @returns whether the current list has its share */
+  #add(finding: FindingOut | undefined): boolean {
+    if (finding) this.#found.push(finding);
+    return this.#found.length >= this.#most;
+  }
+}
+
+/** The active workers of each type. */
+function byType(workers: readonly WorkerOut[]): Map<string, WorkerOut[]> {
+  const found = new Map<string, WorkerOut[]>();
+  for (const worker of workers.filter(({ Active }) => Active))
+    for (const { Type } of worker.Types) if (found.get(Type)?.push(worker) === undefined) found.set(Type, [worker]);
+  return found;
+}
