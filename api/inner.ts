@@ -21,6 +21,7 @@ export interface InnerRequest extends Inner {
   readonly url: string;
   readonly requestId: string | undefined;
   readonly ifVersion: number | undefined;
+  readonly lock?: string | undefined;
 }
 
 /**
@@ -39,6 +40,7 @@ export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequ
   const headers = {
     "request-id": requestId,
     "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
+    "slct-lock": inner.lock,
     "slct-worker": outer.headers["slct-worker"],
     "content-length": String(body?.length ?? 0),
   };

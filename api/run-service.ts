@@ -21,10 +21,10 @@ export async function openService(whole: Exchange, routes: InnerRoutes): Promise
   const signal = signalOf(whole);
   await reachMinIndex(whole);
   return {
-    request: async <T>({ method, path, query, body, ifVersion, requestId }: Request) => {
+    request: async <T>({ method, path, query, body, lock, ifVersion, requestId }: Request) => {
       const url = path + queryText(stale && method === "GET" ? { ...query, consistency: "stale" } : query);
       const bytes = body && Buffer.from(JSON.stringify(body));
-      const opened = openInner(whole, routes, { method, url, body: bytes, ifVersion, requestId, signal });
+      const opened = openInner(whole, routes, { method, url, body: bytes, lock, ifVersion, requestId, signal });
       invariant(opened !== undefined, `runs/ asks for ${method} ${path}, which is no route`);
       const [handler, exchange] = opened;
       return JSON.parse(((await handler(exchange)) as Reply).body.toString()) as T;

@@ -2,7 +2,7 @@
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
  * workers of different versions read each other's.
  */
-import type { Json, ResultOut } from "./answers.js";
+import type { Json, ResultOut, StateOut } from "./answers.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data
 
@@ -99,6 +99,14 @@ export interface Sightings {
   readonly waits?: { readonly [t: string]: readonly string[] };
   readonly past?: Past;
 }
+
+/** When the code reached each open select, by ID. */
+export function sinceOf({ waits = {} }: Sightings): Map<string, number> {
+  return new Map(Object.entries(waits).flatMap(([t, ops]) => ops.map((op) => [op, Number(t)])));
+}
+
+/** Running steps that a checkpoint or a lease names. Each write repeats them. */
+export const begunMax = 50;
 
 /** An attempt of a step that runs. The members are those of {@link Notes}. */
 export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
@@ -323,8 +331,8 @@ export interface LoopFrame {
   readonly vars?: { readonly [name: string]: Json };
   /** The process was cancelled before this iteration began, and the code was told of it or not. */
   readonly cancelled?: true | "untold";
-  /** When the loop began, and when this iteration did. */
-  readonly t?: readonly [loop: number, iteration: number];
+  /** When the loop began. */
+  readonly t?: number;
 }
 
 /** The iteration in which a loop failed, for a retry. */
@@ -495,6 +503,11 @@ export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | 
 
 /** A run has this reason for the moment in which it is terminated. */
 export const terminatingReason = "it is being terminated";
+
+/** The data of a terminated run is never encoded. */
+export function isTerminated({ PausedReason, Data }: Pick<StateOut, "PausedReason" | "Data">): boolean {
+  return PausedReason === terminatingReason || (isDoneData(Data) && Data.end === "terminated");
+}
 
 /** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
 export const bugReason = "its code threw ";

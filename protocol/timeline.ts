@@ -5,7 +5,7 @@ import type { Json, SelectOut } from "./answers.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
-import { letterOf, marks, readRetrySelect, retrySelect, shortened, startSelect } from "./run.js";
+import { letterOf, marks, readRetrySelect, retrySelect, shortened, sinceOf, startSelect } from "./run.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
@@ -53,7 +53,12 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
   const Totals = totals.map(([is, [Count, Ms]]) => ({ Name: is.replace(/^step /, ""), Count, Ms }));
-  const isUntimed = entries.some(({ op, t }) => /^\d/.test(op) && t === undefined);
+  // The client writes the first entries of a message to an object.
+  const isUntimed = entries.some(
+    (entry) =>
+      entry.t === undefined &&
+      (entry.op === startSelect ? "at" in entry && entry.at > 0 : entry.is.startsWith("step ") && !("error" in entry)),
+  );
   const Missing = run === undefined ? (["steps"] as const) : isUntimed && (["times"] as const);
   return {
     ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, seen, page)) },
@@ -144,7 +149,7 @@ function unreadOf({ inbox, letter, cut }: Unread, at: number): Draft {
 function openOf(seen: Seen, { entries, holder }: Pick<Page, "entries" | "holder">): Draft[] {
   const { run, state, status } = seen;
   const loops = Object.entries(run?.loops ?? {}).map(([Op, { n, t }]): Draft => {
-    return { Op, Kind: "loop", Status: "running", StartedAt: t?.[0], Iteration: n };
+    return { Op, Kind: "loop", Status: "running", StartedAt: t, Iteration: n };
   });
   const open = [...loops, ...(run ? stepsOf(seen, run, holder) : []), ...waitsOf(seen, entries)];
   if (!isEnd(status)) return open;
@@ -181,14 +186,10 @@ function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string
   return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
 }
 
-function sinceOf(run: StoredData | undefined): ReadonlyMap<string, number> {
-  return new Map(Object.entries(run?.waits ?? {}).flatMap(([t, ops]) => ops.map((op) => [op, Number(t)])));
-}
-
 /** Also those that have fired, if no worker has recorded that yet. */
 function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
   const { state, run, ownId } = seen;
-  const since = sinceOf(run);
+  const since = sinceOf(run ?? {});
   const recorded = new Set(entries.map(({ op }) => op));
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;

@@ -134,8 +134,8 @@ async function close(service: Service, { Chan, Value }: CloseItem): Promise<bool
   return (await service.request(request).catch(unless("closed"))) !== undefined;
 }
 
-function unlock(service: Service, id: string, Lock: string): Promise<unknown> {
-  return service.request({ method: "DELETE", path: statePath(id, "/lock"), body: { Lock } });
+function unlock(service: Service, id: string, lock: string): Promise<unknown> {
+  return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
 }
 
 function resume(service: Service, id: string): Promise<unknown> {

@@ -51,7 +51,7 @@ export async function forget(service: Service, id: string): Promise<boolean> {
   const remove = async ({ done, state }: Seen) => {
     if (done === undefined) return false;
     const { Lock } = await reopen(service, state, []);
-    await service.request({ method: "DELETE", path: statePath(id), body: { Lock } });
+    await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
     return true;
   };
   return (await withRun(service, id, remove).catch(unless("not_found"))) ?? true;

@@ -12,6 +12,8 @@ export interface Request {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
   readonly body?: object;
+  /** `Slct-Lock`, for a DELETE: proxies may drop its body. */
+  readonly lock?: string;
   /** `If-Match`. */
   readonly ifVersion?: number | undefined;
   /** `Request-Id`. Only a client adds one of its own where this is absent. */

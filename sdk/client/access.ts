@@ -22,8 +22,8 @@ export interface Access {
 /** For the functions of runs/. They make several requests, and each gets a Request-Id of its own. */
 export function serviceOf({ requester, clock, codecs, newSeed }: Access, options: ReadOptions): Service {
   return {
-    request({ method, path, query: { wait, ...query } = {}, body, ifVersion, requestId }) {
-      const own = { ...options, requestId, ...(ifVersion !== undefined && { ifVersion }) };
+    request({ method, path, query: { wait, ...query } = {}, body, ...headers }) {
+      const own = { ...options, requestId: undefined, ...headers };
       return requester.call(method, path, own, {
         query,
         body,

@@ -56,7 +56,7 @@ interface Content {
 
 type Options = ReadOptions & {
   readonly requestId?: string | undefined;
-  readonly ifVersion?: number;
+  readonly ifVersion?: number | undefined;
   readonly lock?: string;
 };
 

@@ -3,10 +3,11 @@
  *
  * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
  */
-import type { ResultOut } from "../../protocol/answers.js";
+import type { Json, ResultOut } from "../../protocol/answers.js";
 import { isInboxOf } from "../../protocol/names.js";
 import {
   cancelSelect,
+  letterOf,
   marks,
   prioritySelect,
   readRetrySelect,
@@ -21,6 +22,7 @@ import { entryOf } from "./journal.js";
 import { endOperation, isWaiting, newSelects, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
 import { interruptionOf, isCancelled, isOver, thrownBy, type OpenStep, type Run, type Task } from "./run.js";
 import { loseAttempt, unfinished, wakeStep } from "./steps.js";
+import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
   /** Call the function of the process. */
@@ -151,7 +153,9 @@ function record(run: Run, result: ResultOut): Turn | undefined {
     const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
     return isKnown ? undefined : { kind: "misfit", misfit: { op, recorded: "a result" } };
   }
-  const entry = { ...entryOf(result, is), ...(op === cancelSelect && { kept: true as const }) };
+  const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
+  const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
+  const entry = { ...entryOf(given, is), ...(op === cancelSelect && { kept: true as const }), ...waitNotes(run, op) };
   journal.push(entry);
   return give(run, entry);
 }
@@ -205,5 +209,5 @@ function beginUndo(run: Run): Turn {
 }
 
 export function mark(run: Run, op: string, notes: Partial<Did>): void {
-  if (!run.isReplay) run.journal.push({ op, is: op, did: true, ...notes });
+  if (!run.isReplay) run.journal.push({ op, is: op, did: true, ...notes, ...nowNotes(run) });
 }

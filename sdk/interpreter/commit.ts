@@ -5,13 +5,14 @@ import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { storedHeaders } from "../values/start.js";
-import { storedData, type JournalChange } from "../../protocol/run.js";
+import { storedData, type JournalChange, type Mark } from "../../protocol/run.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { keepsDates } from "./earlier.js";
 import { newSelects } from "./operations.js";
-import { hasFailed, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
-import { atMostOnce, lostEntry } from "./steps.js";
+import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
+import { atMostOnce, lostEntry, unfinished } from "./steps.js";
 import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
+import { sightingsOf } from "./notes.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
@@ -24,6 +25,8 @@ export interface Commit extends Pick<Outgoing, "published"> {
   readonly journal?: JournalChange;
   /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
   readonly begun: readonly JournalEntry[];
+  /** The label by which filters find the run. */
+  readonly mark: Mark | undefined;
   /** Only set if they have changed. */
   readonly vars?: Vars;
   readonly add: readonly SelectBody[];
@@ -64,11 +67,13 @@ export function commitOf(run: Run, outgoing: Outgoing): Commit {
   };
   const result = outcomeOf(run);
   if (result !== undefined) {
-    const kept = hasFailed(run) ? failedRun(run, outgoing) : undefined;
-    const failed = hasFailed(run) && { failed: true as const, ...(kept && { run: kept }) };
+    const kept = keptOf(run, outgoing);
+    const isCancelled = "error" in result && !hasFailed(run);
+    const how = hasFailed(run) ? { failed: true as const } : isCancelled && { end: "cancelled" as const };
     return {
+      mark: isCancelled ? "cancelled" : undefined,
       ...common,
-      data: { slct: layouts.whole, ...headOf(run), result, ...failed },
+      data: { slct: layouts.whole, ...headOf(run), result, ...how, ...kept },
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
@@ -78,6 +83,7 @@ export function commitOf(run: Run, outgoing: Outgoing): Commit {
   const retries = [...unstored.timers].map(([ID, one]): SelectBody => ({ ID, Cases: [one] }));
   return {
     data: runningData(run, outgoing),
+    mark: run.retries.size > 0 ? "retrying" : undefined,
     ...common,
     ...(journal && { journal }),
     add: [...retries, ...selects],
@@ -116,15 +122,18 @@ function runningData(run: Run, outgoing: Outgoing): RunningData {
     ...(retries.size > 0 && { retries: Object.fromEntries(retries) }),
     ...(ended.size > 0 && { ended: [...ended.values()] }),
     ...(received.length > 0 && { received }),
+    ...sightingsOf(run, unfinished(run), isOver(run)),
   };
 }
 
-/** What a retry needs. An object and its messages cannot be retried. */
-function failedRun(run: Run, outgoing: Outgoing): DoneData["run"] {
-  const { origin, data, journal } = run;
-  if (!run.keepsRun || (isPlumbing(origin.process) && !origin.process.task)) return undefined;
+/** What the end keeps for a retry, or only for the timeline. An object and its messages cannot be retried. */
+function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | undefined {
+  const { origin, data, journal, keeps } = run;
+  const mayRetry = hasFailed(run) && keeps === "all" && (!isPlumbing(origin.process) || origin.process.task);
+  if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
+  const stored = { ...storedData(runningData(run, outgoing)), ...(data.raw && { raw: data.raw }) };
   const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
-  return { ...storedData(runningData(run, outgoing)), ...(data.raw && { raw: data.raw }), ...undone };
+  return mayRetry ? { run: { ...stored, ...undone } } : { ran: stored };
 }
 
 /** @throws SlctError `not_durable` */

@@ -13,17 +13,20 @@ import { hasChanges, type Commit } from "./commit.js";
 import { undoesBeside } from "./earlier.js";
 import { callsOf, stepsOf, stopThreads } from "./operations.js";
 import { isOver, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
-import { atMostOnce, endAttempt, takeDue, type DueStep, type StepResult } from "./steps.js";
+import { atMostOnce, endAttempt, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
+import { forgetClosed } from "./notes.js";
 
 export type Input =
   // ---- from the worker
+  | { readonly kind: "time"; readonly nowMs: number }
   /** Results that the run has already are ignored. `isRepeated`: a worker that died had them before. */
   | { readonly kind: "results"; readonly results: readonly ResultOut[]; readonly isRepeated?: boolean }
-  /** `isFinal`: the policy of the step says that this error is never retried. */
-  | { readonly kind: "attemptEnded"; readonly op: string; readonly result: StepResult; readonly isFinal?: boolean }
+  | ({ readonly kind: "attemptEnded" } & AttemptEnd)
   | { readonly kind: "stored"; readonly commit: Commit }
   /** The journal is stored apart from `Data` from now on. */
   | { readonly kind: "journalMoved" }
+  /** The service has refused the end of the run with its journal. */
+  | { readonly kind: "keepNothing" }
   // ---- from the code
   /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
@@ -36,10 +39,12 @@ export type Input =
 
 export function step(run: Run, input: Input): void {
   switch (input.kind) {
+    case "time":
+      return void (run.clockMs = Math.round(input.nowMs));
     case "results":
       return addResults(run, input.results, input.isRepeated ?? false);
     case "attemptEnded": {
-      const entry = endAttempt(run, input.op, input.result, input.isFinal ?? false);
+      const entry = endAttempt(run, input);
       return void (entry && run.agenda.push({ kind: "stepEnded", entry }));
     }
     case "stored":
@@ -63,7 +68,9 @@ export function step(run: Run, input: Input): void {
     case "valueRefused":
       return void (run.hasRefusedValue ||= !run.isReplay);
     case "noRetry":
-      return void (run.keepsRun = false);
+      return void (run.keeps = run.keeps === "all" ? "timeline" : run.keeps);
+    case "keepNothing":
+      return void (run.keeps = "nothing");
   }
 }
 
@@ -98,6 +105,7 @@ function stored(run: Run, { data, journal, vars, add, begun }: Commit): void {
   for (const one of stepsOf(run)) one.isAnnounced = announced.has(one.op);
   for (const { ID } of add) run.registered.set(ID, run.open.get(ID)?.is ?? "time");
   if (journal) run.journal.stored(journal);
+  forgetClosed(run);
   run.unstored = noChanges();
   run.turns += 1;
   if ("journal" in data) run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered) };

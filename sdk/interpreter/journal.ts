@@ -64,15 +64,19 @@ export class Journal {
     this.#byOp.set(entry.op, entry);
   }
 
-  /** Drops all entries of a scope. */
-  drop(path: string): void {
+  /** Drops all entries of a scope, and returns them. */
+  drop(path: string): readonly JournalEntry[] {
     const inside = `${path}.`;
-    this.#entries = this.#entries.filter(({ op }, at) => {
+    const dropped: JournalEntry[] = [];
+    this.#entries = this.#entries.filter((entry, at) => {
+      const { op } = entry;
       if (!op.startsWith(inside)) return true;
       if (this.#stored !== undefined && at < this.#stored) this.#stored = at;
       this.#byOp.delete(op);
+      dropped.push(entry);
       return false;
     });
+    return dropped;
   }
 
   /** Whether an operation belongs to an iteration or a loop that has ended. */

@@ -5,6 +5,7 @@ import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } f
 import { callsOf, endScope } from "./operations.js";
 import { isCancelled, type Named, type OpenLoop, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
+import { notePast, nowNotes, spanNotes } from "./notes.js";
 
 /** JSON text of a failed iteration that is kept for a retry. A larger iteration begins again. */
 const lastMax = 256 * 1024;
@@ -28,7 +29,15 @@ export function resumeLoop({ loops, vars }: Run, { op }: Named): void {
 export function keepCarry(run: Run, { op, thread }: Named, n: number, { value: carry, ...notes }: Stored): void {
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  run.loops.set(op, { n, carry, ...notes, ...vars, ...(thread.cancellation.reason && { cancelled }) });
+  const { t } = run.loops.get(op) ?? nowNotes(run);
+  run.loops.set(op, {
+    n,
+    carry,
+    ...notes,
+    ...vars,
+    ...(t !== undefined && { t }),
+    ...(thread.cancellation.reason && { cancelled }),
+  });
 }
 
 /** Until the loop ends, only its body may ask for operations of `scope`. */
@@ -40,6 +49,10 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
 
 /** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
+  notePast(run, dropIteration(run, iteration, next));
+}
+
+function dropIteration(run: Run, iteration: Scope, next: unknown): readonly JournalEntry[] {
   const inside = `${iteration.path}.`;
   endScope(run, iteration);
   const used = [...run.used].filter(([op]) => op.startsWith(inside));
@@ -48,7 +61,7 @@ export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
     if (!known.includes(JSON.stringify(id).slice(1, -1))) for (const chan of chans) run.unstored.disowned.add(chan);
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
-  run.journal.drop(iteration.path);
+  return run.journal.drop(iteration.path);
 }
 
 type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonly string[] };
@@ -56,8 +69,10 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 /** One entry takes the place of the loop. */
 export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, end: LoopEnd): void {
   const last = "error" in end && !isCancelled(run) && { last: failedIteration(run, op, iteration, end.causes) };
-  const entry: JournalEntry = "error" in end ? { op, is, error: end.error, ...last } : { op, is, ...end };
-  endIteration(run, iteration, "value" in end ? end.value : undefined);
+  const head = { op, is, ...spanNotes(run, run.loops.get(op)?.t) };
+  const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
+  const dropped = dropIteration(run, iteration, "value" in end ? end.value : undefined);
+  if (!last || last.last.journal.length === 0) notePast(run, dropped);
   run.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
   run.journal.push({ ...entry, ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }) });

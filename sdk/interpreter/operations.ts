@@ -12,6 +12,7 @@ import { Failure, SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
 import type { Effect, Named, Open, OpenStep, Run } from "./run.js";
 import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
+import { effectNotes, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
 export interface Misfit {
@@ -70,6 +71,7 @@ export function tell({ phase }: Run, thread: Thread): void {
 
 /** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
 export function addOpen(run: Run, open: Open): void {
+  noteOpen(run, open);
   (run.phase.is !== "stopping" || mayGoOn(open) ? run.open : run.stopped).set(open.op, open);
 }
 
@@ -82,12 +84,16 @@ function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean 
 export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
-  const entry = { op, is, did: run.origin.refused?.get(op) ?? (true as const), ...notes };
+  const entry = { op, is, did: run.origin.refused?.get(op) ?? (true as const), ...notes, ...nowNotes(run) };
   run.journal.push(entry);
-  if (entry.did === true) run.unstored.effects.set(op, make(op));
-  // No step may run ahead of a refusal: after a crash the service could accept the effect.
-  else run.unstored.hasOther = true;
-  return entry;
+  if (entry.did !== true) {
+    // No step may run ahead of a refusal: after a crash the service could accept the effect.
+    run.unstored.hasOther = true;
+    return entry;
+  }
+  const effect = make(op);
+  run.unstored.effects.set(op, effect);
+  return Object.assign(entry, effectNotes(run, effect));
 }
 
 /** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
@@ -153,8 +159,10 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
 }
 
 /** Ends a select before the service does, unless the code is about to get its result. */
-export function interruptSelect(run: Run, { op }: Named): boolean {
+export function interruptSelect(run: Run, open: Open): boolean {
+  const { op } = open;
   if (!run.open.has(op) || run.arrived.has(op) || run.journal.get(op) !== undefined) return false;
+  noteLeft(run, open);
   run.open.delete(op);
   withdraw(run, op);
   run.unstored.interrupted.add(op);
@@ -206,6 +214,7 @@ export function endScope(run: Run, scope: Scope): void {
 }
 
 function leave(run: Run, open: Open): void {
+  noteLeft(run, open);
   run.open.delete(open.op);
   run.stopped.set(open.op, open);
   withdraw(run, open.op);

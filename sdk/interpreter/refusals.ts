@@ -28,8 +28,8 @@ export type Refusal =
 export type Remedy =
   /** `taken`: the select whose result the refusal has brought. */
   | { readonly kind: "rewind"; readonly rewind: Rewind; readonly taken?: string }
-  /** Store the failed run without what a retry needs. */
-  | { readonly kind: "noRetry" }
+  /** Store the end of the run without its input and journal. */
+  | { readonly kind: "keepNothing" }
   /** Send it again, and leave this select in the state. The next run drops its result. */
   | { readonly kind: "keepSelect"; readonly result: ResultOut }
   /** Send it again without making or closing this channel. */
@@ -49,7 +49,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
   switch (refusal.kind) {
     case "lasting": {
       const { error, isTold } = refusal;
-      if ("run" in commit.data) return { kind: "noRetry" };
+      if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
       const lighter = error.code === "too_many" && withoutFullest(run, commit);
       if (lighter) return lighter;
       return commit.mustEnd && !isTold ? rewind(run, { error: writeError(error) }) : { kind: "pause", error };
@@ -113,17 +113,22 @@ function rewind(
  * @param results of steps. Of two for one step, the later one counts
  */
 export function rescued(
-  { stored: { data }, unstored, turns }: Run,
+  run: Run,
   begun: readonly Pick<DueStep, "step" | "attempt">[],
-  results: readonly JournalEntry[] = [...unstored.ended.values()],
+  results: readonly JournalEntry[] = [...run.unstored.ended.values()],
 ): RunningData {
+  const {
+    stored: { data },
+    unstored,
+    turns,
+  } = run;
   if (unstored.ended.size + begun.length === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
   const retries = { ...data.retries };
   for (const { step, attempt } of begun) {
     if (ended.has(step.op)) continue;
     if (isAtMostOnce(step)) ended.set(step.op, lostEntry(step));
-    else retries[step.op] = lostRetry(step, attempt, retries[step.op]);
+    else retries[step.op] = lostRetry(run, step, attempt, retries[step.op]);
   }
   // No worker that has the run in memory must continue without them.
   return { ...data, turn: turns + 1, ended: [...ended.values()], retries };

@@ -6,8 +6,8 @@
 import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
 import type { Operation } from "../../protocol/operation.js";
 import type { CaseBody, CloseItem, MakeBody, SelectBody } from "../../protocol/requests.js";
-import { layouts, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
-import type { ProcessHeaders, RunningData, StepRetry, WrittenError } from "../../protocol/run.js";
+import { layouts, sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
+import type { Past, ProcessHeaders, RunningData, StepRetry, WrittenError } from "../../protocol/run.js";
 import type { Duration } from "../values/duration.js";
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
@@ -53,8 +53,8 @@ export interface Run {
   readonly used: Map<string, { readonly id: string; readonly chans: readonly string[] }>;
   /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
   readonly wentOn: string[];
-  /** False if it cannot be retried: it undoes its work in its own way, or the service refuses its journal. */
-  keepsRun: boolean;
+  /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
+  keeps: "all" | "timeline" | "nothing";
   /** The code has something to undo. */
   hasDeferred: boolean;
   /** See {@link RunningData.refusedValue}. */
@@ -77,6 +77,13 @@ export interface Run {
   readonly registered: Map<string, string>;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
+
+  // ---- only for the timeline: notes.ts
+  /** The clock of the worker when the code last got something. */
+  clockMs: number;
+  /** When the code reached its open selects, by operation. */
+  readonly since: Map<string, number>;
+  past: Past | undefined;
 
   /** How often the run was put back. Shows whether it is as new as a stored state. */
   turns: number;
@@ -107,6 +114,10 @@ export interface Origin extends Snapshot {
   /** Effects that the service has refused, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
+  /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
+  readonly keep?: "timeline" | "result" | undefined;
+  /** The name of the worker. */
+  readonly worker?: string | undefined;
 }
 
 /** A process without its code. */
@@ -171,6 +182,8 @@ export interface OpenStep extends Named {
   aborted: Error | undefined;
   /** It runs at most once, and the service knows that it may have begun. */
   isAnnounced: boolean;
+  /** When the attempt that runs was due. */
+  begunMs?: number | undefined;
 }
 
 /** How often a step is tried, and with which pauses. */
@@ -219,7 +232,7 @@ export function newRun(origin: Origin): Run {
     bound: new Map(),
     used: new Map(),
     wentOn: [],
-    keepsRun: true,
+    keeps: "all",
     hasDeferred: false,
     hasRefusedValue: data.refusedValue ?? false,
     probe: origin.isProbe && { asked: new Map(), unasked: new Set(), spawned: new Map() },
@@ -232,6 +245,9 @@ export function newRun(origin: Origin): Run {
     ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
     registered: new Map(registered),
     takeover: new Takeover(left, data.received),
+    clockMs: 0,
+    since: sinceOf(data),
+    past: data.past,
     turns: data.turn,
     stored: { data, vars, registered },
     unstored: noChanges(),

@@ -14,6 +14,7 @@ import { Failure, readError, writeError } from "../values/errors.js";
 import { stepsOf } from "./operations.js";
 import { inRound, keySeed, Random } from "./random.js";
 import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";
+import { attemptOf, failedNotes, lostNotes, stepNotes, type Span } from "./notes.js";
 
 /** An attempt that the worker is to run. */
 export interface DueStep {
@@ -62,11 +63,11 @@ export function takeDue(run: Run): readonly DueStep[] {
   const due = stepsOf(run).filter(({ state }) => state === "due");
   return due.map((step) => {
     step.state = "running";
-    const { attempts = 0, lost = 0, details } = run.retries.get(step.op) ?? {};
+    step.begunMs = run.clockMs;
     const ended = run.ended.get(step.op);
     // Mended code may ask for another step there.
     const known = ended?.is === step.is ? resultIn(ended) : undefined;
-    return { step, attempt: attempts + lost + 1, known, lastDetails: details };
+    return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.retries.get(step.op)?.details };
   });
 }
 
@@ -76,29 +77,39 @@ function resultIn(entry: JournalEntry): StepResult {
   return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
 }
 
+export interface AttemptEnd {
+  readonly op: string;
+  readonly result: StepResult;
+  /** The policy of the step says that this error is never retried. */
+  readonly isFinal?: boolean;
+  /** Absent: the result was known. */
+  readonly span?: Span | undefined;
+}
+
 /**
  * Decides what follows an attempt. The end of one that nobody waits for any more is ignored.
  * @returns the journal entry of the step, unless it will be tried again
  */
-export function endAttempt(run: Run, op: string, result: StepResult, isFinal: boolean): JournalEntry | undefined {
+export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd): JournalEntry | undefined {
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
-  if ("value" in result) return { op, is, ...result };
+  if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span) };
   const { thrown, details, next } = result;
   const error = writeError(thrown);
   const { attempts: before = 0, lost } = run.retries.get(op) ?? {};
   if (isFinal || !mayRetry(run, step, thrown)) {
     // Only a Failure says that nothing was done, and only for its own attempt.
     const isRefusal = thrown instanceof Failure && !step.aborted && before === 0 && lost === undefined;
-    return { op, is, error: isRefusal ? error : { ...error, maybeDone: true } };
+    return { op, is, error: isRefusal ? error : { ...error, maybeDone: true }, ...stepNotes(run, op, span) };
   }
   step.state = "sleeping";
+  step.begunMs = undefined;
   const attempts = before + 1;
   // A replay gets the same pause.
   const chance = new Random(run.data.seed, `retry ${op} ${attempts}`).next();
   const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
-  run.retries.set(op, { is, attempts, error, ...more });
+  run.retries.set(op, { is, attempts, error, ...more, ...failedNotes(run, op, error, span) });
   const time = next ?? { After: delayMs(attempts, chance, step.policy) };
   run.unstored.timers.set(retrySelect(op, attempts), { Op: 3, ...time });
   return undefined;
@@ -121,11 +132,10 @@ export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string;
  * there is only one: such a step runs at most once.
  * @returns the journal entry of the step if it may not be tried again
  */
-export function loseAttempt({ retries, unstored }: Run, step: OpenStep): JournalEntry | undefined {
+export function loseAttempt(run: Run, step: OpenStep): JournalEntry | undefined {
   if (isAtMostOnce(step)) return lostEntry(step);
-  const before = retries.get(step.op);
-  retries.set(step.op, lostRetry(step, (before?.attempts ?? 0) + (before?.lost ?? 0) + 1, before));
-  unstored.hasOther = true;
+  run.retries.set(step.op, lostRetry(run, step, attemptOf(run, step.op), run.retries.get(step.op)));
+  run.unstored.hasOther = true;
   return undefined;
 }
 
@@ -144,9 +154,9 @@ export function lostEntry({ op, is }: OpenStep): JournalEntry {
 }
 
 /** The record of a step whose attempts up to this one have begun. */
-export function lostRetry({ is }: OpenStep, attempt: number, before: StepRetry | undefined): StepRetry {
-  const attempts = before?.attempts ?? 0;
-  return { ...before, is, attempts, lost: attempt - attempts, error: died(is, attempt) };
+export function lostRetry(run: Run, { op, is }: OpenStep, attempt: number, before: StepRetry | undefined): StepRetry {
+  const [attempts, error] = [before?.attempts ?? 0, died(is, attempt)];
+  return { ...before, is, attempts, lost: attempt - attempts, error, ...lostNotes(run, op, attempt, error) };
 }
 
 function died(is: string, attempt: number): WrittenError {

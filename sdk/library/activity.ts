@@ -23,6 +23,8 @@ import { taskVersion } from "../../protocol/run.js";
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
   /** Default for the `priority` of its calls. */
   readonly priority?: number;
+  /** What a task keeps after its end, as for processes. The definition that the worker has counts. */
+  readonly keep?: "timeline" | "result";
   /** Default: as for steps. */
   readonly retry?: RetryPolicy;
   /** Time for one attempt, and after {@link ActivityContext.pending} also for the completion from outside. */
@@ -167,6 +169,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
         return known.get(name)?.activity.limits?.(input) ?? [];
       },
     }),
+    keepOf: (task) => known.get((task as unknown as Task | null)?.activity ?? "")?.activity.options.keep,
     lacks: (task) => {
       const { activity: name } = task as unknown as Task;
       return known.has(name) ? undefined : unknownActivity(queue, name);

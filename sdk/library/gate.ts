@@ -40,7 +40,7 @@ export const queueChannel = (id: string, priority: number): string => `${id}/~qu
 export const priorityChannel = (id: string): string => `${id}/~priority`;
 
 export const gate: ProcessDefinition<null, never> = {
-  ...process<null, never>("slct.limit", { version: 1 }, (p) => {
+  ...process<null, never>("slct.limit", { version: 1, keep: "result" }, (p) => {
     const open = {
       count: 1,
       holders: [],

@@ -19,6 +19,8 @@ export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<In
    * again, so it may wait for something else.
    */
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
+  /** What a run keeps after its end. Default `timeline`: input, steps and times. With `result`, only a failed run keeps its steps. */
+  readonly keep?: "timeline" | "result";
 }
 
 /** The values that a migration gets, and may replace. */
@@ -39,6 +41,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
   readonly eager?: true;
+  /** What a run with this input keeps after its end. */
+  readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
   readonly limits?: LimitsOf | undefined;
 }
 
@@ -64,8 +68,12 @@ export function process<Input = null, Output = void>(
   checkProcessName(name);
   const version = String(options.version);
   const { accepts } = run;
-  const { migrate, timeout, priority } = options;
-  const start = { ...(timeout !== undefined && { timeout }), ...(priority !== undefined && { priority }) };
+  const { migrate, timeout, priority, keep } = options;
+  const start = {
+    ...(timeout !== undefined && { timeout }),
+    ...(priority !== undefined && { priority }),
+    ...(keep && { keepOf: () => keep }),
+  };
   const limits = limitsOf(name, options);
   const definition = { name, version, run, limits, ...start, ...(migrate && { migrate }), ...(accepts && { accepts }) };
   const kinds: KindsOf<ProcessOptions<Input>> = processKinds;

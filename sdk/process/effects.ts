@@ -55,6 +55,8 @@ function begin<Input, Output>(
       ...spawn.data,
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
       ...(callers.length > 0 && { callers }),
+      // An object outlives the message that has made it.
+      ...(!("eager" in process) && { parent: settings.id }),
     };
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };

@@ -42,7 +42,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));
-      const cases = delivery(to, Chan, { ...stored, ...storedHeaders(run.headers) });
+      const cases = delivery(to, Chan, { from: id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) });
       if ((await selectIn(scope, instance, cases, { choice: "order" })).tag === "ended") throw hasEnded(to);
     },
   };

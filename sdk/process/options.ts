@@ -8,6 +8,7 @@ import type { Kind, KindsOf } from "../values/options.js";
 import type { RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
+const keep = oneOf("timeline", "result");
 const schema = kind("a Standard Schema", (value) => "~standard" in Object(value));
 
 /** limits.ts throws for a number or a rate that is out of range. */
@@ -22,7 +23,7 @@ export const limitKinds = {
 };
 
 export const objectKinds = { version, migrate: callable };
-export const processKinds = { ...objectKinds, ...limitKinds, timeout: timeLimit, priority: whole };
+export const processKinds = { ...objectKinds, ...limitKinds, timeout: timeLimit, priority: whole, keep };
 
 const policyKinds: KindsOf<RetryPolicy> = {
   attempts: count,
@@ -37,7 +38,7 @@ export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), time
 export const activityKinds = {
   ...stepKinds,
   ...limitKinds,
-  ...{ priority: whole, within: timeLimit, accepts: schema, result: schema },
+  ...{ priority: whole, within: timeLimit, accepts: schema, result: schema, keep },
 };
 
 export const spawnKinds: KindsOf<SpawnOptions> = { id: text, keys: text, ...runKinds };

@@ -8,6 +8,7 @@ import type { WrittenError } from "../../protocol/run.js";
 import { takeTurn, type Turn } from "../interpreter/agenda.js";
 import type { Commit } from "../interpreter/commit.js";
 import { step } from "../interpreter/interpreter.js";
+import type { Span } from "../interpreter/notes.js";
 import type { Rewind } from "../interpreter/refusals.js";
 import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
 import { mayRetry, type StepResult } from "../interpreter/steps.js";
@@ -58,14 +59,14 @@ export class Runner {
   }
 
   /** @returns whether the step will be tried again */
-  async endStep(op: string, result: StepResult): Promise<boolean> {
+  async endStep(op: string, result: StepResult, span?: Span): Promise<boolean> {
     const open = this.run.open.get(op);
     if (open?.kind !== "step" || isOver(this.run)) return false;
     const isFinal =
       "thrown" in result &&
       mayRetry(this.run, open, result.thrown) &&
       isNeverRetried(this.instance.codeOf(open), result.thrown);
-    step(this.run, { kind: "attemptEnded", op, result, isFinal });
+    step(this.run, { kind: "attemptEnded", op, result, isFinal, span });
     const isRetried = open.state === "sleeping";
     await this.#takeTurns();
     return isRetried;
@@ -74,11 +75,13 @@ export class Runner {
   /** To be called when the service has stored `commit`. */
   stored(commit: Commit): void {
     step(this.run, { kind: "stored", commit });
+    step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
     this.instance.settings.log.stored();
   }
 
   async #takeTurns(): Promise<void> {
     const { run, instance } = this;
+    step(run, { kind: "time", nowMs: instance.settings.nowMs() });
     for (let next = takeTurn(run); next; next = takeTurn(run)) {
       const turn = next;
       if (turn.kind === "misfit") instance.turns.misfit(turn.misfit);

@@ -23,10 +23,12 @@
  * only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/answers.js";
+import { pauseReason } from "../../protocol/problem.js";
+import { begunMax, isTerminated } from "../../protocol/run.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";
-import type { Call, HandOut, Outcome, Patch, RequestId, RunEffect, RunEvent, Step } from "./types.js";
+import type { Call, HandOut, Outcome, Patch, Report, RequestId, RunEffect, RunEvent, Step } from "./types.js";
 import { Watch } from "./watch.js";
 
 type Phase =
@@ -109,10 +111,11 @@ export class Held implements Asker {
   /** Selects whose results the code has. A put-back under a new lock would remove the others unseen. */
   readonly #delivered: Set<string>;
   /** By operation, the oldest first. */
-  readonly #steps = new Map<string, { readonly name: string; readonly begunMs: number }>();
+  readonly #steps = new Map<string, Step & { readonly begunMs: number }>();
   readonly #watch: Watch;
   /** The last heartbeat of each step, for the next holder. */
   #details: Record<string, Json> | undefined;
+  readonly #lastDetails: object | undefined;
   #heartbeat = { isUnsent: false, sentMs: -Infinity };
 
   constructor(core: Core, holdings: Holdings, state: StateOut) {
@@ -129,6 +132,7 @@ export class Held implements Asker {
     this.#version = state.Version;
     this.#endsAtMs = this.#endOfHandOut(state);
     this.#data = state.Data;
+    this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
     this.#delivered = new Set(state.Results.map(({ Select }) => Select));
     this.#watch = new Watch(core, this, state);
   }
@@ -217,7 +221,7 @@ export class Held implements Asker {
     const { phase } = this;
     if (phase.is === "opening") this.#tell({ kind: "open", state: phase.state });
     else if (phase.is === "starting") {
-      for (const { op, name } of phase.steps) this.#steps.set(op, { name, begunMs: this.#core.nowMs });
+      for (const step of phase.steps) this.#steps.set(step.op, { ...step, begunMs: this.#core.nowMs });
       this.#tell({ kind: "startSteps" });
     } else return;
     this.#enter({ is: "working" });
@@ -226,6 +230,7 @@ export class Held implements Asker {
   answered(request: RequestId, call: Call, outcome: Outcome): void {
     const { phase } = this;
     if (call.kind === "watch") {
+      if ("answer" in outcome && isTerminated(outcome.answer as StateOut)) return this.abort(terminated);
       const results = this.#watch.answered(call, outcome);
       if (results.length > 0) this.#tell({ kind: "results", results });
       if ("error" in outcome && isSlctError(outcome.error, "not_found")) this.abort(outcome.error);
@@ -310,8 +315,13 @@ export class Held implements Asker {
 
   #extend(): void {
     const { nowMs, settings } = this.#core;
-    const [details, timeoutMs] = [this.#details, settings.leaseMs / 3];
-    if (details) this.#heartbeat = { isUnsent: false, sentMs: nowMs };
+    const steps = [...this.#steps.values(), ...(this.phase.is === "starting" ? this.phase.steps : [])];
+    const begun = steps.slice(0, begunMax).flatMap((step) => step.begun ?? []);
+    // Details replace each other. Those of a worker that died must last until a step reports new ones.
+    const details =
+      begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), begun } as unknown as Json);
+    const timeoutMs = settings.leaseMs / 3;
+    if (this.#details) this.#heartbeat = { isUnsent: false, sentMs: nowMs };
     const request = this.#core.send(this, { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs });
     this.#renewal = { is: "extending", request, sentMs: nowMs };
   }
@@ -372,7 +382,7 @@ export class Held implements Asker {
     }
     // A put-back may be the cause of the later hand-out. Its answer will tell.
     const isPutBack = "store" in this.phase && !this.phase.store.keepsLock && this.phase.store.request !== undefined;
-    if (!isPutBack) this.abort(new SlctError("lock_error", "the lease is over"));
+    if (!isPutBack) this.abort(isTerminated(state) ? terminated : new SlctError("lock_error", "the lease is over"));
     return "later";
   }
 
@@ -413,7 +423,7 @@ export class Held implements Asker {
     const core = this.#core;
     if (isSlctError(error, "lock_error", "not_found")) {
       // At a stop, a put-back whose wait was ended may be with another worker already.
-      if (!core.isStopping) this.#report("lost", error);
+      if (!core.isStopping) this.#report(error === terminated ? "terminated" : "lost", error);
       return this.#enter({ is: "gone" });
     }
     if (!rescue || this.#isUncertain) return this.#pause(error, rescue === undefined);
@@ -460,16 +470,19 @@ export class Held implements Asker {
     this.#core.effects.push({ kind: "run", handOut: this.handOut, effect });
   }
 
-  #report(how: "paused" | "returned" | "lost", error: unknown): void {
+  #report(how: Extract<Report, { kind: "left" }>["how"], error: unknown): void {
     this.#core.report({ kind: "left", how, id: this.id, handOut: this.handOut, error });
   }
 }
 
 /** The error with which runs are aborted when the grace of a stop is over. */
 export const stopping = new Error("the worker stops");
+const terminated = new SlctError("lock_error", "its steps are aborted");
 
 export function pauseCall(id: string, error: unknown): Call {
   const text = writeError(error).message || "an error without a message";
-  const reason = wellFormed(text.replace(/\s+/g, " ").slice(0, reasonLengthMax));
+  const isLarge = isSlctError(error, "too_large", "too_many");
+  const code = isSlctError(error, "journal_mismatch") ? "code_changed" : isLarge ? "too_large" : "bug";
+  const reason = wellFormed(pauseReason(code, text).replace(/\s+/g, " ").slice(0, reasonLengthMax));
   return { kind: "pause", id, reason, timeoutMs: leavingMsMax };
 }

@@ -3,6 +3,7 @@
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import type { PatchBody } from "../../protocol/requests.js";
+import type { LeaseDetails } from "../../protocol/run.js";
 
 export type RequestId = number;
 /** Each time that a run is handed to this worker, it gets a new number. */
@@ -48,6 +49,8 @@ export interface Step {
   readonly op: string;
   /** With the name of its workflow. */
   readonly name: string;
+  /** For the timeline. It goes with the extensions of the lease. */
+  readonly begun?: NonNullable<LeaseDetails["begun"]>[number] | undefined;
 }
 
 export type Outcome = { readonly answer: unknown } | { readonly error: unknown };
@@ -108,7 +111,7 @@ export type Report =
   | { readonly kind: "contact" }
   | {
       readonly kind: "left";
-      readonly how: "paused" | "returned" | "lost";
+      readonly how: "paused" | "returned" | "lost" | "terminated";
       readonly id: string;
       readonly handOut?: HandOut;
       readonly error: unknown;

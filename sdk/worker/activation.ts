@@ -6,7 +6,7 @@
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
+import { isProcessData, storedData, withMark, type Labels, type Stored } from "../../protocol/run.js";
 import { commitOf, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
@@ -20,12 +20,13 @@ import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, removeIfIdle } from "./admission.js";
 import { runAttempt } from "./attempt.js";
 import type { Holder } from "./holder.js";
-import type { Patch } from "../session/types.js";
+import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { endedAgain, mended, open } from "./opening.js";
 import { explained, warnOfSize, batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
+import { begunOf } from "../interpreter/notes.js";
 
 /**
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
@@ -66,9 +67,12 @@ class Activation {
   #isTooMuch = false;
   /** The code was told of such a refusal, and nothing has been stored since. */
   #isTold = false;
+  /** As they are stored. */
+  #labels: Labels | undefined;
 
   constructor(state: StateOut, outbox: Outbox, runner: Runner, holder: Holder, runtime: Runtime) {
     this.#state = state;
+    this.#labels = state.Labels;
     this.#outbox = outbox;
     this.#runner = runner;
     this.#holder = holder;
@@ -121,10 +125,8 @@ class Activation {
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
   async #work(dues: readonly DueStep[]): Promise<void> {
     const runner = this.#runner;
-    const { process } = this.#holder.subject;
     const fresh = dues.filter(({ step, known }) => known === undefined && !this.#steps.has(step.op));
-    if (fresh.length > 0)
-      await this.#holder.start(fresh.map(({ step }) => ({ op: step.op, name: `${process} ${step.is}` })));
+    if (fresh.length > 0) await this.#holder.start(fresh.map(({ step }) => this.#stepOf(step)));
     for (const due of dues) {
       if (due.known) await runner.endStep(due.step.op, due.known);
       else this.#begin(due);
@@ -134,11 +136,22 @@ class Activation {
     if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
-      this.#holder.subject = event.report(await runner.endStep(event.op, event.result), runner);
+      this.#holder.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
     } else {
       await runner.deliver(await this.#decoded(event));
       this.#holder.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
     }
+  }
+
+  /** The details of a lease are not encoded, so with a codec only checkpoints name the steps that run. */
+  #stepOf(step: OpenStep): Step {
+    const { run } = this.#runner;
+    const begun = this.#runtime.codecs.length === 0 ? begunOf(run, step) : undefined;
+    return {
+      op: step.op,
+      name: `${this.#holder.subject.process} ${step.is}`,
+      begun: begun && { ...begun, turn: run.turns },
+    };
   }
 
   #begin(due: DueStep): void {
@@ -199,11 +212,17 @@ class Activation {
       await this.#apply(remedyFor(run, commit, commit.circle), {});
       return false;
     }
-    const whole = { id: this.#state.ID, patch: await patchOf(commit, this.#state, this.#runtime.codecs), commit };
+    const Labels = await this.#labelsFor(commit);
+    const whole = {
+      id: this.#state.ID,
+      patch: { ...(await patchOf(commit, this.#state, this.#runtime.codecs)), ...(Labels && { Labels }) },
+      commit,
+    };
     warnOfSize(whole, this.#runtime);
     for (let patch: Patch | undefined = whole.patch; patch;) {
       try {
         await this.#holder.store(patch, keepsLock);
+        this.#labels = Labels ?? this.#labels;
         return true;
       } catch (error) {
         const refusal = await this.#refusalIn(explained(error, whole), patch);
@@ -211,6 +230,15 @@ class Activation {
       }
     }
     return false;
+  }
+
+  /** Undefined if they stay as they are. Labels came with journals. */
+  async #labelsFor({ mark }: Commit): Promise<Labels | undefined> {
+    const { client } = this.#holder;
+    const labels = withMark(this.#labels, mark);
+    const hasLabels =
+      labels && (this.#labels ?? (client && (await hasJournals(this.#state.ID, client, this.#runtime.clock))));
+    return hasLabels ? labels : undefined;
   }
 
   /** @throws an error that is no refusal of the commit */
@@ -236,7 +264,7 @@ class Activation {
     switch (remedy.kind) {
       case "pause":
         throw remedy.error;
-      case "noRetry":
+      case "keepNothing":
         return void step(this.#runner.run, remedy);
       case "rewind":
         if (remedy.taken) this.#holder.send({ kind: "delivered", selects: [remedy.taken] });

@@ -13,6 +13,7 @@ import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
 import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
 import { idempotencyKey, type NextAttempt, type StepResult } from "../interpreter/steps.js";
+import type { Span } from "../interpreter/notes.js";
 import type { Subject } from "./logger.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
@@ -20,6 +21,7 @@ import type { Runtime } from "./runtime.js";
 export interface StepEnd {
   readonly op: string;
   readonly result: StepResult;
+  readonly span: Span;
   /** To be called when the code has got the result. Returns what the line about the end of the process should name. */
   readonly report: (isRetried: boolean, runner: Runner) => Subject;
 }
@@ -49,7 +51,7 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });
     return how.isLast ? subject : process;
   };
-  return { op: step.op, result, report };
+  return { op: step.op, result, span: { t: Math.round(begunMs), ms: Math.max(0, Math.round(tookMs)) }, report };
 }
 
 function howEnded(

@@ -37,6 +37,7 @@ export class Callback {
       ...(last?.Failed && { Failed: true }),
       Vars: this.#patches.findLast((one) => one.Vars !== undefined)?.Vars ?? Vars,
       Callback,
+      Labels: this.#patches.findLast((one) => one.Labels !== undefined)?.Labels,
       Selects: [...(kept as readonly SelectBody[]), ...added],
       Cancel: [...cancelled].filter((id) => known.has(id)),
       Make: all((one) => one.Make),

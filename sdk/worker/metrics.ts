@@ -132,7 +132,7 @@ export class WorkerMetrics {
   readonly processes = new Sums(
     "slct_worker_processes_total",
     "counter",
-    "Processes that this worker has no longer, by result: done, failed, cancelled, paused, returned, lost",
+    "Processes that this worker has no longer, by result: done, failed, cancelled, paused, returned, lost, terminated",
   );
   readonly #slots = this.#sum("slct_worker_slots", "Processes that can run at the same time", ({ slots }) => slots);
   readonly #running = this.#sum("slct_worker_running", "Processes that run now", ({ running }) => running);

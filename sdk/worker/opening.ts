@@ -74,7 +74,16 @@ export function originOf(
   { process, data, isMigrated, isPinned }: Found,
 ) {
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
-  return { id, process, data, vars, registered, migrating: isMigrated && Selects, isPinned };
+  return {
+    id,
+    process,
+    data,
+    vars,
+    registered,
+    migrating: isMigrated && Selects,
+    isPinned,
+    keep: process.keepOf?.(data.input),
+  };
 }
 
 /** During a deployment another worker may be able to run the process already, or still. */

@@ -92,6 +92,7 @@ export async function replay(
     guard: { mode: "warn", report: warn },
     warn,
     log: new ProcessLog(() => undefined),
+    nowMs: () => 0,
     foreignMs,
     interceptors,
     isTraced: true,

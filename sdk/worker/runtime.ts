@@ -55,7 +55,10 @@ export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
   readonly hasLimits: boolean;
-  readonly surroundings: Pick<Settings, "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded">;
+  readonly surroundings: Pick<
+    Settings,
+    "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "nowMs" | "worker"
+  >;
   readonly reports: Reports;
   readonly unread: Unread;
   readonly experience = new Experience();
@@ -67,7 +70,8 @@ export class Runtime {
   readonly #kept = new Map<string, Kept>();
   readonly #keptMax: number;
 
-  constructor(options: RuntimeOptions) {
+  /** @param worker the name under which it holds runs */
+  constructor(options: RuntimeOptions, worker?: string) {
     const { processes = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     const all = [...processes, ...queuesOf(activities)];
@@ -78,7 +82,15 @@ export class Runtime {
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
-    this.surroundings = { guard: watch, warn: this.warn, foreignMs, interceptors, isEncoded: this.codecs.length > 0 };
+    this.surroundings = {
+      guard: watch,
+      warn: this.warn,
+      foreignMs,
+      interceptors,
+      isEncoded: this.codecs.length > 0,
+      nowMs: () => clock.now(),
+      worker,
+    };
     this.clock = clock;
     this.onLate = options.onLate ?? ((_, error) => this.warn(error.message));
     this.#keptMax = cached;

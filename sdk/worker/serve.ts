@@ -67,7 +67,7 @@ export function serve(options: ServeOptions): Handler {
   }
   const client = clientOf(options);
   const space = new Namespace(options.namespace ?? client?.namespace);
-  const runtime = new Runtime(options);
+  const runtime = new Runtime(options, options.name);
   const verify = unsigned ? undefined : verifier(secrets);
 
   return async (request) => {

@@ -30,8 +30,8 @@ export function worker(options: WorkerOptions): Worker {
   const { hasPulse, ...settings } = settingsOf(options);
   if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
   const onLate: RuntimeOptions["onLate"] = (id, error) => driver.step({ kind: "broken", id, error });
-  const runtime = new Runtime({ onLate, ...options });
   const name = uniqueName(options);
+  const runtime = new Runtime({ onLate, ...options }, hasPulse ? name : options.name);
   const pulse = hasPulse ? startPulse(client, name, runtime.warn) : undefined;
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
   const service = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });

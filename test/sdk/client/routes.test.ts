@@ -37,6 +37,15 @@ const routes = {
   "GET /findings": "listFindings",
   "GET /waits": "listWaits",
   "GET /timers": "listTimers",
+  "GET /run/{id}": "getRun",
+  "GET /run/{id}/timeline": "getTimeline",
+  "POST /run/{id}/terminate": "terminate",
+  "GET /run": "listRuns",
+  "POST /run/cancel": "changeRuns",
+  "POST /run/terminate": "changeRuns",
+  "POST /run/retry": "changeRuns",
+  "GET /workers": "listWorkers",
+  "GET /queues": "listQueues",
   "GET /leases": "listLeases",
   "POST /pulse": "pulse",
   "GET /token": "getToken",
@@ -89,6 +98,15 @@ const calls: Record<Route, (client: Client) => Promise<unknown>> = {
   "GET /findings": (client) => client.listFindings(),
   "GET /waits": (client) => client.listWaits(),
   "GET /timers": (client) => client.listTimers(),
+  "GET /run/{id}": (client) => client.getRun("a"),
+  "GET /run/{id}/timeline": (client) => client.getTimeline("a"),
+  "POST /run/{id}/terminate": (client) => client.terminate("a"),
+  "GET /run": (client) => client.listRuns(),
+  "POST /run/cancel": (client) => client.changeRuns("cancel", { type: "t" }),
+  "POST /run/terminate": (client) => client.changeRuns("terminate", { type: "t" }),
+  "POST /run/retry": (client) => client.changeRuns("retry", { type: "t" }),
+  "GET /workers": (client) => client.listWorkers(),
+  "GET /queues": (client) => client.listQueues(),
   "GET /leases": (client) => client.listLeases("w"),
   "POST /pulse": (client) => client.pulse("w"),
   "GET /token": (client) => client.getToken(),
@@ -124,7 +142,9 @@ test("every route of the running service is covered", async () => {
   );
   expect(served.length).toBeGreaterThan(20);
   // The client makes batches by itself: batcher.test.ts.
-  expect(served.filter((route) => !(route in routes))).toEqual(["POST /batch"]);
+  // It does these itself with runs/, because it has the codecs.
+  const own = ["PUT /run/{id}", ...["tell", "cancel", "retry", "fork"].map((action) => `POST /run/{id}/${action}`)];
+  expect(served.filter((route) => !(route in routes))).toEqual([...own, "POST /batch"]);
 });
 
 test("all of them are methods", () => {

@@ -7,6 +7,7 @@ import { Random } from "../../../sdk/interpreter/random.js";
 import { isOver, type Run } from "../../../sdk/interpreter/run.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { World, type Happening } from "./world.js";
+import { letterOf } from "../../../protocol/run.js";
 
 const seeds = 200;
 const movesMax = 2000;
@@ -55,7 +56,8 @@ class Trial {
     }
     const { journal, takeover } = world.script.run;
     const got = [...journal.entries.map(dataOf), ...takeover.received.map(({ Data }) => Data)];
-    expect(got.filter((one) => one !== undefined).sort(), "I5").toEqual(this.#sent.sort());
+    const values = got.flatMap((one) => (one === undefined ? [] : [letterOf(one).value]));
+    expect(values.sort(), "I5").toEqual(this.#sent.sort());
     this.#seen.add("error" in world.data.result ? "error" : "value");
   }
 

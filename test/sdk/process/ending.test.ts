@@ -19,7 +19,7 @@ describe("loops", () => {
     for (const n of [1, 2]) await cluster.client.send("numbers", n, { wait: "1s" });
     await cluster.untilQuiescent();
     const data = await dataOf(id);
-    expect(data.loops).toEqual({ "1": { n: 2, carry: { n: 2, sum: 3 } } });
+    expect(data.loops).toEqual({ "1": { n: 2, carry: { n: 2, sum: 3 }, t: cluster.time.now() } });
     expect(data.journal.map(({ op }) => op)).toEqual(["start"]);
     await cluster.client.send("numbers", 3);
     expect(await result()).toBe(6);

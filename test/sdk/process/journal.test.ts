@@ -49,7 +49,7 @@ test("W18 each put-back sends only the new steps, and another worker continues",
   await cluster.client.send("go on", "now");
   expect(await cluster.client.result(id)).toEqual(expected);
   expect(begun).toHaveLength(steps);
-  expect(await cluster.client.getState(id)).not.toHaveProperty("JournalLength");
+  expect(await cluster.client.getState(id)).toHaveProperty("JournalLength", steps + 4);
 });
 
 test.each(["drop", "lose", "kill"] as const)(
@@ -116,6 +116,6 @@ test("on a service without journals all of it stays in Data, and moves when ther
   cluster.worker({ processes: [pages] });
   await cluster.client.send("go on", "now");
   expect(await cluster.client.result(id)).toEqual(expected);
-  // The first put-back brings all entries, the last one drops them.
-  expect(kept).toEqual([0, 0]);
+  // The first put-back brings all entries, the last one only its own.
+  expect(kept).toEqual([0, steps + 3]);
 });

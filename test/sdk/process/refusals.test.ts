@@ -31,7 +31,7 @@ describe("W30 W33 in a variable", () => {
     await cluster.untilQuiescent();
     const { PausedReason } = await cluster.client.getState(id);
     expect(PausedReason).toMatch(message);
-    expect(PausedReason).toMatch(/^p\.vars\.order .*refusals\.test\.ts:\d+/);
+    expect(PausedReason).toMatch(/^bug: p\.vars\.order .*refusals\.test\.ts:\d+/);
     shown = 30;
     await cluster.client.resumeState(id);
     await cluster.complete(result());

@@ -214,7 +214,7 @@ describe("heartbeats", () => {
     }
     await pass(1000);
     expect(sent.length).toBeLessThanOrEqual(4);
-    expect(sent.at(-1)).toContain('{"1":500}');
+    expect(sent.at(-1)).toContain('{"1":500,');
   });
 
   test("W28 that the service would refuse are told, and the lock is kept", async () => {

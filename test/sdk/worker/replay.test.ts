@@ -124,6 +124,9 @@ describe("a replay of other code", () => {
     await expect(replay(stranger, state)).rejects.toMatchObject({ code: "bad_request" });
     await cluster.client.cancel("order/17");
     await cluster.untilQuiescent();
-    await expect(replay(order, await cluster.client.getState("order/17"))).rejects.toThrow("its journal is not");
+    const ended = await cluster.client.getState("order/17");
+    expect((await replay(order, ended)).outcome).toMatchObject({ error: { code: "cancelled" } });
+    const Data = { slct: 1, process: "order", version: "1", result: { value: 1 } };
+    await expect(replay(order, { ...ended, Data })).rejects.toThrow("its journal is not");
   });
 });

@@ -235,7 +235,8 @@ test("a loop of many iterations keeps its state small", async () => {
   cluster.onRequest = ({ body }) => void (longest = Math.max(longest, body?.length ?? 0));
   cluster.worker({ processes: [count] });
   expect(await cluster.client.result(await cluster.client.start(count, null))).toBe(iterations);
-  expect(longest).toBeLessThan(1000);
+  // The last 2 KiB of the timeline travel with it.
+  expect(longest).toBeLessThan(3000);
 });
 
 /** How often workers look at their states while they hold them. */

@@ -1,0 +1,143 @@
+/**
+ * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
+ *
+ * The notes travel in the commits that happen anyway, and no decision of the interpreter depends on them. With
+ * `keep: "result"` each function here gives nothing.
+ */
+import { withPast } from "../../protocol/past.js";
+import { begunMax, shortError, taskOf, withTry } from "../../protocol/run.js";
+import type { Begun, Notes, PastEntry, Sightings, StepRetry, WrittenError } from "../../protocol/run.js";
+import type { Effect, Open, OpenStep, Run } from "./run.js";
+
+/** When an attempt began, and how long it took. */
+export type Span = Required<Pick<Notes, "t" | "ms">>;
+
+function isOff({ origin }: Run): boolean {
+  return origin.keep === "result";
+}
+
+/** Of something that happens in this turn. */
+export function nowNotes(run: Run): Pick<Notes, "t"> {
+  return isOff(run) ? {} : { t: run.clockMs };
+}
+
+/** Of something that began at `t` and ends in this turn. */
+export function spanNotes(run: Run, t: number | undefined): Pick<Notes, "t" | "ms"> {
+  return isOff(run) || t === undefined ? {} : { t, ms: Math.max(0, run.clockMs - t) };
+}
+
+/** A select that the service has keeps the time at which the code first reached it. Workers up to 0.2 have not stored that. */
+export function noteOpen(run: Run, { kind, op }: Open): void {
+  if (kind === "select" && !run.registered.has(op) && run.journal.get(op) === undefined) run.since.set(op, run.clockMs);
+}
+
+/** Of the result of a select. The start and the cancellation have no open operation. */
+export function waitNotes(run: Run, op: string): Notes {
+  const open = run.open.get(op);
+  if (open?.kind !== "select") return nowNotes(run);
+  const notes = spanNotes(run, run.since.get(op));
+  const { t } = notes;
+  if (t === undefined || open.cases.length < 2) return notes;
+  const timers = open.cases.flatMap(({ At, After }) =>
+    typeof After === "number" ? t + After : typeof At === "number" ? At : [],
+  );
+  return timers.length === 0 ? notes : { ...notes, due: Math.round(Math.min(...timers)) };
+}
+
+export function effectNotes(run: Run, effect: Effect): Notes | undefined {
+  if (isOff(run) || effect.kind !== "spawn") return undefined;
+  const activity = taskOf(effect.spawn.data)?.activity;
+  return { child: effect.spawn.id, ...(activity !== undefined && { activity }) };
+}
+
+// --------------------------------------------------------------------------------------------------------------- steps
+
+/** The number of the attempt that runs or comes next. */
+export function attemptOf({ retries }: Run, op: string): number {
+  const { attempts = 0, lost = 0 } = retries.get(op) ?? {};
+  return attempts + lost + 1;
+}
+
+function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
+  const [w, n] = [run.origin.worker, attemptOf(run, op)];
+  return { ...(w !== undefined && { w }), ...(n > 1 && { n }) };
+}
+
+/** Of the attempt that ends a step. Without a span it has ended earlier, and its result was stored with its notes. */
+export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
+  if (isOff(run)) return {};
+  const {
+    t,
+    ms,
+    w,
+    n,
+    tries = run.retries.get(op)?.tries,
+  } = span ? { ...span, ...ownNotes(run, op) } : ((run.ended.get(op) ?? {}) as Notes);
+  return {
+    ...(t !== undefined && { t, ms: ms ?? 0 }),
+    ...(w !== undefined && { w }),
+    ...(n && { n }),
+    ...(tries && { tries }),
+  };
+}
+
+/** For the record of a step whose attempt has failed. */
+export function failedNotes(
+  run: Run,
+  op: string,
+  error: WrittenError,
+  span: Span | undefined,
+): Pick<StepRetry, "tries"> {
+  if (isOff(run)) return {};
+  return { tries: withTry(run.retries.get(op)?.tries, { ...span, ...ownNotes(run, op), error: shortError(error) }) };
+}
+
+/** The same if its worker has died or left. Only a checkpoint may have told when and where it began. */
+export function lostNotes(run: Run, op: string, n: number, error: WrittenError): Pick<StepRetry, "tries"> {
+  if (isOff(run)) return {};
+  const { t, w } = run.stored.data.begun?.find((one) => one.op === op && (one.n ?? 1) === n) ?? {};
+  const where = { ...(t !== undefined && { t }), ...(w !== undefined && { w }) };
+  return { tries: withTry(run.retries.get(op)?.tries, { ...where, n, error }) };
+}
+
+export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): Begun | undefined {
+  return isOff(run) ? undefined : { op, is, t: begunMs, ...ownNotes(run, op) };
+}
+
+// ------------------------------------------------------------------------------------------- what the journal lacks
+
+/** A replay repeats what has been noted. An object notes nothing, because each of its messages is a run. */
+export function notePast(run: Run, entries: readonly PastEntry[]): void {
+  if (!isOff(run) && !run.isReplay && !run.origin.process.eager && entries.length > 0)
+    run.past = withPast(run.past, entries);
+}
+
+/** A wait that the code has given up, or that was interrupted. */
+export function noteLeft(run: Run, { kind, op, is }: Open): void {
+  const notes = kind === "select" && run.registered.has(op) ? spanNotes(run, run.since.get(op)) : {};
+  if (notes.t !== undefined) notePast(run, [{ op, is, left: true, ...notes }]);
+}
+
+/** To be called when a commit is stored. */
+export function forgetClosed({ since, open }: Run): void {
+  for (const op of since.keys()) if (!open.has(op)) since.delete(op);
+}
+
+/** The members of `Data` for the timeline. */
+export function sightingsOf(run: Run, steps: readonly OpenStep[], isOver: boolean): Sightings {
+  const { parent } = run.data;
+  const family = parent !== undefined && { parent };
+  if (isOff(run)) return { keep: "result", ...family };
+  const begun = steps
+    .filter(({ state }) => state !== "sleeping")
+    .slice(0, begunMax)
+    .flatMap((step) => begunOf(run, step) ?? []);
+  const waits: Record<string, string[]> = {};
+  for (const [op, t] of isOver ? [] : run.since) if (run.open.has(op)) (waits[t] ??= []).push(op);
+  return {
+    ...family,
+    ...(begun.length > 0 && { begun }),
+    ...(Object.keys(waits).length > 0 && { waits }),
+    ...(run.past && { past: run.past }),
+  };
+}
