@@ -1,20 +1,21 @@
 /**
- * Runs the commands of the README, the API reference and the operations page in order, in one shell, against a real
+ * Runs the commands of the README, the API pages and the operations page in order, in one shell, against a real
  * cluster. It also runs the program of the README. The output must be what the pages show.
  *
  * In a shown output, `…` stands for any text. In a command, it stands for the last lock that was printed.
  */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import ts from "typescript";
-import { expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import type { WorkersOut } from "../../protocol/runs.js";
 import { clusterScript } from "../../scripts/cluster-child.js";
 import { shellVariables } from "./cli/command.js";
 import { atPort, runAll } from "./console.js";
-import { TestCluster } from "./harness.js";
+import { TestCluster, waitFor } from "./harness.js";
 import { needs } from "../needs.js";
 import { builtFile } from "../../src/cli/local/project.js";
 
@@ -24,41 +25,61 @@ const read = (page: string) => readFileSync(new URL(page, root), "utf8");
 /** Without a terminal, curl shows its progress unless it gets `-s`. */
 const quietCurl = 'curl() { command curl -s "$@"; }';
 
+const [, program = ""] = /```ts\n([\s\S]*?)```/.exec(read("README.md")) ?? [];
+
 test.runIf(needs("bash", "curl")).each(["README.md", "docs/api/reference.md", "docs/operations.md"])(
   "the commands of %s print what it shows",
   async (page) => {
-    const steps = stepsOf(read(page));
-    expect(steps.length).toBeGreaterThan(2);
-    const dir = mkdtempSync(join(tmpdir(), "slct-page-"));
     const cluster = await TestCluster.open(3);
-    try {
-      const commands = steps.map(({ command }) => withLock(here(command, cluster)));
-      const env = { ...process.env, ...shellVariables(dir), SLCT_ENDPOINTS: cluster.member("n1").api };
-      const [, ...outputs] = await runAll([quietCurl, ...commands], dir, env);
-      for (const [n, { command, shown }] of steps.entries()) expect(outputs[n], command).toMatch(patternOf(shown));
-    } finally {
-      await cluster.close();
-      rmSync(dir, { recursive: true, force: true });
-    }
+    onTestFinished(() => cluster.close());
+    await checkPage(page, cluster);
   },
 );
 
-test("the program of the README runs", async () => {
-  const [, program = ""] = /```ts\n([\s\S]*?)```/.exec(read("README.md")) ?? [];
-  const cluster = await TestCluster.open(3);
-  // The program imports the package by its name, so its file must be inside the package.
-  const place = mkdtempSync(join(import.meta.dirname, "../../dist/readme-"));
-  try {
-    const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-    const file = join(place, "hello.mjs");
-    writeFileSync(file, ts.transpileModule(here(program, cluster), { compilerOptions }).outputText);
-    const { stdout } = await promisify(execFile)(process.execPath, [file]);
+describe("the program of the README", () => {
+  let cluster: TestCluster;
+  beforeAll(async () => void (cluster = await TestCluster.open(3)));
+  afterAll(() => cluster.close());
+
+  test.runIf(needs("bash", "curl"))("is the worker for docs/api/runs.md, and active until it is killed", async () => {
+    const file = fileOf(program.slice(0, program.indexOf("const client")), cluster);
+    const worker = spawn(process.execPath, [file], { stdio: "inherit" });
+    onTestFinished(() => void worker.kill("SIGKILL"));
+    await checkPage("docs/api/runs.md", cluster);
+    const seen = async (node: string) =>
+      (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.map(({ Active }) => Active).join();
+    for (const node of cluster.ids) expect(await seen(node)).toBe("true");
+    worker.kill("SIGKILL");
+    for (const node of cluster.ids)
+      await waitFor(`${node} to miss the worker`, async () => (await seen(node)) === "false");
+  });
+
+  test("runs", async () => {
+    const { stdout } = await promisify(execFile)(process.execPath, [fileOf(program, cluster)]);
     expect(stdout).toBe("paid 30 EUR, approved by finance\n");
-  } finally {
-    rmSync(place, { recursive: true, force: true });
-    await cluster.close();
-  }
+  });
 });
+
+async function checkPage(page: string, cluster: TestCluster): Promise<void> {
+  const steps = stepsOf(read(page));
+  expect(steps.length).toBeGreaterThan(2);
+  const dir = mkdtempSync(join(tmpdir(), "slct-page-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const commands = steps.map(({ command }) => withLock(here(command, cluster)));
+  const env = { ...process.env, ...shellVariables(dir), SLCT_ENDPOINTS: cluster.member("n1").api };
+  const [, ...outputs] = await runAll([quietCurl, ...commands], dir, env);
+  for (const [n, { command, shown }] of steps.entries()) expect(outputs[n], command).toMatch(patternOf(shown));
+}
+
+/** The program imports the package by its name, so its file must be inside the package. */
+function fileOf(source: string, cluster: TestCluster): string {
+  const place = mkdtempSync(join(import.meta.dirname, "../../dist/readme-"));
+  onTestFinished(() => rmSync(place, { recursive: true, force: true }));
+  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
+  const file = join(place, "hello.mjs");
+  writeFileSync(file, ts.transpileModule(here(source, cluster), { compilerOptions }).outputText);
+  return file;
+}
 
 interface Step {
   readonly command: string;
