@@ -6,7 +6,7 @@
  */
 import type { Json } from "./answers.js";
 import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
-import { labelOfBodies, parseLabel, type CaseShape } from "./operation.js";
+import { labelOfCase, parseLabel, type CaseShape } from "./operation.js";
 import { errorOf } from "./rollback.js";
 import { cancelSelect, letterOf, marks, shortError, withTry } from "./run.js";
 import type { JournalEntry, Letter, Notes, PastEntry, Stored, Try, WrittenError } from "./run.js";
@@ -133,7 +133,20 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
   const receiver = first?.Op === 1 ? resultOwner(first.Chan) : undefined;
   if (receiver !== undefined && second?.Op === 2 && third === undefined && isInboxOf(receiver, String(second.Chan)))
     return { Kind: "message", Name: inboxName(receiver, second), Child: place.space + receiver };
-  return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: labelOfBodies(cases) };
+  return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: selectName(cases, place) };
+}
+
+/** `inbox approve | result ship/17 | recv jobs | time` */
+function selectName(cases: readonly CaseShape[], place: Place): string {
+  const nameOf = (one: CaseShape) => {
+    const { Kind, Name } = channelPurpose(one, place) ?? {};
+    return Kind === "message"
+      ? `inbox ${Name}`
+      : Kind === "call"
+        ? `result ${resultOwner(one.Chan)}`
+        : labelOfCase(one);
+  };
+  return cases.map(nameOf).join(" | ");
 }
 
 function channelPurpose(one: CaseShape, { space, ownId }: Place): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
@@ -158,7 +171,8 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   const fired: Draft = { ...open, Status: "completed", Case: entry.case, EndedAt, QueuedMs };
   if (open.Kind === "message" && open.Child !== undefined)
     return entry.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
-  if (won?.Op !== 1) return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: labelOfBodies(cases) };
+  if (won?.Op !== 1)
+    return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
   const purpose = channelPurpose(won, place);
   return { ...fired, ...purpose, ...receivedBy(entry, purpose?.Kind) };
 }

@@ -37,12 +37,14 @@ const cutLength = 1024;
 export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
   const { state, run } = seen;
   const { entries, isFirst, isLast, unread = [] } = page;
-  const past = isLast ? (run?.past?.entries ?? []).flatMap((entry) => recordsOf(entry, seen)) : [];
+  const past = (isLast && run?.past?.entries) || [];
   // Every run that fails has the mark, also if it has nothing to undo.
   const isIdleUndo = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
   const own = [
-    ...past.map((one): Draft => ({ ...one, Output: undefined, Past: true })),
+    ...past.flatMap((entry) =>
+      recordsOf(entry, seen).map((one): Draft => ("left" in entry ? one : { ...one, Output: undefined, Past: true })),
+    ),
     ...entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen))),
     ...(isLast ? [...retryOf(seen), ...openOf(seen, page)] : []),
   ];
@@ -247,7 +249,8 @@ function withCalls(drafts: readonly Draft[]): Draft[] {
 function inOrder(drafts: readonly Draft[]): Draft[] {
   let last = 0;
   const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
-  return timed.sort((one, other) => one.at - other.at).map(({ draft }) => draft);
+  const rank = ({ Kind }: Draft) => (Kind === "retry" ? 0 : 1);
+  return timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft)).map(({ draft }) => draft);
 }
 
 function finished(draft: Draft, { space }: Seen, { values, problem }: Pick<Page, "values" | "problem">): RecordOut {

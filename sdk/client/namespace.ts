@@ -7,7 +7,7 @@ import { SlctError } from "../values/errors.js";
 
 /** Members with names of states or channels. The service ignores the letter case of members. */
 const names =
-  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|changed)$/i;
+  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed)$/i;
 /** Members with values of users. */
 const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves)$/i;
 /** Lists of selects, whose IDs are not those of states. */
@@ -79,9 +79,7 @@ export class Namespace {
 }
 
 function renamed(value: unknown, rename: (name: string) => string, member = ""): unknown {
-  // The sender of a message is a run, or a token, whose name has no slash.
-  if (typeof value === "string")
-    return names.test(member) || (member === "From" && value.includes("/")) ? rename(value) : value;
+  if (typeof value === "string") return names.test(member) ? rename(value) : value;
   if (typeof value !== "object" || value === null || values.test(member)) return value;
   if (Array.isArray(value)) return value.map((item) => renamed(item, rename, member));
   const members = Object.entries(value as Record<string, unknown>);
