@@ -2,8 +2,10 @@
 import { question } from "./parts/dialog.js";
 
 export const menu = [
+  { view: "runs", title: "Runs", key: "r" },
   { view: "overview", title: "Overview", key: "o" },
-  { view: "processes", title: "Processes", key: "p" },
+  { view: "workers", title: "Workers", key: "q" },
+  { view: "processes", title: "States", key: "p" },
   { view: "channels", title: "Channels", key: "c" },
   { view: "graph", title: "Who waits", key: "w" },
   { view: "timers", title: "Timers", key: "t" },
@@ -12,18 +14,24 @@ export const menu = [
 
 const find = (selector: string) => document.querySelector<HTMLElement>(selector);
 const keys = new Map<string, { text: string; run: () => unknown }>([
-  ["/", { text: "Find a process or channel", run: () => find("#find")?.focus() }],
+  ["/", { text: "Find a run, state or channel", run: () => find("#find")?.focus() }],
   ["f", { text: "Filter the list", run: () => find("#filter")?.focus() }],
   ["j", { text: "Next row; Enter opens it", run: () => move(1) }],
   ["k", { text: "Previous row", run: () => move(-1) }],
-  ["x", { text: "Mark the row", run: () => find("tr:focus-within input")?.click() }],
+  [
+    "x",
+    {
+      text: "Mark the row, or unfold its child",
+      run: () => find(":is(tr, li):focus-within :is(input, .fold)")?.click(),
+    },
+  ],
   ["?", { text: "Show the keys", run: showKeys }],
 ]);
 for (const { view, title, key } of menu) keys.set(`g ${key}`, { text: title, run: () => location.assign(`#/${view}`) });
 
 function move(by: number): void {
-  const links = [...document.querySelectorAll<HTMLElement>("td:first-child a")];
-  links[links.findIndex((link) => link.matches("tr:focus-within a")) + by]?.focus();
+  const links = [...document.querySelectorAll<HTMLElement>("td:first-child a, li .choose")];
+  links[links.findIndex((link) => link.matches(":is(tr, li):focus-within *")) + by]?.focus();
 }
 
 export function showKeys(): void {
@@ -37,8 +45,8 @@ let previous = "";
 
 export function onKey(event: KeyboardEvent): void {
   const { key, ctrlKey, metaKey, altKey } = event;
-  const field = find("textarea:focus, input:focus:not([type=checkbox])");
-  if (key === "Enter" && (ctrlKey || metaKey))
+  const field = find("textarea:focus, select:focus, input:focus:not([type=checkbox])");
+  if (key === "Enter" && (ctrlKey || metaKey || field?.matches("dialog input")))
     field?.closest("dialog, .columns")?.querySelector<HTMLElement>(".main")?.click();
   if (ctrlKey || metaKey || altKey || find("dialog[open]")) return;
   if (key === "Escape") field?.blur();

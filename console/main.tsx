@@ -12,6 +12,7 @@ import { Find } from "./parts/find.js";
 import { Icon } from "./parts/icon.js";
 import { Button, Head, Progress, Switch } from "./parts/page.js";
 import { moment, now, number } from "./parts/time.js";
+import { RunView } from "./run/page.js";
 import { ChannelView } from "./views/channel.js";
 import { Channels } from "./views/channels.js";
 import { SignIn } from "./views/doors.js";
@@ -20,10 +21,15 @@ import { Overview } from "./views/overview.js";
 import { Playground } from "./views/playground.js";
 import { ProcessView } from "./views/process.js";
 import { Processes } from "./views/processes.js";
+import { Runs } from "./views/runs.js";
 import { Timers } from "./views/timers.js";
+import { Workers } from "./views/workers.js";
 
 const views = new Map<string, ComponentType<{ name: string }>>([
+  ["runs", Runs],
+  ["run", RunView],
   ["overview", Overview],
+  ["workers", Workers],
   ["processes", Processes],
   ["process", ProcessView],
   ["channels", Channels],
@@ -59,7 +65,7 @@ function Frame({ lostAt }: { lostAt: number | false }) {
   return (
     <Summary.Provider value={useNewSummary()}>
       <aside>
-        <a class="brand row" href="#/overview">
+        <a class="brand row" href="#/runs">
           <img src="/console/icon.svg" alt="" width="18" /> slct
         </a>
         <Find />
@@ -91,12 +97,11 @@ function View({ view, name }: { view: string; name: string }) {
 }
 
 function Menu({ current }: { current: string }) {
-  const { things, counts } = useSummary();
+  const { things } = useSummary();
   const links = menu.map(({ view, title }) => (
     <a href={`#/${view}`} aria-current={view.startsWith(current) && "page"}>
       <Icon of={view} /> {title}
       {view === "overview" && things.length > 0 && <small class="bad">{things.length}</small>}
-      {view === "processes" && <small>{counts.data?.text()}</small>}
     </a>
   ));
   return <nav>{links}</nav>;

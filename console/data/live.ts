@@ -7,16 +7,16 @@ import { readJson } from "./json.js";
 import { logIndex, requester, scopes } from "./session.js";
 
 /** `restMs` is the pause until the next read. Answers that were much work for the node add to it. */
-export type Get = { <T>(path: string, query?: Call["query"]): Promise<T>; restMs: number };
+export type Get = { <T>(path: string, query?: Call["query"], waitMs?: number): Promise<T>; restMs: number };
 /** After an error, `data` is the last answer. `round` counts the calls of {@link refresh}. */
 export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly round?: number };
 
-/** The usual pauses between two reads, ms. */
-export const pace = { quick: 2000, steady: 5000, slow: 15_000, off: 0 };
+/** The usual pauses between two reads, ms. `following` is for reads that the node holds until something changes. */
+export const pace = { following: 500, quick: 2000, steady: 5000, slow: 15_000, off: 0 };
 /** The effects of an action come soon, so the pauses begin short and double. */
 const firstPauseMs = 500;
 const limitMax = 1000;
-const bytesPerMsMax = 5;
+const bytesPerMsMax = { usual: 5, following: 200 };
 const scanRestMs = 20_000;
 const restMsMax = 600_000;
 
@@ -24,23 +24,27 @@ const round = cell(0);
 export const refresh = () => round.set(round.get() + 1);
 document.addEventListener("visibilitychange", refresh);
 
-/** When `inputs` change, and at {@link refresh}, it reads at once and gets nothing older than the page has seen. */
-export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...inputs: unknown[]): Live<T> {
+/**
+ * When `inputs` change, and at {@link refresh}, it reads at once and gets nothing older than the page has seen. Otherwise
+ * `load` gets its last result, if it has succeeded.
+ */
+export function useLive<T>(load: (get: Get, last?: T) => Promise<T>, pauseMs: number, ...inputs: unknown[]): Live<T> {
   const [live, setLive] = useState<Live<T>>({});
   useLayoutEffect(() => {
     const ended = new AbortController();
     const options = { stale: true, retry: false, minIndex: logIndex.get(), signal: ended.signal };
-    async function read(soonMs: number) {
+    const bytesPerMs = bytesPerMsMax[pauseMs === pace.following ? "following" : "usual"];
+    async function read(soonMs: number, last?: T) {
       if (ended.signal.aborted || document.hidden || pauseMs === pace.off) return;
-      const get: Get = async (path, query) => {
+      const get: Get = async (path, query, waitMs) => {
         // Slow reads are the costly ones: the node may repeat an earlier answer to them.
         if (pauseMs < pace.slow) options.minIndex = logIndex.get();
-        const { text } = await requester.send("GET", path, options, { query });
-        get.restMs += text.length / bytesPerMsMax;
+        const { text } = await requester.send("GET", path, options, { query, waitMs });
+        get.restMs += text.length / bytesPerMs;
         return readJson(text);
       };
       get.restMs = Math.min(pauseMs, soonMs);
-      const next: Live<T> = await load(get).then(
+      const next: Live<T> = await load(get, last).then(
         (data) => ({ data, round: round.get() }),
         (error: SlctError) => ({ error }),
       );
@@ -48,7 +52,8 @@ export function useLive<T>(load: (get: Get) => Promise<T>, pauseMs: number, ...i
       // The node may come back with a shorter log, as after a restore.
       if (next.error && (next.error.status ?? 500) >= 500) logIndex.set((options.minIndex = 0));
       setLive((last) => (next.error && next.error.code !== "not_found" ? { ...last, ...next } : next));
-      setTimeout(() => void read(2 * soonMs), Math.min(get.restMs, restMsMax));
+      if (next.error) get.restMs = Math.max(get.restMs, Math.min(soonMs, pace.quick));
+      setTimeout(() => void read(2 * soonMs, next.data), Math.min(get.restMs, restMsMax));
     }
     void read(pauseMs < pace.slow ? firstPauseMs : pauseMs);
     return () => ended.abort();

@@ -1,23 +1,34 @@
 /** The address of a view: `#/view/name?query`. */
+import { isProcessName, splitId } from "../../protocol/names.js";
 import { cell } from "./cell.js";
 
 function current() {
   const [, view, encoded = "", query] = /^#\/([^/?]*)\/?([^?]*)(.*)/.exec(location.hash) ?? [];
   // Unlike decodeURIComponent, this accepts a percent sign that somebody has typed.
   const name = new URLSearchParams(`name=${encoded.replace(/[+&]/g, encodeURIComponent)}`).get("name") ?? "";
-  return { view: view || "overview", name, query: Object.fromEntries(new URLSearchParams(query)) };
+  return { view: view || "runs", name, query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 export const route = cell(current());
 addEventListener("hashchange", () => route.set(current()));
 
-export const processUrl = (id: string) => `#/process/${encodeURIComponent(id)}`;
+export const runUrl = (id: string) => `#/run/${encodeURIComponent(id)}`;
+export const stateUrl = (id: string) => `#/process/${encodeURIComponent(id)}`;
+export const looksLikeRun = (id: string) => isProcessName(/^(.*?)\/./s.exec(splitId(id).id)?.[1] ?? "");
+/** Many answers have only the ID of a state. If that only looks like a run, the page of the run leads on to the state. */
+export const processUrl = (id: string) => (looksLikeRun(id) ? runUrl(id) : stateUrl(id));
 export const channelUrl = (chan: string) => `#/channel/${encodeURIComponent(chan)}`;
+export const runsUrl = (query: Record<string, string>) => `#/runs?${new URLSearchParams(query)}`;
 export const searchUrl = (view: string, text: string) => `#/${view}?q=${encodeURIComponent(text)}`;
+
+/** The current address with another query. */
+export function urlWith(changes: Record<string, string>): string {
+  const { view, name, query } = route.get();
+  return `#/${view}${name && `/${encodeURIComponent(name)}`}?${new URLSearchParams({ ...query, ...changes })}`;
+}
 
 /** Changes the query without a new entry in the history of the browser. */
 export function setQuery(changes: Record<string, string>): void {
-  const { view, query } = route.get();
-  history.replaceState(null, "", `#/${view}?${new URLSearchParams({ ...query, ...changes })}`);
+  history.replaceState(null, "", urlWith(changes));
   route.set(current());
 }

@@ -2,7 +2,7 @@
 import { createClient } from "../../sdk/client.js";
 import { splitId } from "../../protocol/names.js";
 import { Requester } from "../../sdk/client/request.js";
-import { Transport } from "../../sdk/client/transport.js";
+import { Transport, type Call } from "../../sdk/client/transport.js";
 import type { TokenOut } from "../../protocol/inspection.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
@@ -24,6 +24,7 @@ const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, r
 export const requester = new Requester(new Transport(options));
 export const client = createClient(options);
 export const statePath = (id: string) => `/state/${encodeURIComponent(id)}`;
+export const runPath = (id: string) => `/run/${encodeURIComponent(id)}`;
 export const channelPath = (chan: string) => `/channel/${encodeURIComponent(chan)}`;
 
 /** A process knows its children by their names within its namespace, so the client must use the same. */
@@ -33,8 +34,13 @@ export function inNamespace(globalId: string) {
 }
 
 /** For requests with values of users, whose numbers the client would round. */
-export async function post<T>(path: string, body: object, waitMs = 0, limits: { signal?: AbortSignal } = {}) {
+export async function post<T>(path: string, body: object, waitMs?: number, limits: { signal?: AbortSignal } = {}) {
   return readJson<T>((await requester.send("POST", path, limits, { body, waitMs })).text);
+}
+
+/** One read outside of a view's rhythm. */
+export async function readOnce<T>(path: string, query: Call["query"]) {
+  return readJson<T>((await requester.send("GET", path, {}, { query })).text);
 }
 
 /** An empty token signs out. Reloading drops all that the last token has read. */

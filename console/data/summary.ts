@@ -1,32 +1,76 @@
-/** What all views know of the cluster: the counts by status, and the findings. */
+/** Counts by status, and what all views know of the cluster: the findings. */
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { CountsOut, Status } from "../../protocol/answers.js";
 import type { FindingOut } from "../../protocol/inspection.js";
+import { scopesOf } from "../../protocol/names.js";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { scopes, settings } from "./session.js";
 
 export const statuses = ["waiting", "pending", "running", "paused", "failed", "done"] as const;
+
+export const runFilters = [
+  "running",
+  "pending",
+  "waiting",
+  "retrying",
+  "paused",
+  "failed",
+  "completed",
+  "cancelled",
+  "terminated",
+] as const;
+
+/** `text` is the number of one status, or of all. */
+export type Counts<S> = { readonly text: (status?: S) => string; readonly total: number };
+
+function countsOf<S extends string>(
+  parts: { Counts?: Record<S, number>; Complete?: boolean }[],
+  all: readonly S[],
+): Counts<S> {
+  const sum = (some: readonly S[]) =>
+    parts.flatMap(({ Counts }) => some.map((one) => Counts?.[one] ?? 0)).reduce((a, b) => a + b, 0);
+  const orMore = parts.every(({ Complete }) => Complete) ? "" : "+";
+  return { text: (status) => sum(status ? [status] : all).toLocaleString("en") + orMore, total: sum(all) };
+}
+
+export type RunFilter = { prefix?: string; label?: string[]; since?: number | string; before?: number | string };
+
+export async function readRunCounts(get: Get, filter: RunFilter = {}) {
+  const asked = scopes(filter.prefix).map((prefix) =>
+    get<RunsOut>("/run", { ...filter, prefix, counts: true, limit: 1 }),
+  );
+  const counts = countsOf<RunStatusFilter>(await Promise.all(asked), runStatuses);
+  // Without an index for the filter, the node has visited each run.
+  const hasIndex = scopes(filter.prefix).every(isIndexed) && !filter.since && !filter.before && !filter.label?.[1];
+  if (!hasIndex) get.restMs += counts.total;
+  return counts;
+}
+
+/** The node keeps counts, and an order by time, for this prefix. */
+export const isIndexed = (prefix: string) => scopesOf(prefix).includes(prefix);
 
 export async function readCounts(get: Get, { prefix, label }: { prefix?: string; label?: string } = {}) {
   const asked = scopes(prefix).map((prefix) =>
     get<CountsOut>("/state", { prefix, label, counts: true, limit: 1, data: false }),
   );
   const parts = await Promise.all(asked);
-  const sum = (some: readonly Status[]) =>
-    parts.flatMap(({ Counts }) => some.map((one) => Counts[one])).reduce((a, b) => a + b, 0);
+  const counts = countsOf<Status>(parts, statuses);
   // Without an index for the prefix, the node has visited each state.
-  if (label ? scopes().some(Boolean) : parts.some(({ Minutes }) => !Minutes)) get.restMs += sum(statuses);
-  const orMore = parts.every(({ Complete }) => Complete) ? "" : "+";
-  const text = (status?: Status) => sum(status ? [status] : statuses).toLocaleString("en") + orMore;
-  return { text, total: sum(statuses), minutes: parts.flatMap(({ Minutes = [] }) => Minutes) };
+  if (label ? scopes().some(Boolean) : parts.some(({ Minutes }) => !Minutes)) get.restMs += counts.total;
+  return { ...counts, minutes: parts.flatMap(({ Minutes = [] }) => Minutes) };
 }
-export type Counts = Awaited<ReturnType<typeof readCounts>>;
+
+/** The other kinds are about the code or the workers of a run. */
+export const isAboutWait = (kind: FindingOut["Kind"]) => kind === "circle" || kind === "orphan" || kind === "full";
 
 /** A finding that stands for all of its `Members`. */
 function fold(findings: FindingOut[]): FindingOut[] {
-  const likeness = ({ Kind, Error = "", Chan = Error }: FindingOut, n: number) =>
-    Kind === "failed" || Kind === "orphan" ? Kind + Chan.replace(/[\da-f]*\d[\da-f]*/g, "") : n;
+  const likeness = ({ Kind, Error = "", Chan = Error }: FindingOut, n: number) => {
+    if (Kind === "circle" || Kind === "full") return n;
+    return Kind + (Kind === "no_worker" || Kind === "no_version" ? Error : Chan.replace(/[\da-f]*\d[\da-f]*/g, ""));
+  };
   const groups = Map.groupBy(
     findings.toSorted((a, b) => a.Since - b.Since),
     likeness,
@@ -38,8 +82,7 @@ export function useNewSummary() {
   const [pages, setPages] = useState(2);
   const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 1000 * pages };
   const findings = useLive((get) => readList<FindingOut>(get, source, pages), pace.slow, pages);
-  const counts = useLive(readCounts, pace.steady);
-  return { counts, findings, things: fold(findings.data?.items ?? []), pages, lookFurther: () => setPages(4 * pages) };
+  return { findings, things: fold(findings.data?.items ?? []), pages, lookFurther: () => setPages(4 * pages) };
 }
 
 export const Summary = createContext<ReturnType<typeof useNewSummary> | undefined>(undefined);

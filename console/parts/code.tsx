@@ -49,17 +49,29 @@ export function Tree({ value }: { value: unknown }) {
 }
 
 /** Its members are drawn only while it is open. */
-export function Branch({ name, value, brief }: { name: string; value: unknown; brief?: string | undefined }) {
+function Branch({ name, value }: { name: string; value: unknown }) {
   const [isOpen, setOpen] = useState(false);
   const label = <span class="soft">{name} </span>;
   if (membersOf(value).length === 0) return <div>{[label, <Tree value={value} />]}</div>;
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
-      <summary>{[label, brief ?? (isOpen || excerpt(value))]}</summary>
+      <summary>{[label, isOpen || excerpt(value)]}</summary>
       {isOpen && <Tree value={value} />}
     </details>
   );
 }
+
+/** A section for each value that is there. */
+export const Values = ({ of }: { of: Record<string, unknown> }) =>
+  Object.entries(of)
+    .filter(([, value]) => value !== undefined)
+    .map(([title, value]) => (
+      <Section key={title} title={title}>
+        <div class="tree">
+          <Tree value={value} />
+        </div>
+      </Section>
+    ));
 
 export function Command({ title, method, path, body }: { title: string; method: string; path: string; body?: object }) {
   const json = body ? ` \\\n  --json '${JSON.stringify(body).replaceAll("'", "'\\''")}'` : "";

@@ -26,7 +26,11 @@ function arrange(chains: Box[][], isRing: boolean, isTall: boolean) {
   graph.setGraph({ rankdir: isTall ? "TB" : "LR", nodesep: 22, ranksep: isTall ? 28 : 44, marginx: 4, marginy: 4 });
   const keyOf = (box?: Box) => JSON.stringify(box);
   for (const box of chains.flat())
-    graph.setNode(keyOf(box), { ...box, width: Math.min(230, Math.max(130, 7.5 * box.text.length + 24)), height: 30 });
+    graph.setNode(keyOf(box), {
+      ...box,
+      width: Math.min(isTall ? 140 : 230, Math.max(130, 7.5 * box.text.length + 24)),
+      height: 30,
+    });
   const arrows = chains.flatMap((chain) => chain.slice(1).map((to, n) => [keyOf(chain[n]), keyOf(to)] as const));
   for (const [n, [from, to]] of arrows.entries()) {
     // The second half of a ring is laid out backwards, so that it returns beside the first.

@@ -8,7 +8,7 @@ import { Button } from "./page.js";
 export interface Question {
   readonly title: string;
   readonly text: ComponentChild;
-  /** The first value of each field, by its label. */
+  /** The first value of each field, by its label. A field for JSON has several lines. */
   readonly fields?: Record<string, string>;
   /** Gets the values of the fields. The first word of the title is on its button. */
   readonly run?: (...values: string[]) => Promise<unknown>;
@@ -18,10 +18,14 @@ export const question = cell<Question | undefined>(undefined);
 export const toast = cell("");
 const toastMs = 6000;
 
-/** Reports how an action without a question has ended. */
+/** Reports how an action without a question has ended. An error stays until the user has read it. */
 export async function report(action: Promise<unknown>, done: string): Promise<void> {
-  toast.set(await action.then(() => done).catch((error: Error) => error.message));
+  await action.then(() => toast.set(done), showError);
   refresh();
+}
+
+export function showError({ message }: Error): void {
+  question.set({ title: "That has not worked", text: <p role="alert">{message}</p> });
 }
 
 export function Overlay() {
@@ -42,7 +46,9 @@ function Dialog({ title, text, fields = {}, run }: Question) {
     if (isBusy) return;
     setState({ isBusy: true, problem: "" });
     try {
-      await run?.(...[...(dialog.current?.querySelectorAll("textarea") ?? [])].map(({ value }) => value));
+      await run?.(
+        ...[...(dialog.current?.querySelectorAll<HTMLInputElement>("textarea, input") ?? [])].map(({ value }) => value),
+      );
       close();
     } catch (error) {
       setState({ isBusy: false, problem: (error as Error).message });
@@ -55,7 +61,12 @@ function Dialog({ title, text, fields = {}, run }: Question) {
       <div class="soft">{text}</div>
       {Object.entries(fields).map(([label, value]) => (
         <label>
-          {label} <textarea defaultValue={value} spellcheck={false} />
+          {label}{" "}
+          {label.includes("JSON") ? (
+            <textarea defaultValue={value} spellcheck={false} />
+          ) : (
+            <input defaultValue={value} spellcheck={false} autocomplete="off" />
+          )}
         </label>
       ))}
       {problem && <p role="alert">{problem}</p>}

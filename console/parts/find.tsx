@@ -18,7 +18,7 @@ export function Find() {
   const { ids = [], chans = [] } = data?.text === text ? data : {};
   function open(event: Event) {
     event.preventDefault();
-    location.assign(ids.map(processUrl)[0] ?? chans.map(channelUrl)[0] ?? searchUrl("processes", text));
+    location.assign(ids.map(processUrl)[0] ?? chans.map(channelUrl)[0] ?? searchUrl("runs", text));
     setText("");
   }
   return (

@@ -1,13 +1,24 @@
 /** Glyphs, 16 by 16. Each status has its own shape, so colour is never the only sign. */
 const ring = (x: number, y: number, r: number) => `M${x} ${y - r}a${r} ${r} 0 1 0 .01 0Z`;
+const tick = "m3.2 8.6 3.1 3.1 6.5-7";
 
 const paths = {
   waiting: "M12.8 5.3a5.5 5.5 0 1 0 0 5.4",
   pending: ring(8, 8, 5.5) + ring(8, 8, 1.5) + ring(8, 8, 0.5),
   running: ring(8, 8, 6) + "M7 6v4l3-2Z",
-  done: "m3.2 8.6 3.1 3.1 6.5-7",
+  done: tick,
   paused: "M5 4v8h1V4ZM10 4v8h1V4Z",
   failed: "M8 1.2 14.8 8 8 14.8 1.2 8ZM8 5v3.3M8 10.8v.1",
+  completed: tick,
+  cancelled: ring(8, 8, 6) + "m-4.2 10.2 8.4-8.4",
+  terminated: "M2.5 2.5h11v11h-11zM6 6l4 4M10 6l-4 4",
+  retrying: "M13.2 9.8A5.5 5.5 0 1 1 12.6 5M13 1.8v3.5H9.5",
+  unread: "M2 3.8h12v8.4H2zM2.4 4.4 8 9l5.6-4.6",
+  problem: "M8 2 14.6 13.5H1.4ZM8 6.5v3M8 11.6v.1",
+  runs: "M2 3.5h5M5.5 8H11M9.5 12.5H14",
+  workers: "M2.5 2.5h11v4.3h-11zM2.5 9.2h11v4.3h-11zM5 4.7h.1M5 11.4h.1",
+  closed: "m6 4 4 4-4 4",
+  open: "m4 6 4 4 4-4",
   circle: "M13.3 6.6A5.5 5.5 0 0 0 3.2 5.3M2.7 9.4a5.5 5.5 0 0 0 10.1 1.3M3 2.4v3h3M13 13.6v-3h-3",
   orphan: ring(4, 8, 2.2) + "M6.4 8h2M10.4 8h.6M13 8h.6",
   full: "M2.5 3.5h11v9h-11zM6 3.5v9M9.7 3.5v9",

@@ -5,8 +5,8 @@ import type { PartyOut } from "../../protocol/inspection.js";
 import { channelUrl, processUrl } from "../data/route.js";
 import { Icon } from "./icon.js";
 
-export const Process = ({ id, status }: { id: string; status?: Status | undefined }) => (
-  <a class="name" href={processUrl(id)} title={id}>
+export const Process = ({ id, status, to }: { id: string; status?: Status | undefined; to?: string }) => (
+  <a class="name" href={to ?? processUrl(id)} title={id}>
     {status && <Icon of={status} spoken />}
     {id}
   </a>
@@ -21,7 +21,7 @@ export function Channel({ name }: { name: string | number | null | undefined }) 
   );
 }
 
-export const partyText = ({ ID, Kind }: PartyOut) => ID ?? (Kind === "request" ? "a request" : "a hidden process");
+export const partyText = ({ ID, Kind }: PartyOut) => ID ?? (Kind === "request" ? "a request" : "a hidden state");
 
 export const Party = ({ who }: { who: PartyOut }) =>
   who.ID ? <Process id={who.ID} status={who.Status} /> : <span class="name soft">{partyText(who)}</span>;

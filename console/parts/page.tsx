@@ -30,6 +30,11 @@ export const Section = ({ title, more, children }: { title: string; more?: Child
   </section>
 );
 
+/** Names and values. Leaves out those without a value. */
+export const Facts = ({ of }: { of: Record<string, Children> }) => (
+  <dl>{Object.entries(of).map(([name, fact]) => (fact || fact === 0) && [<dt>{name}</dt>, <dd>{fact}</dd>])}</dl>
+);
+
 type ButtonProps = { text: string; run: () => unknown; look?: "main" | "quiet" | "news"; pressed?: boolean };
 export const Button = ({ text, run, look, pressed }: ButtonProps) => (
   <button type="button" class={look} aria-pressed={pressed} onClick={() => void run()}>
@@ -37,7 +42,7 @@ export const Button = ({ text, run, look, pressed }: ButtonProps) => (
   </button>
 );
 
-export const Link = ({ text, to, look }: { text: string; to: string; look?: "button" }) => (
+export const Link = ({ text, to, look }: { text: string; to: string; look?: "button" | "button bad" }) => (
   <a class={look} href={to}>
     {text}
   </a>

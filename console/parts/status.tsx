@@ -1,23 +1,42 @@
 /** Counts by status that lead to their lists, and findings in a few words. */
 import type { FindingOut } from "../../protocol/inspection.js";
-import { searchUrl } from "../data/route.js";
-import { statuses, useFinding, useSummary, type Counts } from "../data/summary.js";
-import { Icon } from "./icon.js";
+import type { RunSummaryOut } from "../../protocol/runs.js";
+import { isAboutWait, useFinding, useSummary, type Counts } from "../data/summary.js";
+import { Icon, type Glyph } from "./icon.js";
 import { Button, Progress } from "./page.js";
+import { problemWords } from "./problems.js";
 
-export function Strip({ counts, q = "", current }: { counts: Counts | undefined; q?: string; current?: string }) {
-  const links = statuses.map((status) => (
-    <a
-      href={`${searchUrl("processes", q)}&status=${status === current ? "" : status}`}
-      aria-current={status === current}
-    >
+type StripProps<S> = {
+  of: readonly S[];
+  counts: Counts<S> | undefined;
+  current?: string;
+  urlOf: (query: { status: string }) => string;
+};
+
+export function Strip<S extends Glyph>({ of, counts, current, urlOf }: StripProps<S>) {
+  const links = of.map((status) => (
+    <a href={urlOf({ status: status === current ? "" : status })} aria-current={status === current}>
       <Icon of={status} /> {status} <b>{counts?.text(status) ?? "–"}</b>
     </a>
   ));
   return <div class="strip">{links}</div>;
 }
 
-export function brief({ Kind, Members }: FindingOut) {
+/** A run whose step is retried has that as its status, since its wait is no ordinary one. */
+export function RunStatus({ run: { Status, Problem } }: { run: RunSummaryOut }) {
+  const status = Problem?.Code === "retrying" && Status !== "paused" ? "retrying" : Status;
+  return (
+    <span class="status">
+      <Icon of={status} /> {status}
+    </span>
+  );
+}
+
+export const glyphOf = ({ Kind }: FindingOut): Glyph =>
+  isAboutWait(Kind) || Kind === "failed" || Kind === "retrying" ? Kind : "problem";
+
+export function brief(finding: FindingOut) {
+  const { Kind, Members } = finding;
   const texts = {
     circle: `Circle of ${Members.length}`,
     orphan: "No partner",
@@ -26,7 +45,7 @@ export function brief({ Kind, Members }: FindingOut) {
   };
   return (
     <span class="flag bad">
-      <Icon of={Kind} /> {texts[Kind]}
+      <Icon of={glyphOf(finding)} /> {isAboutWait(Kind) || Kind === "failed" ? texts[Kind] : problemWords[Kind].brief}
     </span>
   );
 }

@@ -7,7 +7,13 @@ import { Button, Progress } from "./page.js";
 
 /** The cell under each heading. */
 export type Columns<T> = Record<string, (item: T) => ComponentChild>;
-type ListProps<T> = { columns: Columns<T>; source: Source; keyOf: (item: T) => string; empty: ComponentChild };
+type ListProps<T> = {
+  columns: Columns<T>;
+  source: Source;
+  keyOf: (item: T) => string;
+  empty: ComponentChild;
+  look?: string;
+};
 
 const headings = (columns: object) => (
   <thead>
@@ -32,7 +38,7 @@ export function Table<T>(props: { columns: Columns<T>; items: readonly T[] | und
 }
 
 export const List = <T,>(props: ListProps<T>) => (
-  <table class="list">
+  <table class={`list ${props.look ?? ""}`}>
     {headings(props.columns)}
     <Page key={JSON.stringify(props.source)} {...props} />
   </table>
@@ -67,6 +73,7 @@ function Page<T>(props: ListProps<T>) {
       {cells(columns, item)}
     </tr>
   );
+  const note = noteIn(columns);
   const isEmpty = shown.current.length + rest.length === 0;
   return (
     <>
@@ -80,9 +87,9 @@ function Page<T>(props: ListProps<T>) {
   );
 }
 
-const note = (content: ComponentChild) => (
+const noteIn = (columns: object) => (content: ComponentChild) => (
   <tr class="note">
-    <td colSpan={4}>{content}</td>
+    <td colSpan={Object.keys(columns).length}>{content}</td>
   </tr>
 );
 
@@ -94,25 +101,38 @@ function Next<T>(props: ListProps<T> & { isSparse: boolean }) {
   const [isOpen, setOpen] = useState(false);
   useEffect(() => setOpen(isOpen || (isSeen && !props.isSparse)), [isSeen]);
   if (isOpen) return <Page {...props} empty="That is all." />;
-  return <tbody ref={end}>{note(<Button text="Look further" look="quiet" run={() => setOpen(true)} />)}</tbody>;
+  return (
+    <tbody ref={end}>
+      {noteIn(props.columns)(<Button text="Look further" look="quiet" run={() => setOpen(true)} />)}
+    </tbody>
+  );
 }
 
 const typingMs = 250;
 
-/** The parameter `q` of the view. */
-export function Filter({ hint }: { hint: string }) {
-  const { q = "" } = route.use().query;
+/** One parameter of the view. */
+export function Filter({ hint, name = "q", label = "Filter" }: { hint: string; name?: string; label?: string }) {
+  const q = route.use().query[name] ?? "";
   const [text, setText] = useState(q);
   useLayoutEffect(() => setText(q), [q]);
   useLayoutEffect(() => {
-    const timer = setTimeout(() => text === q || setQuery({ q: text }), typingMs);
+    const timer = setTimeout(() => text === q || setQuery({ [name]: text }), typingMs);
     return () => clearTimeout(timer);
   }, [text]);
   const change = (event: { currentTarget: HTMLInputElement }) => setText(event.currentTarget.value);
-  return <input id="filter" class="grow" aria-label="Filter" placeholder={hint} value={text} onInput={change} />;
+  return (
+    <input
+      id={name === "q" ? "filter" : name}
+      class="grow"
+      aria-label={label}
+      placeholder={hint}
+      value={text}
+      onInput={change}
+    />
+  );
 }
 
 export const noMatch = [
   "Nothing matches.",
-  <Button text="Clear the filter" run={() => setQuery({ q: "", status: "" })} />,
+  <Button text="Clear the filter" run={() => location.replace(`#/${route.get().view}?status=`)} />,
 ];

@@ -13,6 +13,24 @@ export function duration(ms: number): string {
   return ms < 2 * dayMs ? `${Math.floor(ms / hourMs)} h` : `${Math.floor(ms / dayMs)} d`;
 }
 
+/** With the precision that suits its size: `84 ms`, `2.1 s`, `9 min 5 s`, `2 d 3 h`. */
+export function timeSpan(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
+  if (ms < 10_000) return `${Math.floor(ms / 100) / 10} s`;
+  const units = [
+    [dayMs, "d"],
+    [hourMs, "h"],
+    [minuteMs, "min"],
+    [1000, "s"],
+  ] as const;
+  const parts = units.map(([size, unit], n) => ({
+    n: Math.floor((ms % (units[n - 1]?.[0] ?? Infinity)) / size),
+    unit,
+  }));
+  const two = parts.slice(parts.findIndex(({ n }) => n > 0)).slice(0, 2);
+  return two.flatMap(({ n, unit }) => (n > 0 ? `${number(n)} ${unit}` : [])).join(" ");
+}
+
 function countdown(ms: number): string {
   if (ms >= dayMs) return `${number(Math.floor(ms / dayMs))} d ${Math.floor((ms % dayMs) / hourMs)} h`;
   const time = new Date(Math.max(0, ms)).toISOString().slice(11, 19);
@@ -28,5 +46,11 @@ export function moment(at: number): string {
 }
 
 export const inFull = (at: number) => new Date(at).toJSON();
+export const Moment = ({ at }: { at: number }) => <time title={inFull(at)}>{moment(at)}</time>;
+/** Without an end it counts on. */
+export function Lasted({ from, to }: { from: number; to: number | undefined }) {
+  const openMs = now.use() - from;
+  return <time>{timeSpan(to === undefined ? Math.max(openMs - (openMs % 1000), 0) : to - from)}</time>;
+}
 export const Age = ({ at }: { at: number }) => <time title={inFull(at)}>{duration(now.use() - at)}</time>;
 export const Countdown = ({ at }: { at: number }) => <time title={inFull(at)}>{countdown(at - now.use())}</time>;

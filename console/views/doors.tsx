@@ -1,4 +1,4 @@
-/** What comes before the overview: the sign-in, and a cluster without processes. */
+/** What comes before the overview: the sign-in, and a cluster without states. */
 import { useState } from "preact/hooks";
 import { signIn, token } from "../data/session.js";
 import { Command } from "../parts/code.js";
@@ -32,7 +32,7 @@ const hello = { Selects: [{ ID: "1", Cases: [{ Op: "recv", Chan: "words" }] }] }
 
 export const FirstSteps = () => (
   <>
-    <Command title="Start a process that waits for a word" method="PUT" path="/state/hello" body={hello} />
+    <Command title="Create a state that waits for a word" method="PUT" path="/state/hello" body={hello} />
     <Command title="Send it the word" method="POST" path="/channel/words/send" body={{ Data: "hi" }} />
     <Command title="Pick it up, with the word in it" method="GET" path="/state/poll?prefix=hello" />
   </>

@@ -2,7 +2,7 @@
 import type { FindingOut, GroupOut } from "../../protocol/inspection.js";
 import { pace, readList, useLive } from "../data/live.js";
 import { searchUrl } from "../data/route.js";
-import { useSummary } from "../data/summary.js";
+import { isAboutWait, useSummary } from "../data/summary.js";
 import { BoxLink, chainOf, channelBox, Diagram, processBox, type Box } from "../parts/diagram.js";
 import { Channel, Party, partyText, Process } from "../parts/names.js";
 import { Head, Progress, Section } from "../parts/page.js";
@@ -17,7 +17,7 @@ export function WhoWaits() {
   const { things, findings, pages } = useSummary();
   const live = useLive((get) => readList<GroupOut>(get, { path: "/waits", member: "Groups" }, pages), pace.slow, pages);
   const groups = live.data && addUp(live.data.items);
-  const stuck = things.filter(({ Kind }) => Kind !== "failed");
+  const stuck = things.filter(({ Kind }) => isAboutWait(Kind));
   const fine = groups?.filter(({ Oldest }) => !stuck.some(({ Members }) => Members.includes(Oldest))) ?? [];
   const title =
     stuck.length > 0 ? `Waiting is stuck in ${count(stuck.length, "place")}` : "No wait is known to be stuck";
@@ -34,7 +34,7 @@ export function WhoWaits() {
         )}
       </div>
       <Coverage />
-      <Section title="Groups by name" more={live.data?.rest[0] && "only the examined processes"}>
+      <Section title="Groups by name" more={live.data?.rest[0] && "only the examined states"}>
         <Progress of={live} />
         <Table columns={columns} items={groups} empty="Nobody waits at a channel." />
       </Section>
@@ -80,7 +80,7 @@ function chainOfGroup({ States, Chans, Partners }: GroupOut): Box[] {
 }
 
 const columns: Columns<GroupOut> = {
-  Processes: ({ States }) => <BoxLink {...groupBox("processes", States)} />,
+  Names: ({ States }) => <BoxLink {...groupBox("processes", States)} />,
   At: ({ Op, Chans }) => [
     Op === "recv" && "<-",
     <BoxLink {...groupBox("channels", Chans)} look="chan" />,

@@ -3,14 +3,14 @@ import { useRef } from "preact/hooks";
 import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
-import { channelUrl, processUrl } from "../data/route.js";
+import { channelUrl, looksLikeRun, processUrl, runsUrl } from "../data/route.js";
 import { mayWrite, rights } from "../data/session.js";
-import { useSummary } from "../data/summary.js";
+import { readCounts, readRunCounts, runFilters, useSummary } from "../data/summary.js";
 import { Bars } from "../parts/bars.js";
 import { Icon } from "../parts/icon.js";
 import { Channel, Nobody, Process, WaitLine } from "../parts/names.js";
 import { Head, Link, Progress, Section } from "../parts/page.js";
-import { Coverage, Strip } from "../parts/status.js";
+import { Coverage, glyphOf, Strip } from "../parts/status.js";
 import { Table, type Columns } from "../parts/table.js";
 import { Age, count, hourMs, minuteMs, number } from "../parts/time.js";
 import { FirstSteps } from "./doors.js";
@@ -20,7 +20,9 @@ const thingsMax = 20;
 const namesMax = 3;
 
 export function Overview() {
-  const { counts, findings, things } = useSummary();
+  const { findings, things } = useSummary();
+  const counts = useLive((get) => readCounts(get), pace.steady);
+  const runs = useLive((get) => readRunCounts(get), pace.steady);
   const nodes = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data?.Nodes;
   const { next } = useTimers(3);
   const troubles = nodes?.flatMap(troublesOf) ?? [];
@@ -29,7 +31,7 @@ export function Overview() {
   // The second and third step are still needed after the first.
   const wasNew = (useRef(false).current ||= isNew);
   const calm = isNew
-    ? "Ready for the first process"
+    ? "Ready for the first run"
     : findings.data?.rest.length
       ? "Nothing found so far"
       : "Nothing needs you";
@@ -54,8 +56,8 @@ export function Overview() {
       </div>
       <Coverage />
       {wasNew && <FirstSteps />}
-      <Section title="Processes" more={<Link text="All processes" to="#/processes?status=" />}>
-        {counts.error?.status ? <Progress of={counts} /> : <Strip counts={counts.data} />}
+      <Section title="Runs" more={<Link text="All runs" to="#/runs" />}>
+        {runs.error?.status ? <Progress of={runs} /> : <Strip of={runFilters} counts={runs.data} urlOf={runsUrl} />}
       </Section>
       <div class="columns">
         {started.length > 0 && (
@@ -64,11 +66,7 @@ export function Overview() {
           </Section>
         )}
         <Section title="Next timers" more={<Link text="All timers" to="#/timers" />}>
-          <Table
-            columns={{ Process: timerColumns.Process, In: timerColumns.In }}
-            items={next}
-            empty="No timer is set."
-          />
+          <Table columns={{ Name: timerColumns.Name, In: timerColumns.In }} items={next} empty="No timer is set." />
         </Section>
       </div>
       {nodes && (
@@ -100,7 +98,7 @@ function finding(one: FindingOut) {
       <div class="grow">
         <p>
           <span class="bad">
-            <Icon of={one.Kind} />
+            <Icon of={glyphOf(one)} />
           </span>{" "}
           <b>{text}</b> <code>{one.Error}</code>
         </p>
@@ -112,11 +110,13 @@ function finding(one: FindingOut) {
   );
 }
 
-function explain({ Kind, Members, Chan = "" }: FindingOut) {
+function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
   const names = Members.map((id) => <Process id={id} />);
   const some = [names.slice(0, namesMax), names.length > namesMax && <small>and more</small>];
   const processes = (one: string, many: string) =>
-    names.length === 1 ? `${Members[0]} ${one}` : `${number(names.length)} processes ${many}`;
+    names.length === 1
+      ? `${Members[0]} ${one}`
+      : `${number(names.length)} ${Members.every(looksLikeRun) ? "runs" : "states"} ${many}`;
   switch (Kind) {
     case "circle": {
       const line = [...names.flatMap((name) => [name, "waits for"]), names[0]];
@@ -131,6 +131,17 @@ function explain({ Kind, Members, Chan = "" }: FindingOut) {
       return { text: "A channel is full and nobody takes from it.", line, url: channelUrl(Chan) };
     }
     case "failed":
-      return { text: `${processes("has", "have")} failed.`, line: some };
+      return {
+        text: Problem ? `${processes("is", "are")} paused.` : `${processes("has", "have")} failed.`,
+        line: some,
+      };
+    case "code_changed":
+    case "too_large":
+      return { text: `${processes("is", "are")} paused.`, line: some };
+    case "retrying":
+      return { text: `${processes("is", "are")} retrying.`, line: some };
+    case "no_worker":
+    case "no_version":
+      return { text: "Runs wait for a worker.", line: some };
   }
 }

@@ -1,28 +1,32 @@
-/** One process: why it waits, its selects, its past and its values. */
+/** One state as the node stores it: why it waits, its selects, its history and its values. */
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
-import { cancelSelect, isDoneData, isProcessData } from "../../protocol/run.js";
+import { cancelSelect, isProcessData } from "../../protocol/run.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
-import { searchUrl } from "../data/route.js";
+import { runUrl, searchUrl } from "../data/route.js";
 import { statePath } from "../data/session.js";
-import { Actions } from "../parts/actions.js";
-import { SelectCode, Tree } from "../parts/code.js";
+import { stateActions } from "../parts/actions.js";
+import { Buttons } from "../parts/buttons.js";
+import { SelectCode, Values } from "../parts/code.js";
 import { chainOf, Diagram } from "../parts/diagram.js";
 import { Icon } from "../parts/icon.js";
-import { Head, Link, Progress, Section } from "../parts/page.js";
-import { Countdown, moment, number } from "../parts/time.js";
-import { History, Journal } from "./past.js";
+import { Facts, Head, Link, Progress, Section } from "../parts/page.js";
+import { count, Countdown, moment, number } from "../parts/time.js";
+import { History } from "./history.js";
 import { Why } from "./why.js";
 
 export function ProcessView({ name }: { name: string }) {
   const live = useLive((get) => get<StateOut>(statePath(name)), pace.quick);
   const { data: state, error } = live;
   if (error?.code === "not_found")
-    return <Head title={name} text="No process has this name. It has not begun, or was deleted." />;
+    return <Head title={name} text="No state has this name. It has not begun, or was deleted." />;
   return (
     <>
-      <Head title={[state && <Icon of={state.Status} spoken />, name]}>{state && <Actions states={[state]} />}</Head>
+      <Head title={[state && <Icon of={state.Status} spoken />, name]}>
+        {isProcessData(state?.Data) && <Link text="Open the run" to={runUrl(name)} look="button" />}
+        {state && <Buttons actions={stateActions} item={state} />}
+      </Head>
       <Progress of={live} />
       {state && <Details state={state} />}
     </>
@@ -43,13 +47,10 @@ function Details({ state }: { state: StateOut }) {
       <div class="columns">
         <div class="stack">
           {selects.length > 0 && <Section title="Selects">{selects.map((one) => code(one, why))}</Section>}
-          <Journal state={state} />
           <History state={state} />
         </div>
         <div class="stack">
-          <Section title="Facts">
-            <dl>{facts(state)}</dl>
-          </Section>
+          <Section title="Facts">{facts(state)}</Section>
           {values(state)}
         </div>
       </div>
@@ -67,27 +68,22 @@ function code({ ID, Cases, Result }: SelectOut, why?: WhyOut) {
   return <SelectCode id={ID} cases={Cases} won={Result?.Case} notes={notes} />;
 }
 
-function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, UpdatedAt }: StateOut) {
+function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, UpdatedAt, JournalLength }: StateOut) {
   const labels = Object.entries(Labels).map((pair) => pair.join("="));
   const links = labels[0] && labels.map((text) => <Link text={text} to={searchUrl("processes", text)} />);
   const times = { Created: moment(CreatedAt), Changed: moment(UpdatedAt) };
-  const all = { Status, ...times, Version, Priority, Callback: Callback?.URI, Labels: links };
-  return Object.entries(all).map(([name, fact]) => fact !== undefined && [<dt>{name}</dt>, <dd>{fact}</dd>]);
+  const all = {
+    Status,
+    ...times,
+    Version,
+    Priority,
+    Journal: JournalLength ? count(JournalLength, "entry", "entries") : undefined,
+    Callback: Callback?.URI,
+    Labels: links,
+  };
+  return <Facts of={all} />;
 }
 
 function values({ Vars: Variables, LastDetails, Data }: StateOut) {
-  const data: unknown = Data;
-  // Most of the data of an SDK process is bookkeeping, so it is folded.
-  const parts = isProcessData(data)
-    ? { ...(isDoneData(data) ? { Result: data.result } : { Input: data.input }), Data: { stored: data } }
-    : { Data };
-  return Object.entries({ Variables, "Last heartbeat": LastDetails, ...parts })
-    .filter(([, value]) => value != null)
-    .map(([title, value]) => (
-      <Section key={title} title={title}>
-        <div class="tree">
-          <Tree value={value} />
-        </div>
-      </Section>
-    ));
+  return <Values of={{ Variables, "Last heartbeat": LastDetails, Data: Data ?? undefined }} />;
 }

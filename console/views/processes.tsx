@@ -1,16 +1,15 @@
-/** The list of processes, with counts, a filter, and actions on marked rows. */
-import { useState } from "preact/hooks";
+/** The list of states, with counts, a filter, and actions on marked rows. */
 import type { StateOut } from "../../protocol/answers.js";
 import { cancelChannel } from "../../protocol/names.js";
 import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";
-import { route } from "../data/route.js";
-import { mayWrite } from "../data/session.js";
-import { readCounts, useFinding, useSummary } from "../data/summary.js";
-import { Actions } from "../parts/actions.js";
+import { route, stateUrl, urlWith } from "../data/route.js";
+import { readCounts, statuses, useFinding } from "../data/summary.js";
+import { stateActions } from "../parts/actions.js";
+import { useMarks } from "../parts/buttons.js";
 import { caseCode } from "../parts/code.js";
 import { Process } from "../parts/names.js";
-import { Button, Head } from "../parts/page.js";
+import { Head } from "../parts/page.js";
 import { brief, Strip } from "../parts/status.js";
 import { Filter, List, noMatch, type Columns } from "../parts/table.js";
 import { Age, Countdown } from "../parts/time.js";
@@ -29,23 +28,13 @@ export function Processes() {
   const order = filter.prefix || filter.chan ? "id" : ["", "done", "failed"].includes(status) ? "newest" : "oldest";
   const query = { ...filter, order, status: status || undefined };
   const source = { path: "/state", member: "States", query, from: startAt(filter.prefix) };
-  const matching = useLive((get) => readCounts(get, filter), q && !filter.chan ? pace.steady : pace.off, q);
-  const all = useSummary().counts;
-  const counts = filter.chan ? undefined : (q ? matching : all).data;
-  const title = counts ? `${counts.text()} ${counts.total === 1 ? "process" : "processes"}` : "Processes";
-
-  const [marked, setMarked] = useState<StateOut[]>([]);
-  const unmark = (state: StateOut) => setMarked((states) => states.filter(({ ID }) => ID !== state.ID));
-  function name(state: StateOut) {
-    const isMarked = marked.some(({ ID }) => ID === state.ID);
-    const toggle = () => (isMarked ? unmark(state) : setMarked((states) => [...states, state]));
-    const mark = <input type="checkbox" aria-label={`Mark ${state.ID}`} checked={isMarked} onChange={toggle} />;
-    return [mayWrite(state.ID) && mark, <Process id={state.ID} status={state.Status} />];
-  }
-  const bar = [
-    <Actions states={marked} onEach={unmark} />,
-    <Button text="Mark this page" look="quiet" run={markPage} />,
-    <Button text="Unmark" look="quiet" run={() => setMarked([])} />,
+  const counted = useLive((get) => readCounts(get, filter), filter.chan ? pace.off : pace.steady, q);
+  const counts = filter.chan ? undefined : counted.data;
+  const title = counts ? `${counts.text()} ${counts.total === 1 ? "state" : "states"}` : "States";
+  const { mark, bar } = useMarks(stateActions, "state");
+  const name = (state: StateOut) => [
+    mark(state),
+    <Process id={state.ID} status={state.Status} to={stateUrl(state.ID)} />,
   ];
   return (
     <>
@@ -53,19 +42,15 @@ export function Processes() {
       <div class="row">
         <Filter hint="Beginning of a name, label=value, or <-channel" />
         <div class="box">
-          <Strip counts={counts} q={q} current={status} />
+          <Strip of={statuses} counts={counts} current={status} urlOf={urlWith} />
         </div>
       </div>
-      {marked.length > 0 && <div class="marked row">{bar}</div>}
+      {bar}
       <div class="box">
-        <List columns={{ Process: name, ...columns }} source={source} keyOf={({ ID }) => ID} empty={noMatch} />
+        <List columns={{ State: name, ...columns }} source={source} keyOf={({ ID }) => ID} empty={noMatch} />
       </div>
     </>
   );
-}
-
-function markPage(): void {
-  for (const box of document.querySelectorAll<HTMLElement>("tbody:has(:checked) input:not(:checked)")) box.click();
 }
 
 const openCases = ({ ID, Selects }: StateOut) =>

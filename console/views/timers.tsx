@@ -24,7 +24,7 @@ const reasons = {
 };
 
 export const timerColumns = {
-  Process: ({ ID }) => <Process id={ID} />,
+  Name: ({ ID }) => <Process id={ID} />,
   "Wakes for": ({ Kind, Select = "" }) => `${reasons[Kind]} ${Select}`,
   In: ({ At }) => <Countdown at={At} />,
   At: ({ At }) => moment(At),

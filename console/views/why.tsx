@@ -1,7 +1,7 @@
-/** Why a process does not go on, and what helps. */
+/** Why a state does not go on, and what helps. */
 import type { StateOut } from "../../protocol/answers.js";
-import { gaveUp, isOutOfAttempts, isProcessData } from "../../protocol/run.js";
-import type { PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { gaveUp, isOutOfAttempts } from "../../protocol/run.js";
+import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
@@ -57,20 +57,19 @@ function sentence(state: StateOut, why: WhyOut, whileWaiting: string) {
       return `${gaveUp(state.PausedReason) ? "Gave up" : "Was paused"}${reason ? `: ${reason}` : "."}`;
     case "failed":
       return "Has failed.";
-    case "done": {
-      const { result } = (isProcessData(state.Data) ? state.Data : {}) as { result?: { error?: { code?: string } } };
-      if (!result?.error) return "Is done.";
-      return result.error.code === "cancelled" ? "Was cancelled." : "Has ended with an error.";
-    }
+    case "done":
+      return "Is done.";
   }
+}
+
+export function aboutCircle(id: string, { Members, Until }: FindingOut, of: "runs" | "states"): string {
+  const end = Until ? `A timer may end it at ${moment(Until)}.` : "None can go on by itself.";
+  return `Waits ${Members.includes(id) ? "in" : "for"} a circle of ${Members.length} ${of}. ${end}`;
 }
 
 function waiting(why: WhyOut, waits: WaitOut[], nowMs: number): string {
   const { Circle, ID, Waits } = why;
-  if (Circle) {
-    const end = Circle.Until ? `A timer may end it at ${moment(Circle.Until)}.` : "None can go on by itself.";
-    return `Waits ${Circle.Members.includes(ID) ? "in" : "for"} a circle of ${Circle.Members.length} processes. ${end}`;
-  }
+  if (Circle) return aboutCircle(ID, Circle, "states");
   if (!waits[0]) return Waits.length > 0 ? "Is idle until a message comes." : "Has no case that could wake it.";
   const things = waits.slice(0, waitsMax).map(({ Op, Chan = "a hidden channel", At = 0 }) => {
     if (Op === "time") return `its timer at ${moment(At)}`;
@@ -82,7 +81,7 @@ function waiting(why: WhyOut, waits: WaitOut[], nowMs: number): string {
   return isAlone ? `${what} Nobody has ${waits[0].Op === "recv" ? "sent" : "taken"} one ${soFar(why)}.` : what;
 }
 
-function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut) {
+export function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut) {
   const [does, served] = Op === "recv" ? ["receives from", "sent by"] : ["sends to", "received by"];
   const others = Partners[0]
     ? [evidence[Partners[0].Because], Partners.slice(0, waitsMax).map((who) => <Party who={who} />)]
@@ -91,7 +90,7 @@ function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut) {
 }
 
 /** Only the SDK knows the format of a result or of a message, so the way leads to the other process. */
-function helpWith({ Op, Chan, Partners: [other] }: WaitOut) {
+export function helpWith({ Op, Chan, Partners: [other] }: WaitOut) {
   if (other?.Because === "process" && other.ID)
     return <Link text={`Open ${other.ID}`} to={processUrl(other.ID)} look="button" />;
   if (!Chan || !mayWrite(Chan)) return null;

@@ -1,11 +1,10 @@
-import axe from "axe-core";
 import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { receiving, sending, stage } from "./scene.js";
-import { go, press, see, withConsole } from "./visit.js";
+import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
 import { needs } from "../../needs.js";
 
 describe.runIf(needs("chromium"))("the console", () => {
@@ -24,50 +23,56 @@ describe.runIf(needs("chromium"))("the console", () => {
   }
 
   test("finds an order, tells why it waits, sends what is missing, and shows its end", async () => {
-    const order = process("order", { version: 1 }, async (p) => {
-      await p.step("reserve", () => "shelf 4");
-      return [await p.recv("approval"), await p.promise(), await p.inbox("address")];
-    });
+    const order = process("order", { version: 1 }, async (p) => [
+      await p.recv("approval"),
+      await p.promise(),
+      await p.inbox("address"),
+    ]);
     work([order]);
     const started = await client().start(order, null, { id: "订单 50%+?" });
     const page = await visit("overview");
     await page.getByLabel("Find").fill("order/");
     await page.getByRole("search").getByText(started.id, { exact: true }).click();
-    await see(page, "for a value from approval. Nobody has sent one so far.");
-    await see(page, "case <-approval:", "Selects");
-    await see(page, "shelf 4", "Journal");
+    await see(page, /a value from approval.*sent by nobody so far/, "Situation");
     await send(page, /Send to approval/, "yes");
     await see(page, "not valid JSON");
     await press(page, "Not now");
     await send(page, /Send to approval/, '"yes"');
     await send(page, /Send to .*\/p\//, "7");
+    await page.getByRole("link", { name: "Raw state" }).click();
+    await see(page, /case <-order.*address:/, "Selects");
     await send(page, /Send to .*address/, '"Oslo"');
     await see(page, "Is done.");
-    await see(page, "Oslo", "Result");
+    await page.getByRole("link", { name: "Open the run" }).click();
+    await see(page, "Oslo", "Output");
     expect(await client().result(started)).toEqual(["yes", 7, "Oslo"]);
   });
 
-  test("retries, pauses, resumes and cancels a process of a namespace", async () => {
+  test("starts, retries, pauses, resumes and cancels a run of a namespace", async () => {
     let isBroken = true;
     const charge = process("charge", { version: 1 }, (p) =>
       p.step("card", () => {
         if (isBroken) throw new Failure("card declined");
       }),
     );
-    const pay = process("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.recv("receipt")]);
+    const pay = process("pay", { version: 1 }, async (p) => [await p.call(charge, null), await p.inbox("receipt")]);
     const shop = createClient({ endpoints: cluster().member("n1").api, namespace: "shop" });
     work([pay, charge], shop);
-    const started = await shop.start(pay, null, { id: "1" });
-    const page = await visit("process/shop:pay/1");
-    await see(page, /Has failed.*card declined/);
+    const page = await visit("runs");
+    await press(page, "Start a run…");
+    await page.getByRole("dialog").getByLabel("ID").fill("shop:pay/1");
+    await page.keyboard.press("Enter");
+    await see(page, /Failed after .*card declined/);
     isBroken = false;
-    await press(page, "Retry");
-    await see(page, "for a value from shop:receipt");
+    for (const button of ["Retry…", "Retry"]) await press(page, button);
+    await see(page, "Waits for the message receipt.");
+    await go(page, "process/shop:pay/1");
     await press(page, "Pause");
-    await see(page, "Was paused");
+    await go(page, "run/shop:pay/1");
+    await see(page, "Was paused: in the console");
     for (const button of ["Resume", "Cancel…", "Cancel"]) await press(page, button);
-    await see(page, "Was cancelled.");
-    await expect(shop.result(started)).rejects.toMatchObject({ code: "cancelled" });
+    await see(page, "Was cancelled after");
+    await expect(shop.result("pay/1")).rejects.toMatchObject({ code: "cancelled" });
   });
 
   test("runs and pauses a schedule", async () => {
@@ -106,12 +111,12 @@ describe.runIf(needs("chromium"))("the console", () => {
     const page = await visit("overview");
     await see(page, "need you");
     await page.keyboard.type("gp");
-    await page.locator("h1:focus", { hasText: "processes" }).waitFor();
+    await page.locator("h1:focus", { hasText: /states/i }).waitFor();
     await page.keyboard.type("fcart-");
-    await see(page, /9 processes All, by name.*cart-9/);
+    await see(page, /9 states All, by name.*cart-9/);
     await page.keyboard.press("Escape");
     await page.keyboard.type("jxjjxk");
-    await page.getByText("Pause 2 processes…").press("Enter");
+    await page.getByText("Pause 2 states…").press("Enter");
     await see(page, "Not now");
     for (const key of ["Tab", "Enter"]) await page.keyboard.press(key);
     await see(page, "Paused 2");
@@ -124,8 +129,8 @@ describe.runIf(needs("chromium"))("the console", () => {
   });
 
   const views = {
-    overview: "3 processes wait for each other",
-    "processes?q=team=sales": /1 process .*expense-318 <-approved-318 No partner/,
+    overview: "3 states wait for each other",
+    "processes?q=team=sales": /1 state .*expense-318 <-approved-318 No partner/,
     "process/refunds": "Waits in a circle of 3",
     channels: "resize Full. 4 senders wait.",
     "channel/resize": /upload-6.*4 of 4 taken "photo-2".*upload-1 resizer/,
@@ -134,21 +139,8 @@ describe.runIf(needs("chromium"))("the console", () => {
     playground: "case <-greetings:",
   };
 
-  test.each([
-    ["light", 1440],
-    ["dark", 390],
-  ] as const)("every view has its data and passes axe: %s, %i pixels", async (colorScheme, width) => {
-    const page = await visit("overview");
-    await page.emulateMedia({ colorScheme });
-    await page.setViewportSize({ width, height: 900 });
-    await page.evaluate(axe.source);
-    for (const [view, text] of Object.entries(views)) {
-      await go(page, view);
-      await see(page, text);
-      const violations = "axe.run().then((all) => all.violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`))";
-      expect.soft(await page.evaluate(violations), view).toEqual([]);
-      expect.soft(await page.evaluate("document.documentElement.scrollWidth"), view).toBe(width);
-    }
+  test.each(screens)("every view has its data and passes axe: %s, %i pixels", async (colorScheme, width) => {
+    await checkViews(await visit("overview"), views, { colorScheme, width });
   });
 
   test("shows markup in every field as text", async () => {
@@ -162,7 +154,6 @@ describe.runIf(needs("chromium"))("the console", () => {
     await api.putState(id, {
       ...{ Data: pair("data"), Vars: pair("vars"), Labels: { "<img>": markup("label") } },
       Callback: { Type: 1, URI: `${cluster().member("n1").api}/<img/src=x/onerror=uri()>` },
-      Journal: { Add: [{ is: markup("step") }] },
       Selects: [
         {
           ID: markup("select"),
@@ -182,7 +173,7 @@ describe.runIf(needs("chromium"))("the console", () => {
       Vars: { process: markup("process"), times: { cron: markup("cron") } },
     });
     const fields = {
-      [`process/${id}`]: "id chan data dataName vars varsName label step select sent worker details reason",
+      [`process/${id}`]: "id chan data dataName vars varsName label select sent worker details reason",
       [`channel/${chan}`]: "id chan value",
       [`process/${markup("unknown")}`]: "unknown",
       [`playground?cases=${markup("case")}`]: "case",
@@ -202,7 +193,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     const Spawn = Array.from({ length: 600 }, (_, n) => ({ ID: `row-${1000 + n}` }));
     await client().putState("rows", { Spawn });
     const page = await visit("processes?q=row-");
-    await see(page, "600 processes");
+    await see(page, "600 states");
     for (let last = 1099; last < 1600; last += 100) await page.getByText(`row-${last}`).scrollIntoViewIfNeeded();
     await expect.poll(() => page.getByRole("checkbox").count(), { timeout: 30_000 }).toBeLessThanOrEqual(200);
     await page.locator("h1").scrollIntoViewIfNeeded();
@@ -217,8 +208,8 @@ describe.runIf(needs("chromium"))("the console", () => {
     await see(page, /Next timer line-2.*Show 1 new/);
     await press(page, "Show 1 new");
     await see(page, /line-1.*line-2/);
-    for (const button of ["Mark this page", "Delete 2 processes…", "Delete"]) await press(page, button);
-    await see(page, "0 processes");
+    for (const button of ["Mark this page", "Delete 2 states…", "Delete"]) await press(page, button);
+    await see(page, "0 states");
   });
 
   test("keeps what it shows while the node is down, and goes on afterwards", async () => {

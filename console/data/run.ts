@@ -1,0 +1,65 @@
+/** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
+import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
+import type { SlctError } from "../../sdk/client.js";
+import { pace, useLive, type Get } from "./live.js";
+import { readOnce, runPath } from "./session.js";
+
+/** A page of a timeline. It is reached from one end through `cursors`. */
+export type Place = { readonly order: "newest" | "oldest"; readonly cursors: readonly string[] };
+export const theEnd: Place = { order: "newest", cursors: [] };
+
+export interface Followed {
+  readonly run: RunOut;
+  readonly place: Place;
+  /** By ID. A timeline that cannot be read hides nothing else. */
+  readonly timelines: ReadonlyMap<string, TimelineOut | SlctError>;
+}
+
+const recordsMax = { run: 200, child: 50 };
+export const unfoldedMax = 20;
+/** Children, running steps and workers change while the version of the run stays. */
+const waitMs = { busy: 1500, calm: 10_000 };
+
+export const hasEnded = ({ Status }: RunSummaryOut) => !["pending", "running", "waiting", "paused"].includes(Status);
+export const recordsOf = (timeline: TimelineOut | SlctError | undefined) =>
+  timeline && "Records" in timeline ? timeline.Records : [];
+
+export function useRun(id: string, place: Place, unfolded: readonly string[]) {
+  async function load(get: Get, last?: Followed): Promise<Followed> {
+    const mayChange = (child: string) => !recordsOf(last?.timelines.get(child)).some(({ Kind }) => Kind === "end");
+    const isBusy = last?.run.Status === "running" || last?.run.Status === "pending" || unfolded.some(mayChange);
+    const run = await get<RunOut>(runPath(id), { after: last?.run.Version }, last && waitMs[isBusy ? "busy" : "calm"]);
+    const isSame = JSON.stringify(run) === JSON.stringify(last?.run);
+    async function read(one: string): Promise<readonly [string, TimelineOut | SlctError]> {
+      // A codec hides the journal, but not the open waits.
+      if (one === id && run.Codec) return [id, { ID: id, Records: run.Now, Version: run.Version, Cursor: null }];
+      const known = isSame && (one === id || !mayChange(one)) && last?.timelines.get(one);
+      if (known && "Records" in known) return [one, known];
+      const asked = get<TimelineOut>(`${runPath(one)}/timeline`, one === id ? queryOf(place) : childQuery);
+      return [one, await asked.catch(refusal)];
+    }
+    return { run, place, timelines: new Map(await Promise.all([id, ...unfolded].map(read))) };
+  }
+  return useLive(load, pace.following, place, unfolded);
+}
+
+const queryOf = ({ order, cursors }: Place) => ({ order, cursor: cursors.at(-1), limit: recordsMax.run });
+const childQuery = { ...queryOf(theEnd), limit: recordsMax.child };
+
+function refusal(error: SlctError): SlctError {
+  if ((error.status ?? 500) >= 500) throw error;
+  return error;
+}
+
+/** A record with its whole value. Pages of whole values are shorter, so it may come on a later one. */
+export async function readWhole(id: string, place: Place, op: string): Promise<RecordOut> {
+  let query = { ...queryOf(place), values: "full" };
+  for (let seen = 0; seen < 2 * recordsMax.run;) {
+    const { Records, Cursor } = await readOnce<TimelineOut>(`${runPath(id)}/timeline`, query);
+    const record = Records.find(({ Op }) => Op === op);
+    if (record) return record;
+    if (Cursor === null) break;
+    [query, seen] = [{ ...query, cursor: Cursor }, seen + Math.max(1, Records.length)];
+  }
+  throw new Error(`${id} no longer has the record ${op} on this page.`);
+}

@@ -1,0 +1,77 @@
+/** The buttons of actions, for one item or for marked rows. A token gets no button for which it has no right. */
+import { useState } from "preact/hooks";
+import { mayWrite } from "../data/session.js";
+import { question, report } from "./dialog.js";
+import { Button } from "./page.js";
+import { count } from "./time.js";
+
+type Item = { readonly ID: string };
+
+export interface Action<T> {
+  readonly effect: string;
+  /** It asks first, even for one item. */
+  readonly asks?: true;
+  /** As in a question. `run` gets their values. */
+  readonly fields?: Record<string, string>;
+  readonly fits: (item: T) => boolean;
+  readonly run: (item: T, ...values: string[]) => Promise<unknown>;
+}
+
+export function Buttons<T extends Item>({ actions, item }: { actions: Record<string, Action<T>>; item: T }) {
+  return Object.entries(actions).map(([verb, { effect, asks, fields = {}, fits, run }]) => {
+    if (!mayWrite(item.ID) || !fits(item)) return null;
+    if (!asks) return <Button text={verb} run={() => report(run(item), effect)} />;
+    const asked = { title: `${verb} ${item.ID}`, text: effect, fields };
+    return (
+      <Button text={`${verb}…`} run={() => question.set({ ...asked, run: (...values) => run(item, ...values) })} />
+    );
+  });
+}
+
+/** `mark` is the check box of a row. The buttons of `bar` say how many rows they change, and always ask. */
+export function useMarks<T extends Item>(actions: Record<string, Action<T>>, noun: string) {
+  const [marked, setMarked] = useState<T[]>([]);
+  const unmark = (item: T) => setMarked((items) => items.filter(({ ID }) => ID !== item.ID));
+
+  function mark(item: T) {
+    const isMarked = marked.some(({ ID }) => ID === item.ID);
+    const toggle = () => (isMarked ? unmark(item) : setMarked((items) => [...items, item]));
+    return (
+      mayWrite(item.ID) && <input type="checkbox" aria-label={`Mark ${item.ID}`} checked={isMarked} onChange={toggle} />
+    );
+  }
+
+  const buttons = Object.entries(actions).map(([verb, { effect, fields = {}, fits, run }]) => {
+    let left = marked.filter(fits);
+    const title = `${verb} ${count(left.length, noun)}`;
+    /** A row that refuses stays marked and stops no other. */
+    async function runAll(...values: string[]) {
+      const refused = new Map<T, string>();
+      for (const item of left)
+        await run(item, ...values).then(
+          () => unmark(item),
+          (error: Error) => refused.set(item, `${item.ID}: ${error.message}`),
+        );
+      left = [...refused.keys()];
+      if (left.length > 0)
+        throw new Error([`${count(left.length, noun)} did not change.`, ...refused.values()].join("\n"));
+    }
+    return (
+      left.length > 0 && (
+        <Button text={`${title}…`} run={() => question.set({ title, text: effect, fields, run: runAll })} />
+      )
+    );
+  });
+  const bar = marked.length > 0 && (
+    <div class="marked row">
+      {buttons}
+      <Button text="Mark this page" look="quiet" run={markPage} />
+      <Button text="Unmark" look="quiet" run={() => setMarked([])} />
+    </div>
+  );
+  return { mark, bar };
+}
+
+function markPage(): void {
+  for (const box of document.querySelectorAll<HTMLElement>("tbody:has(:checked) input:not(:checked)")) box.click();
+}

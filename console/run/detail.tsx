@@ -1,0 +1,147 @@
+/** All that is known of one record of a timeline. */
+import { useState } from "preact/hooks";
+import type { HistoryOut } from "../../protocol/inspection.js";
+import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
+import { excerpt } from "../data/json.js";
+import { pace, useLive } from "../data/live.js";
+import { runUrl } from "../data/route.js";
+import { readWhole, type Place } from "../data/run.js";
+import { statePath } from "../data/session.js";
+import { Tree } from "../parts/code.js";
+import { showError } from "../parts/dialog.js";
+import { Icon } from "../parts/icon.js";
+import { Party, Process } from "../parts/names.js";
+import { Button, Facts, Link } from "../parts/page.js";
+import { problemWords } from "../parts/problems.js";
+import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
+import { isOpen } from "../timeline/pieces.js";
+import { askToFork, askToRetry, mayFork, mayRetry } from "./actions.js";
+import { caseText, nameOf } from "./words.js";
+
+/** `of` is the run that has the record: `run` itself, or an unfolded child. */
+type Props = { run: RunOut; of: string; place: Place; record: RecordOut };
+
+const historyMax = 100;
+const errorDetailsMax = 500;
+
+export function Detail({ run, of, place, record }: Props) {
+  const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past } = record;
+  const isPlace = of === run.ID && !Past && /^\d/.test(Op);
+  const buttons = [
+    isPlace && mayRetry(run) && <Button text="Retry from here…" run={() => askToRetry(run, record)} />,
+    isPlace && mayFork(run) && <Button text="Fork from here…" run={() => askToFork(run, record)} />,
+    of !== run.ID && <Link text={`Open ${of}`} to={runUrl(of)} look="button" />,
+  ].filter(Boolean);
+  return (
+    <div class="detail">
+      <h3>
+        <Icon of={Status} /> {nameOf(record)} <small>{/^\d/.test(Op) ? `${Kind} ${Op}, ${Status}` : Status}</small>
+      </h3>
+      {Problem && Problem !== "retrying" && <p class="bad">{problemWords[Problem].brief}: the run stops here.</p>}
+      {Status === "unread" && <p>The message has arrived. The code has not read it.</p>}
+      {Past && <p class="soft">Its iteration has ended. A loop keeps no values of such iterations.</p>}
+      <Times of={of} record={record} />
+      {Cases.length > 1 && <Choice of={of} record={record} />}
+      {Error && !(Status === "retrying" && Attempts[0]) && [<h4>Error</h4>, <Failure error={Error} />]}
+      {Attempts[0] && [<h4>Failed attempts</h4>, <ol>{Attempts.map(attempt)}</ol>]}
+      <Output key={`${Status} ${record.Cut}`} of={of} place={place} record={record} />
+      {buttons[0] && <div class="row">{buttons}</div>}
+    </div>
+  );
+}
+
+function Times({ of, record }: Pick<Props, "of" | "record">) {
+  const { Kind, StartedAt, EndedAt, QueuedMs, Attempt = 1, Worker, DueAt, Child, From, SentAt, Iteration } = record;
+  const sender = useSender(of, record);
+  const lasts = StartedAt !== undefined && (isOpen(record) || (EndedAt ?? 0) > StartedAt);
+  const facts = {
+    [lasts ? "Started" : "At"]: StartedAt && <Moment at={StartedAt} />,
+    [Kind === "step" || Kind === "loop" ? (isOpen(record) ? "So far" : "Took") : "Waited"]: lasts && (
+      <Lasted from={StartedAt} to={EndedAt} />
+    ),
+    Ended: StartedAt === undefined && EndedAt && <Moment at={EndedAt} />,
+    Queued: !!QueuedMs && `${timeSpan(QueuedMs)} for a worker`,
+    Attempt: Attempt > 1 && Attempt,
+    [Kind === "step" ? "Next" : "Timer"]: isOpen(record) && DueAt && (
+      <span>
+        in <Countdown at={DueAt} />
+      </span>
+    ),
+    Iteration,
+    Worker,
+    Run: Child && <Process id={Child} />,
+    From: From === undefined ? sender && <Party who={sender} /> : From.includes("/") ? <Process id={From} /> : From,
+    Sent: SentAt && <Moment at={SentAt} />,
+  };
+  return <Facts of={facts} />;
+}
+
+/** A value of a plain channel has no sender. The history of the state knows it for the last changes. */
+function useSender(id: string, { Kind, Op, EndedAt, Case = 0, Cases = [] }: RecordOut) {
+  const hasReceived = Kind === "select" && EndedAt !== undefined && Cases[Case]?.Op === "recv";
+  const path = `${statePath(id)}/history`;
+  const { data } = useLive((get) => get<HistoryOut>(path, { limit: historyMax }), hasReceived ? pace.slow : pace.off);
+  return data?.Changes.find(({ Select, At, Chan }) => (Select === Op || At === EndedAt) && Chan === Cases[Case]?.Chan)
+    ?.Other;
+}
+
+function Choice({ of, record: { Cases = [], Case, EndedAt, DueAt } }: Pick<Props, "of" | "record">) {
+  const hasOneTimer = Cases.filter(({ Op }) => Op === "time").length === 1;
+  const lines = Cases.map((one, n) => {
+    const won = one.Op === "default" ? "won: no other case was ready" : `won${EndedAt ? ` at ${moment(EndedAt)}` : ""}`;
+    const rest = one.Op === "time" && DueAt && EndedAt && DueAt > EndedAt ? timeSpan(DueAt - EndedAt) : undefined;
+    const lost = rest ? `lost with ${hasOneTimer ? "" : "at least "}${rest} left` : "lost";
+    return (
+      <li class={`row spread ${n === Case ? "won" : ""}`}>
+        {caseText(of, one)} <small>{Case === undefined ? "open" : n === Case ? won : lost}</small>
+      </li>
+    );
+  });
+  return [<h4>Cases</h4>, <ol class="cases">{lines}</ol>];
+}
+
+function attempt({ Attempt, StartedAt, EndedAt, Worker, Error }: AttemptOut, n: number, all: readonly AttemptOut[]) {
+  const skipped = Attempt - (all[n - 1]?.Attempt ?? Attempt - 1) - 1;
+  const facts = [StartedAt && moment(StartedAt), StartedAt && EndedAt && timeSpan(EndedAt - StartedAt), Worker];
+  return (
+    <li>
+      {skipped > 0 && <p class="soft">{number(skipped)} more are not kept.</p>}
+      <div class="row spread">
+        <b>Attempt {Attempt}</b> <small>{facts.filter(Boolean).join(" · ")}</small>
+      </div>
+      <Failure error={Error} />
+    </li>
+  );
+}
+
+function Failure({ error: { Message, Code, Details, Cause } }: { error: ErrorOut }) {
+  return (
+    <div class="failure">
+      <code>{Message}</code> {Code && <small>code {Code}</small>}
+      {Details !== undefined && <p class="soft">{excerpt(Details, errorDetailsMax)}</p>}
+      {Cause && [<small> caused by</small>, <Failure error={Cause} />]}
+    </div>
+  );
+}
+
+function Output({ of, place, record }: Omit<Props, "run">) {
+  const [whole, setWhole] = useState<RecordOut>();
+  const { Kind, Status, Output, Cut } = whole ?? record;
+  if (Output === undefined) return null;
+  const title =
+    Kind === "start"
+      ? "Input"
+      : Kind !== "step" && Kind !== "end"
+        ? "Value"
+        : Status === "completed"
+          ? "Output"
+          : "Last heartbeat";
+  const readAll = () => readWhole(of, place, record.Op).then(setWhole, showError);
+  return (
+    <>
+      <h4>{title}</h4>
+      <div class="tree">{Cut && typeof Output === "string" ? `${Output}…` : <Tree value={Output} />}</div>
+      {Cut && <Button text={`Show all ${number(Cut)} characters`} run={readAll} />}
+    </>
+  );
+}

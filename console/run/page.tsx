@@ -1,0 +1,97 @@
+/** The page of one run. */
+import { useEffect, useState } from "preact/hooks";
+import type { StateOut } from "../../protocol/answers.js";
+import { isProcessData } from "../../protocol/run.js";
+import type { RunOut } from "../../protocol/runs.js";
+import { pace, useLive, type Get } from "../data/live.js";
+import { runsUrl, stateUrl } from "../data/route.js";
+import { theEnd, unfoldedMax, useRun } from "../data/run.js";
+import { runPath, statePath } from "../data/session.js";
+import { Process } from "../parts/names.js";
+import { Head, Link, Progress } from "../parts/page.js";
+import { RunStatus } from "../parts/status.js";
+import { Lasted, Moment } from "../parts/time.js";
+import { RunButtons } from "./actions.js";
+import { Situation } from "./situation.js";
+import { Timeline } from "./timeline.js";
+
+const parentsMax = 5;
+
+export function RunView({ name }: { name: string }) {
+  const [place, go] = useState(theEnd);
+  const [unfolded, setUnfolded] = useState<string[]>([]);
+  const live = useRun(name, place, unfolded);
+  const fold = (child: string) =>
+    setUnfolded((all) =>
+      all.includes(child) ? all.filter((one) => one !== child) : [...all, child].slice(-unfoldedMax),
+    );
+  if (live.error?.code === "not_found" || live.error?.status === 400) return <NoRun id={name} />;
+  const run = live.data?.run;
+  return (
+    <>
+      <div>
+        <Parents parent={run?.Parent} />
+        <Head title={[name, run && <RunStatus run={run} />]} text={run && facts(run)}>
+          {run && <RunButtons run={run} />}
+        </Head>
+      </div>
+      <Progress of={live} />
+      {run && <Situation run={run} />}
+      {live.data && <Timeline {...live.data} go={go} fold={fold} />}
+    </>
+  );
+}
+
+/** A plain state may have an ID like that of a run. */
+function NoRun({ id }: { id: string }) {
+  const { data } = useLive((get) => get<StateOut>(statePath(id)), pace.steady);
+  const isPlain = data !== undefined && !isProcessData(data.Data);
+  useEffect(() => void (isPlain && location.replace(stateUrl(id))), [isPlain]);
+  return <Head title={id} text="No run has this ID. It has not begun, or was deleted." />;
+}
+
+/** The farthest first. A parent that is gone, or that the token may not read, ends the line. */
+async function readParents(get: Get, parent: string | undefined): Promise<string[]> {
+  const parents: string[] = [];
+  for (let id = parent; id !== undefined && parents.length < parentsMax;) {
+    parents.unshift(id);
+    id = (await get<RunOut>(runPath(id)).catch(() => undefined))?.Parent;
+  }
+  return parents;
+}
+
+function Parents({ parent }: { parent: string | undefined }) {
+  const { data = [] } = useLive(
+    (get, last?: string[]) => Promise.resolve(last ?? readParents(get, parent)),
+    pace.slow,
+    parent,
+  );
+  return (
+    <small class="crumbs" role="navigation" aria-label="Parents">
+      <Link text="Runs" to="#/runs" />
+      {data.map((id) => (
+        <Process id={id} />
+      ))}
+    </small>
+  );
+}
+
+function facts({ ID, Type, Activity, CodeVersion, CreatedAt, EndedAt, Priority, Labels = {} }: RunOut) {
+  const labels = Object.entries(Labels).map((pair) => pair.join("="));
+  const all = [
+    <Link text={Activity ? `${Type}.${Activity}` : Type} to={runsUrl({ type: Type })} />,
+    CodeVersion && `version ${CodeVersion}`,
+    ["started ", <Moment at={CreatedAt} />],
+    [EndedAt ? "took " : "open for ", <Lasted from={CreatedAt} to={EndedAt} />],
+    Priority && `priority ${Priority}`,
+    ...labels.map((label) => <Link text={label} to={runsUrl({ label })} />),
+    <Link text="Raw state" to={stateUrl(ID)} />,
+  ];
+  return (
+    <span class="facts row">
+      {all.filter(Boolean).map((fact) => (
+        <span>{fact}</span>
+      ))}
+    </span>
+  );
+}

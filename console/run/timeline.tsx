@@ -1,0 +1,104 @@
+/** The timeline of a run: one page of it as a waterfall, the chosen record beside it, and the values of the run below. */
+import { useRef } from "preact/hooks";
+import type { RunOut, TimelineOut } from "../../protocol/runs.js";
+import type { SlctError } from "../../sdk/client.js";
+import { route, setQuery } from "../data/route.js";
+import { theEnd, type Followed, type Place } from "../data/run.js";
+import { Values } from "../parts/code.js";
+import { Button, Section } from "../parts/page.js";
+import { Table, type Columns } from "../parts/table.js";
+import { now, number, timeSpan } from "../parts/time.js";
+import { isOpen } from "../timeline/pieces.js";
+import { rowsOf, type Part, type Row } from "../timeline/rows.js";
+import { Detail } from "./detail.js";
+import { Waterfall } from "./waterfall.js";
+
+type Props = Followed & { go: (place: Place) => void; fold: (child: string) => void };
+
+const gaps = {
+  times: "A worker of an earlier release has recorded this run, so some times are missing.",
+  steps: 'The steps were not kept: the workflow has keep: "result", or an earlier release has run it.',
+};
+
+function partOf(timeline: TimelineOut | SlctError, run: RunOut): Part {
+  if (!("Records" in timeline)) return { records: [], note: `The steps cannot be read: ${timeline.message}` };
+  const { Records, Missing = [], Cursor } = timeline;
+  const isChild = timeline.ID !== run.ID;
+  // A worker that lacks the version has the run for a moment.
+  const isQueued = !isChild && (run.Status === "pending" || run.Problem?.Code === "no_version");
+  const more = isChild && Cursor ? ["Earlier records are on the page of this run."] : [];
+  return { records: Records, note: [...Missing.map((what) => gaps[what]), ...more].join(" "), isQueued };
+}
+
+export function Timeline({ run, place, timelines, go, fold }: Props) {
+  const { op, of } = route.use().query;
+  const panel = useRef<HTMLDivElement>(null);
+  const parts = new Map([...timelines].map(([id, one]) => [id, partOf(one, run)]));
+  const rows = rowsOf(run.ID, parts, Math.max(now.use(), run.UpdatedAt));
+  const records = rows.filter((row) => row.is === "record");
+  const own = records.filter((row) => row.run === run.ID);
+  const chosen =
+    records.find((row) => row.run === (of || run.ID) && row.record.Op === op) ??
+    own.find(({ record }) => record.Problem ?? record.Op === run.Problem?.Op) ??
+    own.find(({ record }) => isOpen(record) && record.Kind !== "loop") ??
+    own.findLast(({ record }) => run.Status === "failed" && record.Status === "failed" && record.Kind !== "end") ??
+    own.at(-1);
+  function choose(row: Extract<Row, { is: "record" }>) {
+    setQuery({ op: row.record.Op, of: row.run === run.ID ? "" : row.run });
+    // On a narrow screen the panel is below the rows.
+    requestAnimationFrame(() => panel.current?.scrollIntoView({ block: "nearest" }));
+  }
+  const timeline = timelines.get(run.ID);
+  const { Cursor = null, Totals = [], Missing } = timeline && "Records" in timeline ? timeline : {};
+  return (
+    <div class="columns timeline">
+      <Section title="Timeline" more={pager(place, Cursor, go)}>
+        <Waterfall rows={rows} chosen={chosen?.key} choose={choose} fold={fold} hasSums={!Missing && !run.Codec} />
+      </Section>
+      {chosen && (
+        <div class="panel" ref={panel}>
+          <Section title="Details">
+            <Detail
+              key={chosen.key}
+              run={run}
+              of={chosen.run}
+              place={chosen.run === run.ID ? place : theEnd}
+              record={chosen.record}
+            />
+          </Section>
+        </div>
+      )}
+      <div class="stack">
+        <div class="values">
+          <Values
+            of={{ Input: run.Input, Output: run.Output, Variables: run.Vars, "Values in streams": run.Streams }}
+          />
+        </div>
+        {Totals.length > 0 && (
+          <Section title="Steps of all finished iterations">
+            <Table columns={totalColumns} items={Totals} />
+          </Section>
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** A cursor leads only away from the end at which the reading began. The way back is the list of cursors. */
+function pager({ order, cursors }: Place, next: string | null, go: Props["go"]) {
+  const onward = next === null ? undefined : { order, cursors: [...cursors, next] };
+  const back = cursors.length === 0 ? undefined : { order, cursors: cursors.slice(0, -1) };
+  const [earlier, later] = order === "newest" ? [onward, back] : [back, onward];
+  const start: Place = { order: "oldest", cursors: [] };
+  const places = { Beginning: earlier && start, Earlier: earlier, Later: later, End: later && theEnd };
+  return Object.entries(places).map(
+    ([text, to]) => to && <Button key={text} text={text} look="quiet" run={() => go(to)} />,
+  );
+}
+
+const totalColumns: Columns<NonNullable<TimelineOut["Totals"]>[number]> = {
+  Step: ({ Name }) => Name,
+  Times: ({ Count }) => number(Count),
+  Mean: ({ Count, Ms }) => timeSpan(Ms / Count),
+  Total: ({ Ms }) => timeSpan(Ms),
+};

@@ -1,0 +1,135 @@
+/** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
+import { lengthOf, extentOf, isOpen, slicesOf, type Piece } from "../timeline/pieces.js";
+import type { Row } from "../timeline/rows.js";
+import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
+import { Icon } from "../parts/icon.js";
+import { problemWords } from "../parts/problems.js";
+import { timeSpan } from "../parts/time.js";
+import { nameOf } from "./words.js";
+
+type RecordRow = Extract<Row, { is: "record" }>;
+type Props = {
+  rows: readonly Row[];
+  /** False: times are missing, so sums would be wrong. */
+  hasSums: boolean;
+  chosen: string | undefined;
+  choose: (row: RecordRow) => void;
+  fold: (child: string) => void;
+};
+
+const indentMax = 8;
+const percent = (part: number) => `${(100 * part).toFixed(3)}%`;
+const within = ({ left, width }: { left: number; width: number }) => ({ left: percent(left), width: percent(width) });
+
+export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
+  const slices = slicesOf(rows.flatMap(({ pieces }) => pieces));
+  const scale = scaleOf(slices);
+  const line = (row: Row) => (
+    <li key={row.key} class={row.is} style={{ "--depth": Math.min(row.depth, indentMax) }}>
+      {row.is === "record" ? (
+        [
+          <button class="choose" aria-pressed={row.key === chosen} onClick={() => choose(row)}>
+            {[label(row), track(row, scale), length(row)]}
+          </button>,
+          foldButton(row, fold),
+        ]
+      ) : (
+        <div>{[<small class="label">{row.text}</small>, row.is === "group" && [track(row, scale), length(row)]]}</div>
+      )}
+    </li>
+  );
+  const total = (use: Piece["kind"]) => (
+    <span>
+      <i class={`piece ${use}`} /> {use}{" "}
+      {hasSums && <b>{timeSpan(lengthOf(slices.filter((one) => one.use === use)))}</b>}
+    </span>
+  );
+  return (
+    <div class="waterfall">
+      {scale.length > 0 && (
+        <div class="axis" aria-hidden>
+          {scale.map(marks)}
+        </div>
+      )}
+      <ol>{rows.map(line)}</ol>
+      {scale.length > 0 && (
+        <small class="legend row">
+          {[total("work"), total("queue"), total("wait")]}
+          <span>
+            <i class="piece failed" /> failed attempt
+          </span>
+          {scale.some(({ isShortened }) => isShortened) && (
+            <span>
+              <i class="shortened" /> time shortened
+            </span>
+          )}
+        </small>
+      )}
+    </div>
+  );
+}
+
+function marks(stretch: Stretch, n: number) {
+  if (stretch.isShortened)
+    return (
+      <div class="shortened" style={within(stretch)}>
+        <span>{timeSpan(lengthOf([stretch]))}</span>
+      </div>
+    );
+  return ticksOf(stretch).map((tick) => (
+    <div style={within(tick)}>
+      <span>{tick.ms === 0 ? n === 0 && "0" : `${n === 0 ? "" : "+"}${timeSpan(tick.ms)}`}</span>
+    </div>
+  ));
+}
+
+function label({ record }: RecordRow) {
+  const { Kind, Name, Status, Attempt = 1, Problem } = record;
+  const isMarked = Problem !== undefined && Problem !== "retrying";
+  return (
+    <span class="label" title={nameOf(record)}>
+      <Icon of={isMarked ? "problem" : Status} spoken />
+      <span class="name">{nameOf(record)}</span>
+      {isMarked ? (
+        <small class="bad">{problemWords[Problem].brief}</small>
+      ) : (
+        <small>
+          {Attempt > 1 ? `attempt ${Attempt}` : Status === "unread" ? Status : Name && Kind !== "step" && Kind}
+        </small>
+      )}
+    </span>
+  );
+}
+
+function track({ pieces }: Row, scale: readonly Stretch[]) {
+  const bars = pieces.map(({ kind, from, to, isOpen }) => {
+    const left = placeOf(scale, from);
+    const style = within({ left, width: placeOf(scale, to) - left });
+    return (
+      <i class={`piece ${kind} ${isOpen ? "open" : ""}`} style={style} title={`${kind}, ${timeSpan(to - from)}`} />
+    );
+  });
+  return (
+    <span class="track" aria-hidden>
+      {bars}
+    </span>
+  );
+}
+
+function length(row: Row) {
+  const extent = extentOf(row.pieces.filter(({ kind }) => kind !== "event"));
+  return (
+    <time class={row.is === "record" && isOpen(row.record) ? "open" : ""}>
+      {extent && timeSpan(lengthOf([extent]))}
+    </time>
+  );
+}
+
+function foldButton({ fold: state, record: { Child } }: RecordRow, fold: Props["fold"]) {
+  if (state === undefined || Child === undefined) return null;
+  return (
+    <button class="fold" aria-label={`Steps of ${Child}`} aria-expanded={state === "open"} onClick={() => fold(Child)}>
+      <Icon of={state} />
+    </button>
+  );
+}

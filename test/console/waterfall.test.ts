@@ -1,0 +1,95 @@
+import { describe, expect, test } from "vitest";
+import { piecesOf, slicesOf, type Piece } from "../../console/timeline/pieces.js";
+import { rowsOf } from "../../console/timeline/rows.js";
+import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.js";
+import type { RecordOut } from "../../protocol/runs.js";
+
+const nowMs = 1000;
+const dayMs = 86_400_000;
+const record = (more: Partial<RecordOut>): RecordOut => ({ Op: "1", Kind: "step", Status: "completed", ...more });
+const failure = (StartedAt: number, EndedAt: number) => ({ Attempt: 1, StartedAt, EndedAt, Error: { Message: "no" } });
+const piece = (kind: Piece["kind"], from: number, to: number): Piece => ({ kind, from, to });
+
+test.each<[string, Partial<RecordOut>, string]>([
+  ["a step", { StartedAt: 10, EndedAt: 30 }, "work 10-30"],
+  ["a running step", { Status: "running", StartedAt: 10 }, "work 10-1000"],
+  ["a failed step", { Status: "failed", StartedAt: 10, EndedAt: 30, Attempts: [failure(10, 30)] }, "failed 10-30"],
+  [
+    "a second attempt",
+    { StartedAt: 10, AttemptAt: 50, EndedAt: 60, Attempts: [failure(10, 20)] },
+    "wait 10-50, failed 10-20, work 50-60",
+  ],
+  [
+    "a retrying step",
+    { Status: "retrying", StartedAt: 10, AttemptAt: 10, Attempts: [failure(10, 20)] },
+    "wait 10-1000, failed 10-20",
+  ],
+  ["a wait", { Kind: "select", StartedAt: 10, EndedAt: 30, QueuedMs: 5 }, "wait 10-30, queue 30-35"],
+  ["a wait without a start", { Kind: "select", EndedAt: 30 }, "event 30-30"],
+  ["a clock that is behind", { Kind: "sleep", Status: "waiting", StartedAt: 2000 }, "wait 2000-2000"],
+  ["a step without times", {}, ""],
+])("the pieces of %s", (_, more, expected) => {
+  const pieces = piecesOf(record(more), nowMs);
+  expect(pieces.map(({ kind, from, to }) => `${kind} ${from}-${to}`).join(", ")).toBe(expected);
+});
+
+test("each moment counts once: work before queue before wait", () => {
+  const slices = slicesOf([
+    piece("wait", 0, 50),
+    piece("work", 10, 20),
+    piece("queue", 15, 30),
+    piece("event", 60, 60),
+  ]);
+  expect(slices.map(({ use, to }) => `${use} ${to}`).join(", ")).toBe(
+    "wait 10, work 15, work 20, queue 30, wait 50, wait 60",
+  );
+});
+
+describe("the scale", () => {
+  const around = (waitMs: number) =>
+    scaleOf(slicesOf([piece("work", 0, 10), piece("wait", 10, 10 + waitMs), piece("work", 10 + waitMs, 40 + waitMs)]));
+
+  test("is linear if no wait is long", () => {
+    const scale = around(60);
+    expect([0, 10, 70, 100].map((at) => placeOf(scale, at))).toEqual([0, 0.1, 0.7, 1]);
+    expect(ticksOf(scale[0]!).map(({ ms }) => ms)).toEqual([0, 20, 40, 60, 80]);
+  });
+
+  test("leaves room for milliseconds beside a wait of days", () => {
+    const scale = around(3 * dayMs);
+    expect(scale.map(({ isShortened, width }) => [isShortened, Math.round(1000 * width)])).toEqual([
+      [false, 215],
+      [true, 140],
+      [false, 645],
+    ]);
+  });
+
+  test("is linear without work, and empty without a length", () => {
+    expect(placeOf(scaleOf(slicesOf([piece("wait", 0, dayMs)])), dayMs / 2)).toBe(0.5);
+    expect(placeOf(scaleOf(slicesOf([piece("event", 5, 5)])), 5)).toBe(0);
+  });
+});
+
+describe("the rows", () => {
+  function outline(runs: Record<string, Partial<RecordOut>[]>): string[] {
+    const parts = new Map(Object.entries(runs).map(([id, some]) => [id, { records: some.map(record) }]));
+    const rows = rowsOf("a", parts, nowMs);
+    return rows.map(
+      (row) => "-".repeat(row.depth) + (row.is === "record" ? `${row.key} ${row.fold ?? ""}`.trim() : row.text),
+    );
+  }
+
+  test("gather branches and iterations", () => {
+    const a = ["start", "1.1", "2.1", "1.2", "3", "3@0.1", "3@1.1", "unread.1"].map((Op) => ({ Op }));
+    expect(outline({ a })).toEqual([
+      ...["a start", "branch 1", "-a 1.1", "-a 1.2", "a 2.1"],
+      ...["a 3", "-iteration 0", "--a 3@0.1", "-iteration 1", "--a 3@1.1", "a unread.1"],
+    ]);
+  });
+
+  test("unfold a child once, also in a circle", () => {
+    const call = (Op: string, Child: string) => ({ Op, Kind: "call" as const, Child });
+    const runs = { a: [call("1", "b"), call("2", "b"), call("3", "c")], b: [call("1", "a")] };
+    expect(outline(runs)).toEqual(["a 1 open", "-b 1", "a 2", "a 3 closed"]);
+  });
+});

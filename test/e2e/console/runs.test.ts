@@ -1,0 +1,195 @@
+import type { Page } from "playwright-core";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { Failure, process, worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { openShop } from "../../../src/cli/local/shop.js";
+import { needs } from "../../needs.js";
+import { checkViews, go, press, screens, see, withConsole } from "./visit.js";
+
+describe.runIf(needs("chromium"))("the console, with the runs of the demo", () => {
+  const { visit, client } = withConsole();
+  beforeAll(() => openShop(client()));
+
+  function work(options: WorkerOptions) {
+    const running = worker({ client: client(), warn: () => undefined, ...options });
+    onTestFinished(() => running.stop());
+  }
+
+  const choose = (page: Page, name: string | RegExp) => page.locator(".choose", { hasText: name }).click();
+
+  async function tell(page: Page, inbox: string, value: string) {
+    await press(page, "Tell…");
+    await page.getByRole("dialog").getByLabel("Inbox").fill(inbox);
+    await page.getByLabel("Value, as JSON").fill(value);
+    await press(page, "Tell");
+  }
+
+  test("why is it stuck, and what did the earlier attempts throw?", async () => {
+    const page = await visit("");
+    await page.getByRole("link", { name: /^retrying [1-9]/i }).click();
+    await see(page, /payment.1043 retrying payment v1 Step charge has failed/);
+    await page.getByRole("link", { name: "payment/1043" }).click();
+    await see(page, /Step charge has failed \d+ times: .*The next attempt is in/, "Situation");
+    await see(page, /Attempt 1 .*shop-1.* the bank is busy .*Attempt \d.* the connection was reset/, "Details");
+    await page.getByLabel("Parents").getByText("order/1043").click();
+    await see(page, "Waits for the result of payment/1043.", "Situation");
+  });
+
+  test("is a worker missing?", async () => {
+    const page = await visit("overview");
+    await see(page, "No worker has version 7 of report.");
+    await go(page, "run/report/weekly");
+    await see(page, "No worker has version 7 of report. 1 worker has 5 and 6.", "Situation");
+    await page.getByRole("link", { name: "See the workers" }).click();
+    await see(page, /shop-1.*report 5, 6.*active/, "Workers");
+    await see(page, /report 1 /, "Queues");
+  });
+
+  test("which change broke the replay?", async () => {
+    const page = await visit("run/invoice/88");
+    await see(page, /changed at operation 1: .*add tax.*add discount.*Deploy the code/, "Situation");
+    await see(page, "add tax Code changed", "Timeline");
+  });
+
+  test("where did the time go, did my message arrive, and why did this case win?", async () => {
+    const page = await visit("run/order/1042");
+    await see(page, "Waits for the message approve, or its timer in 1 d 23 h.", "Situation");
+    await press(page, "Steps of payment/1042");
+    await see(
+      page,
+      /payment .*look up card \d+ ms charge attempt 3 .*approve.* work \d.* queue \d.* wait \d/,
+      "Timeline",
+    );
+    expect(await page.locator(".track .failed").count()).toBe(2);
+
+    await tell(page, "note", '"call me"');
+    await choose(page, "note");
+    await see(page, /has not read it.*Sent .*"call me"/, "Details");
+    await tell(page, "approve", "true");
+    await see(page, "Completed in", "Situation");
+    await choose(page, "approve");
+    await page.reload();
+    await see(page, /the message approve won at [\d:]+ its timer lost with 1 d 23 h left Value true/, "Details");
+    await see(page, "parcel 1042", "Output");
+  });
+
+  test("what would a retry repeat?", async () => {
+    const page = await visit("run/order/1044");
+    await see(page, /Failed after .*: the card was declined/, "Situation");
+    const { Version } = await client().getRun("order/1044");
+    await press(page, "Retry…");
+    await see(page, /Runs again .*payment.1044 charge same With the same idempotency keys/);
+    await press(page, "Not now");
+    await choose(page, "check for fraud");
+    await press(page, "Retry from here…");
+    await see(page, /order.1044 check for fraud new.*With new idempotency keys/);
+    await press(page, "Not now");
+    expect(await client().getRun("order/1044")).toMatchObject({ Status: "failed", Version });
+
+    await press(page, "Fork from here…");
+    await page.getByLabel("ID of the new run").fill("order/1045");
+    await press(page, "Fork");
+    await page.getByRole("dialog").getByRole("alert").getByText("order/1045").waitFor();
+    await page.getByLabel("ID of the new run").fill("order/copy");
+    await press(page, "Fork");
+    await see(page, /order.copy .*Forked from order.1044/);
+  });
+
+  test("who else waits on this channel, and who waits for whom?", async () => {
+    await client().start("delivery", "a parcel", { id: "last" });
+    const page = await visit("run/delivery/last");
+    await see(page, /This run is number \d+ of \d+ in line at free-trucks: delivery.10/, "Situation");
+    await go(page, "run/ledger/december");
+    await see(page, "Waits in a circle of 2 runs. None can go on by itself.", "Situation");
+    await see(page, /ledger.december.*audit.december/, "Who waits for whom");
+  });
+
+  const views = {
+    "runs?label=customer=initech&since=1h": /order.1044 failed .*the card was declined/,
+    "run/payment/1043": "Failed attempts",
+    "run/ledger/december": "Who waits for whom",
+    workers: "warehouse-1",
+  };
+
+  test.each(screens)("the views of runs pass axe: %s, %i pixels", async (colorScheme, width) => {
+    await checkViews(await visit("runs"), views, { colorScheme, width });
+  });
+
+  test("filters, terminates marked runs and reads a timeline by keyboard", async () => {
+    for (const id of ["1", "2", "3"]) await client().start("nobody", null, { id });
+    const page = await visit("runs?type=nobody");
+    await see(page, /3 runs .*nobody.3.*nobody.1/);
+    await page.keyboard.type("jxjjx");
+    await page.getByText("Terminate 2 runs…").press("Enter");
+    await page.getByLabel("Reason").fill("a mistake");
+    await page.keyboard.press("Enter");
+    await see(page, /Pending 1 .*Terminated 2/);
+    await go(page, "runs?since=never");
+    await see(page, /Reading failed: .*since/);
+
+    await go(page, "run/order/1045");
+    await see(page, "send confirmation", "Timeline");
+    await page.keyboard.type("jjjjx");
+    await see(page, "look up card", "Timeline");
+    await page.keyboard.type("jj\n");
+    await see(page, /look up card .*Visa.*Open payment.1045/, "Details");
+  });
+
+  test("opens a long run at its end, and reads a large value on demand", async () => {
+    const long = process("long", { version: 1 }, async (p) => {
+      await p.step("large", () => `${"x".repeat(5000)} the rest`);
+      await Promise.all(Array.from({ length: 230 }, (_, n) => p.step(`step ${n + 1}`, () => n)));
+    });
+    work({ processes: [long] });
+    await client().result(await client().start(long, null, { id: "1" }));
+    const page = await visit("run/long/1");
+    await see(page, "step 230 ", "Timeline");
+    expect(await page.locator(".choose").count()).toBeLessThan(210);
+    await press(page, "Earlier");
+    await see(page, "step 1 ", "Timeline");
+    for (const button of ["End", "Beginning"]) await press(page, button);
+    await choose(page, "large");
+    await press(page, "Show all 5,011 characters");
+    await see(page, "x the rest", "Details");
+  });
+
+  test("says why a run shows little", async () => {
+    const brief = process("brief", { version: 1, keep: "result" }, (p) => p.step("secret", () => "fine"));
+    work({ processes: [brief] });
+    await client().result(await client().start(brief, null, { id: "1" }));
+    await client().putState("plain/1", {});
+    const page = await visit("run/brief/1");
+    await see(page, "The steps were not kept", "Timeline");
+    await go(page, "run/order/none");
+    await see(page, "No run has this ID.");
+    await go(page, "run/plain/1");
+    await page.waitForURL(/#.process.plain/);
+  });
+
+  test("shows markup in every field of a run as text", async () => {
+    const markup = (field: string) => `<img src=x onerror=${field}()>`;
+    const hostile = process("hostile", { version: markup("version") }, async (p) => {
+      p.vars[markup("varName")] = markup("var");
+      await p.step(markup("step"), () => markup("output"));
+      await p.inbox(markup("inbox"));
+      await p.step("last", () => {
+        throw new Failure(markup("error"), { code: markup("code"), details: markup("details") });
+      });
+    });
+    work({ processes: [hostile], name: markup("worker") });
+    const { id } = await client().start(hostile, markup("input"), { id: markup("id"), labels: { a: markup("label") } });
+    await client().tell(id, markup("inbox"), markup("message"));
+    const fields = {
+      [`run/${id}`]: "id version label input step inbox error code details",
+      [`run/${id}?op=1`]: "output worker",
+      [`run/${id}?op=2`]: "message",
+      "runs?type=hostile": "id version error",
+      workers: "worker version",
+    };
+    const page = await visit("runs");
+    for (const [view, names] of Object.entries(fields)) {
+      await go(page, view);
+      for (const name of names.split(" ")) await see(page, markup(name));
+      expect(await page.locator("img:not(.brand img)").count(), view).toBe(0);
+    }
+  });
+});
