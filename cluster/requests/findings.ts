@@ -8,7 +8,6 @@ import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
 import { awaitsRetry, lacksOf, retryingOf } from "../../select/inspect/problems.js";
 import { typeFor } from "../../select/inspect/workers.js";
-import { compareKeys } from "../../select/keys.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
 import { examinedMax, type Pacer } from "./pacer.js";
@@ -102,13 +101,14 @@ export class Findings {
   async #types(cursor: string | undefined): Promise<string | null> {
     const { prefix, limit, workers } = this.#query;
     const { reader } = this.#pacer;
-    const isLeft = (scope: string) => cursor === undefined || compareKeys(scope, cursor) > 0;
-    const { types, isComplete } = await countTypes(this.#store, prefix, isLeft);
-    if (workers === undefined || !isComplete) reader.isComplete = false;
-    if (workers === undefined) return null;
+    if (workers === undefined) {
+      reader.isComplete = false;
+      return null;
+    }
+    const { types, cursor: last } = await countTypes(this.#store, { prefix, ...(cursor !== undefined && { cursor }) });
     const offers = byType(workers);
     return this.#pacer.page<string>(
-      (visit) => Promise.resolve(types.find(({ scope }) => visit(scope, scope))?.scope),
+      (visit) => Promise.resolve(types.find(({ scope }) => visit(scope, scope))?.scope ?? last),
       async (scope) => {
         const own = offers.get(typeFor(scope)) ?? [];
         // A token for a part of a type is not shown its workers.

@@ -42,8 +42,9 @@ export class Roster {
     for (const { Active, Types } of await this.list(scope))
       for (const { Type } of Types) polled.set(Type, (polled.get(Type) ?? 0) + Number(Active));
     const queues = new Map<string, Omit<QueueOut, "Workers">>();
-    const { types, isComplete } = await countTypes(this.#store, prefix, (type) => reader.sees(type));
+    const { types, cursor } = await countTypes(this.#store, { prefix });
     for (const { scope: type, pending: Pending, running: Running, oldest } of types) {
+      if (!reader.sees(type)) continue;
       const [Type, state] = [typeFor(type), oldest === undefined ? undefined : reader.state(oldest)];
       const since = state?.status === "pending" && { OldestPendingAt: sinceOf(reader, state) };
       queues.set(Type, { Type, Pending, ...since, Running });
@@ -56,7 +57,7 @@ export class Roster {
       wide.reduce((sum, [one, n]) => sum + (type.startsWith(one.slice(0, -1)) ? n : 0), polled.get(type) ?? 0);
     return {
       Queues: Queues.map((queue) => ({ ...queue, Workers: workersOf(queue.Type) })),
-      ...this.#known(scope, isComplete && queues.size <= listedMax),
+      ...this.#known(scope, cursor === undefined && queues.size <= listedMax),
     };
   }
 

@@ -28,7 +28,7 @@ const readMax = 500;
 /** Rows that a count visits if the index has no number for its filter. */
 const countedMax = 100_000;
 /** Counts that a list of types reads: at most six of each type. */
-const typeRowsMax = 6000;
+export const typeRowsMax = 6000;
 const minutesMax = 60;
 const timeLength = pad(0).length;
 
@@ -137,28 +137,26 @@ export interface TypeCount {
 }
 
 /**
- * The types that have pending or running states. The cost does not depend on the number of states.
- * @param prefix one that is longer than a type stands for that type
+ * A page of the types that have pending or running states. The cost does not depend on the number of states.
+ * A prefix that is longer than a type stands for that type.
  */
 export function countTypes(
   store: Readable,
-  prefix: string,
-  isWanted: (scope: string) => boolean,
-): Promise<{ readonly types: readonly TypeCount[]; readonly isComplete: boolean }> {
-  const keysUnder = (rows: Rows, root: string, limit: number) =>
-    rows.keys({ gte: root, lt: successor(root), reverse: false, limit });
+  query: Pick<StateQuery, "prefix" | "cursor">,
+): Promise<{ readonly types: readonly TypeCount[]; readonly cursor: string | undefined }> {
+  const range = { prefix: query.prefix.replace(/\/.*/s, "/"), limit: typeRowsMax };
   return withRows(store, async (rows) => {
-    const found = await keysUnder(rows, rowKeys.counts + prefix.replace(/\/.*/s, "/"), typeRowsMax);
+    const after = query.cursor && `${query.cursor}\u0001`;
+    const found = await rows.keys({ ...rangeOf(rowKeys.counts, range, after), limit: typeRowsMax });
+    const scopes = [...new Set(found.map((key) => key.slice(rowKeys.counts.length, key.lastIndexOf("\0"))))];
     const types: TypeCount[] = [];
-    for (const scope of new Set(found.map((key) => key.slice(rowKeys.counts.length, key.lastIndexOf("\0"))))) {
-      if (!scope.endsWith("/") || !isWanted(scope)) continue;
+    for (const scope of scopes.filter((one) => one.endsWith("/"))) {
       const count = (status: Status) => readCount(rows, rowKeys.count(anyLabel, scope, status));
-      const [pending, running, root] = [count("pending"), count("running"), rowKeys.byTime(anyLabel, scope, "pending")];
-      const [first] = pending > 0 ? await keysUnder(rows, root, 1) : [];
-      if (pending + running > 0)
-        types.push({ scope, pending, running, oldest: first?.slice(root.length + timeLength) });
+      const [pending, running, gte] = [count("pending"), count("running"), rowKeys.byTime(anyLabel, scope, "pending")];
+      const [first] = pending > 0 ? await rows.keys({ gte, lt: successor(gte), reverse: false, limit: 1 }) : [];
+      if (pending + running > 0) types.push({ scope, pending, running, oldest: first?.slice(gte.length + timeLength) });
     }
-    return { types, isComplete: found.length < typeRowsMax };
+    return { types, cursor: found.length < typeRowsMax ? undefined : scopes.at(-1) };
   });
 }
 

@@ -2,10 +2,13 @@
 import { describe, expect, test } from "vitest";
 import { Inspector } from "../../../cluster/requests/inspector.js";
 import { listedMax } from "../../../cluster/requests/roster.js";
+import { countTypes, typeRowsMax } from "../../../cluster/requests/search.js";
 import { systemTime } from "../../../cluster/environment.js";
 import type { QueuesOut, WorkersOut } from "../../../protocol/runs.js";
 import type { Command, CommandOf } from "../../../select/command.js";
 import { pollsBytesMax, quietMsMax, rememberedMs } from "../../../select/inspect/workers.js";
+import { keys } from "../../../select/keys.js";
+import type { State } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";
 
 class World {
@@ -173,6 +176,19 @@ describe("workers", () => {
     });
     expect(other).toEqual(one);
   });
+});
+
+test("a page of types ends at a limit, and the next one goes on behind it", async () => {
+  const view = new Map<string, State>();
+  const state = { status: "pending", createdAtMs: 1, updatedAtMs: 1 } as State;
+  for (let n = 0; n <= typeRowsMax; n++) view.set(keys.state(`t${n}/1`), { ...state, id: `t${n}/1`, status: "done" });
+  view.set(keys.state("z/1"), { ...state, id: "z/1" });
+  const store = { get: (key: string) => view.get(key), range: () => Promise.resolve([...view]) };
+  const { types, cursor = "" } = await countTypes(store, { prefix: "" });
+  expect([types, await countTypes(store, { prefix: "", cursor })]).toEqual([
+    [],
+    { types: [{ scope: "z/", pending: 1, running: 0, oldest: "z/1" }], cursor: undefined },
+  ]);
 });
 
 test("queues are the types with pending or running runs, or with an active worker", async () => {
