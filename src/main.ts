@@ -9,7 +9,7 @@ import { idleSignals, onSignal } from "./signals.js";
 
 const [first = "--"] = process.argv.slice(2);
 /** These come before a command. All other flags at the beginning belong to a node. */
-const beforeCommand = /^(-[^-]|--(endpoints|context|namespace|token-file|output|help)(=|$))/;
+const beforeCommand = /^(-[^-]|--(endpoints|context|namespace|token-file|codec|output|help)(=|$))/;
 const ofNode = first.startsWith("--") && !beforeCommand.test(first);
 
 if (first === "serve") process.argv.splice(2, 1);

@@ -10,7 +10,7 @@ import { UsageError } from "./errors.js";
 
 export function whole(min: number, max = 999_999_999): (text: string) => number {
   return (text) => {
-    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+    if (/^-?\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
     throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
   };
 }
@@ -38,6 +38,14 @@ export function instant(text: string): number {
 export function key(text: string): string {
   if (text !== "") return text;
   throw new InvalidArgumentError("It must not be empty.");
+}
+
+/** Collects `name=value` of an option that can be repeated. */
+export function pairs(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const [, name, value = ""] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  if (name === undefined) throw new InvalidArgumentError("Write name=value.");
+  if (Object.hasOwn(before, name)) throw new InvalidArgumentError(`It has ${name} twice.`);
+  return { ...before, [name]: value };
 }
 
 /** `ID=HOST:PORT=URL` as in `--members`. The port for other nodes (7001) and the URL (port 8081) are optional. */

@@ -3,7 +3,7 @@
  *
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
-import { Failure, isSlctError, type SlctErrorCode } from "../../sdk/client.js";
+import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { visible } from "./text.js";
 
@@ -71,6 +71,7 @@ const byCode: Readonly<Partial<Record<SlctErrorCode, number>>> = {
   timeout: exits.later,
   not_ready: exits.later,
   bad_answer: exits.unreachable,
+  bad_id: exits.data,
 };
 
 /** Errors of a node's code. Importing their classes would slow down the start of every command. */
@@ -112,15 +113,21 @@ function reasonOf({ cause }: Error): string[] {
   return reason ? [`The reason: ${reason}`] : [];
 }
 
+/** The client calls a codec that is missing, or has the wrong key, a bad answer. */
+function isEncoded({ code, details }: SlctError): boolean {
+  return code === "encoded" || details["Codec"] !== undefined;
+}
+
 function adviceOf(error: unknown): readonly string[] {
   if (error instanceof Unfinished) return [...adviceOf(error.cause), error.next];
   if (error instanceof UsageError) return error.next === undefined ? [] : [error.next];
   if (!isSlctError(error)) return [];
   const { code, status } = error;
+  if (isEncoded(error)) return ["Give the codec of this run: --codec FILE"];
   if (code === "unreachable" || code === "bad_answer")
     return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev", ...reasonOf(error)];
   if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
   if (status === 403) return ["Make a token with this right: slct token new --help"];
-  if (status === 404) return ["See what exists: slct state ls, slct chan ls, or slct status"];
+  if (status === 404) return ["See what exists: slct run ls, slct state ls, slct chan ls, or slct status"];
   return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : [];
 }

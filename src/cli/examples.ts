@@ -18,7 +18,25 @@ slct state import < states.jsonl
 slct state rm cart-1
 slct chan make jobs 100 && slct chan get jobs && slct chan traffic jobs
 slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
+slct run start order '{"total":30}' --id 17 && slct run result order/17
+slct run start order '{"total":30}' --label tenant=acme --timeout 1d --priority 5
+slct run start ocr '{"page":1}' --activity scan
+slct run ls --type order --status retrying
+slct run ls --label tenant=acme --since 1h
+slct run show order/17 --watch
+slct run show order/17 --children --full
+slct run tell order/17 approve '{"yes":true}'
+slct run cancel order/17 --reason 'out of stock'
+slct run cancel --type order --label tenant=acme --dry-run
+slct run terminate order/17 --reason 'wrong version'
+slct run ls --type order --status paused -o name | slct run terminate -
+slct run retry order/17 --dry-run
+slct run retry --type order --from charge
+slct run fork order/17 --from charge --id 17b
+slct workers --prefix order && slct queues --watch
 slct start order '{"total":30}' --id 17 && slct result order/17
+slct tell order/17 approve '{"yes":true}'
+slct terminate order/17
 slct cancel order/17 --reason 'out of stock'
 slct retry order/17 --from charge
 slct vars order/17 --watch

@@ -2,7 +2,7 @@
  * Lists of the API, page by page, and commands that do the same for many.
  */
 import { isSlctError } from "../../sdk/client.js";
-import { pages, type Page } from "../../sdk/client/request.js";
+import { pageMax, pages } from "../../sdk/client/request.js";
 import type { Call } from "../../sdk/client/transport.js";
 import { exitCodeOf, messageOf } from "./errors.js";
 import { inputLines } from "./input.js";
@@ -14,37 +14,43 @@ export interface ListOptions {
   readonly watch?: true;
 }
 
+export type Ask<T> = (page: {
+  readonly limit: number;
+  readonly cursor?: string;
+}) => Promise<{ readonly Cursor: string | null; readonly items: readonly T[] }>;
+
 interface List<T> {
-  readonly path: "/state" | "/channel";
-  readonly query: Call["query"];
+  readonly ask: Ask<T>;
   readonly columns: Columns<T>;
   readonly nameOf: (item: T) => string;
 }
 
-interface Answer<T> {
-  readonly Cursor: string | null;
-  readonly States?: readonly T[];
-  readonly Channels?: readonly T[];
-}
-
-const pageMax = 1000;
-
-/** Prints all, or the first `limit`. A watched list has 1,000 rows unless `limit` is given. */
-export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { path, query, columns, nameOf }: List<T>) {
-  const rowsMax = limit ?? (watch ? pageMax : Infinity);
-  const ask = async ({ cursor }: Page) => {
-    const page = await shell.call("GET", path, { query: { ...query, cursor, limit: Math.min(rowsMax, pageMax) } });
-    const { Cursor, States, Channels = [] } = page as unknown as Answer<T>;
+/** Asks for pages of states or channels. Their numbers stay as they were written. */
+export function askAt<T>({ call }: Shell, path: "/state" | "/channel", query: Call["query"]): Ask<T> {
+  return async (page) => {
+    const answer = (await call("GET", path, { query: { ...query, ...page } })) as unknown;
+    const { Cursor, States, Channels = [] } = answer as { Cursor: string | null; States?: T[]; Channels?: T[] };
     return { Cursor, items: States ?? Channels };
   };
+}
+
+/** The first `itemsMax` items, in pages. */
+export async function* firstOf<T>(ask: Ask<T>, itemsMax: number): AsyncGenerator<readonly T[]> {
+  let left = itemsMax;
+  for await (const { items } of pages(ask, { limit: Math.min(itemsMax, pageMax) })) {
+    yield items.slice(0, left);
+    left -= items.length;
+    if (left <= 0) return;
+  }
+}
+
+/** Prints all, or the first `limit`. A watched list has 1,000 rows unless `limit` is given. */
+export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { ask, columns, nameOf }: List<T>) {
   const readPages = async (use: (text: string) => unknown) => {
-    let left = rowsMax;
     let titled = true;
-    for await (const { items } of pages(ask, {})) {
-      await use(shell.out.list(items.slice(0, left), columns, nameOf, titled));
+    for await (const items of firstOf(ask, limit ?? (watch ? pageMax : Infinity))) {
+      await use(shell.out.list(items, columns, nameOf, titled));
       titled &&= items.length === 0;
-      left -= items.length;
-      if (left <= 0) return;
     }
   };
   if (!watch) return readPages((text) => shell.out.write(text));
@@ -55,28 +61,34 @@ export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { pat
   });
 }
 
+/** As {@link eachOf}, and prints what `run` gives. */
+export function each(shell: Shell, ids: readonly string[], run: (id: string) => Promise<unknown>): Promise<number> {
+  return eachOf(shell, ids, async (id) => shell.out.done(await run(id), id));
+}
+
 /**
- * Does the same for each ID and prints what it gives; `-` stands for the IDs in the input. What the service refuses does not
- * stop it.
- * @returns the exit code of the first refusal
+ * Does the same for each ID; `-` stands for the IDs in the input. What the service refuses does not stop it.
+ * @param run returns an exit code; nothing for 0
+ * @returns the exit code of the first refusal, else the first one of `run` that is not 0
  */
-export async function each(
+export async function eachOf(
   shell: Shell,
   ids: readonly string[],
-  run: (id: string) => Promise<unknown>,
+  run: (id: string) => Promise<number | void>,
 ): Promise<number> {
-  let code = 0;
+  let [refused, returned] = [0, 0];
   for (const given of ids)
     for await (const id of given === "-" ? inputLines(shell.signal) : [given]) {
       shell.signal.throwIfAborted();
       if (id === "") continue;
       try {
-        await shell.out.done(await run(id), id);
+        const code = await run(id);
+        returned ||= code ?? 0;
       } catch (error) {
         if (!isSlctError(error) || error.status === undefined) throw error;
         process.stderr.write(messageOf(error));
-        code ||= exitCodeOf(error);
+        refused ||= exitCodeOf(error);
       }
     }
-  return code;
+  return refused || returned;
 }

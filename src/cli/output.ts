@@ -9,18 +9,26 @@ import { aligned, visible } from "./text.js";
 export const formats = ["table", "json", "name"] as const;
 export type Format = (typeof formats)[number];
 
+type Stream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
+
 /** Columns of a table, by their title. */
 export type Columns<T> = Readonly<Record<string, (item: T) => string>>;
 
+/** The width of text that is cut to fit. A terminal may have more columns. */
+const columnsMin = 100;
 const clearScreen = "\u001b[H\u001b[2J";
 
 export class Output {
   readonly format: Format;
-  readonly #stream: Writable & { readonly isTTY?: boolean };
+  readonly #stream: Stream;
 
-  constructor(stream: Writable & { readonly isTTY?: boolean }, format: Format) {
+  constructor(stream: Stream, format: Format) {
     this.#stream = stream;
     this.format = format;
+  }
+
+  get columns(): number {
+    return Math.max(columnsMin, this.#stream.columns ?? 0);
   }
 
   /** A list in the format that the user wants. JSON has one line for each item. */

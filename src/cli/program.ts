@@ -8,20 +8,24 @@ import { onSignal } from "../signals.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
+import { addEvents } from "./commands/events.js";
 import { addNodes, addTokens } from "./commands/nodes.js";
-import { addEvents, addProcesses } from "./commands/processes.js";
+import { addRuns, addShortForms, addVars } from "./commands/runs.js";
 import { addChannels, addStates } from "./commands/states.js";
 import { addValues } from "./commands/values.js";
-import { addWhy } from "./commands/why.js";
+import { addInspections, addWhy } from "./commands/why.js";
+import { addWorkers } from "./commands/workers.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
 import { addExamples } from "./examples.js";
 import { formats } from "./output.js";
 import { interrupt } from "./shell.js";
 
 const groups = {
-  "Run nodes:": [addNodes, addTokens],
+  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addVars],
+  "Short forms of slct run:": [addShortForms],
   "Use channels:": [addValues],
-  "Inspect and repair:": [addWhy, addStates, addChannels, addProcesses, addEvents],
+  "Inspect and repair:": [addStates, addChannels, addInspections, addEvents],
+  "Run nodes:": [addNodes, addTokens],
   "Operate a cluster:": [addCluster],
   "Set up your shell:": [addContexts],
 };
@@ -36,6 +40,7 @@ export function buildProgram(): Command {
     .option("--context <name>", "a cluster of `slct context` (SLCT_CONTEXT)")
     .option("--namespace <name>", "only states and channels of this application (SLCT_NAMESPACE)")
     .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
+    .option("--codec <file>", "module whose default export is the codec of your runs, or a list of codecs")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name() })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))
     .configureOutput({ outputError: (text, write) => write(hideSecrets(text)) })

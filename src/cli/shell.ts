@@ -7,10 +7,12 @@ import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { createClient, type CallOptions, type Client, type Json } from "../../sdk/client.js";
 import { Requester, type MutationOptions } from "../../sdk/client/request.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
+import { loadCodecs } from "./codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
 import { placeOf } from "./settings.js";
+import { suggester, type Suggest } from "./suggestions.js";
 
 export interface Shell {
   readonly endpoints: readonly string[];
@@ -22,6 +24,7 @@ export interface Shell {
   /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
   readonly patient: () => Promise<CallOptions>;
   readonly out: Output;
+  readonly suggest: Suggest;
   /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
 }
@@ -45,12 +48,12 @@ export function outputOf(command: CommandUnknownOpts): Output {
   return new Output(process.stdout, (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
 }
 
-function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
+async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Promise<Shell> {
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
   const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs }, onWarning };
   const requester = new Requester(new Transport(place));
-  const client = createClient(place);
+  const client = createClient({ ...place, codec: await loadCodecs(flags["codec"] as string | undefined) });
   let contact: Promise<CallOptions> | undefined;
   return {
     endpoints: place.endpoints,
@@ -58,6 +61,7 @@ function openShell(command: CommandUnknownOpts, signal: AbortSignal): Shell {
     requester,
     patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),
     out: outputOf(command),
+    suggest: suggester(flags),
     signal,
     call: async (method, path, { query, body, waitMs, ...options } = {}) => {
       const names = requester.transport.namespace;
@@ -94,7 +98,7 @@ export function act<Args extends unknown[]>(
 ): (...args: Args) => Promise<void> {
   return async (...args) => {
     const command = args.at(-1) as CommandUnknownOpts;
-    const code = await run(openShell(command, stopped.signal), ...args);
+    const code = await run(await openShell(command, stopped.signal), ...args);
     process.exitCode = code ?? 0;
   };
 }

@@ -39,3 +39,42 @@ export function ageText(ms: number): string {
   const [unit, size] = units.find(([, , from]) => ms >= from) ?? ["s", 1000];
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
 }
+
+/** As {@link ageText}, and finer for what takes less than ten seconds: `84 ms`, `2.1 s`. */
+export function spanText(ms: number): string {
+  if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
+  return ms < 10_000 ? `${(Math.floor(ms / 100) / 10).toFixed(1)} s` : ageText(ms);
+}
+
+export function timeText(ms: number): string {
+  return new Date(ms).toJSON() ?? "never";
+}
+
+/** `1 run`, `2 runs`. */
+export function countText(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** The visible text, with `…` in place of what does not fit into so many columns. */
+export function cut(text: string, columns: number): string {
+  const shown = visible(text);
+  if (stringWidth(shown) <= columns) return shown;
+  let [kept, left] = ["", columns - 1];
+  for (const char of shown) {
+    if ((left -= stringWidth(char)) < 0) break;
+    kept += char;
+  }
+  return `${kept}…`;
+}
+
+/** The visible text in lines, broken at spaces. A longer word stays whole. The last of `linesMax` lines is cut. */
+export function wrapped(text: string, columns: number, linesMax = Infinity): string[] {
+  const [first = "", ...words] = visible(text).split(" ");
+  const lines = [first];
+  for (const word of words) {
+    const line = `${lines.at(-1)} ${word}`;
+    if (stringWidth(line) <= columns) lines[lines.length - 1] = line;
+    else if (lines.push(word) > linesMax) return [...lines.slice(0, -2), line].map((one) => cut(one, columns));
+  }
+  return linesMax === Infinity ? lines : lines.map((line) => cut(line, columns));
+}

@@ -12,7 +12,7 @@ import { editState } from "../edit.js";
 import { importStates } from "../import.js";
 import { confirm, inputLines } from "../input.js";
 import { valueOf, writeJson } from "../json.js";
-import { each, list } from "../many.js";
+import { askAt, each, list } from "../many.js";
 import { act, show, type Request, type Shell } from "../shell.js";
 
 const idsHelp = "IDs, or - for those in the input";
@@ -75,7 +75,7 @@ function addList(state: Command): void {
           FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
           "WAITS FOR": waitText,
         };
-        return list(shell, options, { path: "/state", query, columns, nameOf: columns.ID });
+        return list(shell, options, { ask: askAt<StateOut>(shell, "/state", query), columns, nameOf: columns.ID });
       }),
     );
 }
@@ -108,7 +108,8 @@ export function addChannels(program: Command): void {
           "OLDEST WAITER": ({ OldestWaiter }: ChannelOut) => (OldestWaiter === null ? "" : since(OldestWaiter)),
           CLOSED: ({ Closed }: ChannelOut) => (Closed ? "closed" : ""),
         };
-        return list(shell, options, { path: "/channel", query: { prefix, before }, columns, nameOf: columns.CHAN });
+        const ask = askAt<ChannelOut>(shell, "/channel", { prefix, before });
+        return list(shell, options, { ask, columns, nameOf: columns.CHAN });
       }),
     );
   chan

@@ -9,32 +9,40 @@ import { seconds, whole } from "../arguments.js";
 import { since } from "../describe.js";
 import type { Columns } from "../output.js";
 import { act, show, type Shell } from "../shell.js";
-import { incomplete, partyText, timeText, whyText } from "./why-text.js";
+import { timeText } from "../text.js";
+import { readFacts } from "../why/facts.js";
+import { incomplete, partyText, whyText } from "../why/text.js";
+
+const watchable = <Usage extends string>(program: Command, usage: Usage, text: string) =>
+  program.command(usage).description(text).option("-w, --watch", "show changes");
+const listing = (program: Command, name: "findings" | "timers", text: string) =>
+  watchable(program, name, text)
+    .option("--prefix <text>", "only such names")
+    .option("--limit <n>", "at most so many", whole(1), 100);
 
 export function addWhy(program: Command): void {
-  const add = <Usage extends string>(usage: Usage, text: string) =>
-    program.command(usage).description(text).option("-w, --watch", "show changes");
-  const addList = (name: "findings" | "timers", text: string) =>
-    add(name, text)
-      .option("--prefix <text>", "only such names")
-      .option("--limit <n>", "at most so many", whole(1), 100);
-  add("why <id>", "tell what a process waits for, who could send it, and what helps").action(
+  watchable(program, "why <id>", "tell why a run or a state does not go on, and what helps").action(
     act((shell, id, { watch }) => show(shell, watch, () => readWhy(shell, id))),
   );
-  add("history <id>", "list the last 100 changes of a process, the newest first").action(
-    act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes, ({ Kind }) => Kind)),
-  );
-  addList("findings", "list circles, waits without a partner, full buffers and failed processes")
+  listing(program, "findings", "list runs that are stuck or have failed, circles, and full buffers")
     .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
     .action(act((shell, given) => table(shell, "/findings", given, findings, (one) => one.Members[0] ?? one.Chan)));
-  addList("timers", "list the next timers").action(
+}
+
+export function addInspections(program: Command): void {
+  watchable(program, "history <id>", "list the last 100 changes of a state, the newest first").action(
+    act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes, ({ Kind }) => Kind)),
+  );
+  listing(program, "timers", "list the next timers").action(
     act((shell, options) => table(shell, "/timers", options, timers, ({ ID }) => ID)),
   );
 }
 
-async function readWhy(shell: Shell, id: string): Promise<string> {
-  const why = await shell.requester.call<out.WhyOut>("GET", `${statePath(id)}/why`, shell);
-  return shell.out.format === "table" ? whyText(why) : shell.out.list([why], {}, () => id);
+async function readWhy({ client, out, signal, suggest }: Shell, id: string): Promise<string> {
+  const facts = await readFacts(client, id, { signal });
+  if (out.format === "table") return whyText(facts, suggest);
+  const Problem = facts.run?.Problem;
+  return out.list([{ ...facts.why, ...(Problem && { Problem }) }], {}, () => id);
 }
 
 type Listed = { readonly Cursor: string | null; readonly Complete?: boolean };
@@ -66,9 +74,11 @@ const changes: Columns<out.ChangeOut> = {
   WITH: ({ Other, Worker, Reason }) => (Other ? partyText(Other) : (Worker ?? Reason ?? "")),
 };
 const findings: Columns<out.FindingOut> = {
-  FINDING: ({ Kind }) => Kind,
+  FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `${Kind}: ${Problem}`),
   FOR: ({ Since }) => since(Since),
-  PROCESSES: ({ Members }) => Members.join(", "),
-  ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error ?? Links.map((one) => one.Chan).join(", "),
+  PROCESSES: ({ Kind, Members }) =>
+    // Any of the runs that lack a worker tells the same as the others.
+    Kind.startsWith("no_") && Members.length > 1 ? `${Members[0]} and others` : Members.join(", "),
+  ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
 };
 const timers: Columns<out.TimerOut> = { AT: ({ At }) => timeText(At), ID: ({ ID }) => ID, KIND: ({ Kind }) => Kind };

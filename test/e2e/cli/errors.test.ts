@@ -41,6 +41,13 @@ test.each([
   ["close jobs {", 64, "not JSON"],
   ["send jobs ", 64, "not JSON"],
   ["start order --at=", 64, "must not be empty"],
+  ["run start order --label acme", 64, "name=value"],
+  ["run ls --status done", 64, "completed"],
+  ["run ls --codec FILE", 64, "cannot be loaded"],
+  ["run show order/none", 66, "slct run ls"],
+  ["run terminate --status paused", 64, "by --type or by --prefix"],
+  ["run terminate --prefix=", 64, "must not be empty"],
+  ["run cancel order/1 --type order", 64, "not both"],
   ["timers --limit x", 64, "whole number"],
   ["findings --older soon", 64, "such as 10s"],
   ["start order {", 64, "not JSON"],
@@ -76,7 +83,7 @@ test("when every connection breaks, each command gives up and says what to do", 
     ...["ls", "get c", "make c", "rm c"].map((rest) => `chan ${rest}`),
     ...["add n2=a", "move n2=a", "rm n2"].map((rest) => `member ${rest}`),
     ...["status", "wait --timeout 0s", "lead n2", "backup DIR/none", "bench", "why s"],
-    ...["retry p/1", "history s", "findings", "timers", "chan traffic c", "state import"],
+    ...["retry p/1", "history s", "findings", "timers", "chan traffic c", "state import", "run ls", "workers"],
   ];
   const checks = lines.map(async (line) => {
     const { code, out, err } = await run(broken, words(line));

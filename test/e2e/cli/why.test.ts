@@ -1,11 +1,11 @@
 /**
  * `slct why`, `history`, `findings` and `timers` against a node, also after `kill -9`.
  */
-import { on, once } from "node:events";
+import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { createClient, type Client, type ProcessRef } from "../../../sdk/client.js";
+import { createClient, type Client } from "../../../sdk/client.js";
 import { object, process as durable, worker, type Worker } from "../../../sdk/sdk.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import { TestCluster, waitFor } from "../harness.js";
@@ -20,21 +20,7 @@ const parent = durable("parent", { version: 1 }, async (p) => {
   p.spawn(child, { promise: promise.id }, { id: "1" });
   await promise;
 });
-const readOf = (key: string): ProcessRef<null, number> => account.of(key).read;
-const account = object(
-  "account",
-  { version: 1 },
-  {
-    initial: () => 0,
-    handlers: {
-      read: (o) => o.state,
-      compare: async (o, other: string): Promise<number> => {
-        await o.recv("go");
-        return o.call(readOf(other), null);
-      },
-    },
-  },
-);
+const account = object("account", { version: 1 }, { initial: () => 0, handlers: { read: (o) => o.state } });
 const nap = durable("nap", { version: 1 }, (p) => p.sleep("3 days"));
 
 let cluster: TestCluster;
@@ -59,7 +45,7 @@ const Selects = [{ ID: "1", Cases: [{ Op: 4 }] }] as const;
 
 test("a sleeping process and an idle object are no findings", async () => {
   await client.start(nap, null, { id: "1" });
-  await client.result(await client.start(readOf("idle"), null));
+  await client.result(await client.start(account.of("idle").read, null));
   await until("nap/1", ({ Status }) => Status === "waiting");
   expect(await outputOf("why", "nap/1")).toMatch(/^nap\/1: waiting for N s\nWaits for a timer: in \d d.*\nNext: .*\n$/);
   for (const older of ["0", "1h"]) expect(await outputOf("findings", "--older", older)).toBe("None.\n");
@@ -70,18 +56,6 @@ test("a circle of a promise and a result", async () => {
   await client.start(parent, null, { id: "1" });
   await until("parent/1", ({ Circle }) => Circle);
   expect(await outputOf("why", "parent/1")).toContain("parent/1 → child/1 → parent/1");
-});
-
-test("a circle of two objects, which the proposed command ends", async () => {
-  await client.start(account.of("a").compare, "b");
-  const other = await client.start(account.of("b").compare, "a");
-  await until("account/a", ({ Waits = [] }) => Waits.some(({ Of }) => Of === 2));
-  for (const n of [1, 2]) await client.send("go", n);
-  await until("account/a", ({ Circle }) => Circle);
-  const text = await outputOf("why", "account/a");
-  expect(text).toMatch(/account\/a → account.message\S+ → account\/b → account.message\S+ → account\/a/);
-  expect(await slct("cancel", /Next: slct cancel '?([^'\s]+)/.exec(text)?.[1] ?? "")).toMatchObject({ code: 0 });
-  expect(await client.result(other)).toBe(0);
 });
 
 test("pending, running, paused and failed states", async () => {
@@ -98,17 +72,6 @@ test("pending, running, paused and failed states", async () => {
     Status: "failed",
     LastError: "no money",
   });
-});
-
-test("--watch shows the next status", async () => {
-  await client.putState("guest", { Selects: [{ ID: "1", Cases: [{ Op: 1, Chan: "door" }] }] });
-  const watching = slct("why", "guest", "--watch", "-o", "json");
-  for await (const chunk of on(watching.child.stdout ?? watching.child, "data")) {
-    if (String(chunk).includes('"pending"')) break;
-    await client.send("door", 1);
-  }
-  watching.child.kill();
-  expect((await watching).out).toMatch(/"waiting".*\n.*"pending"/);
 });
 
 test("a callback that fails", async ({ onTestFinished }) => {

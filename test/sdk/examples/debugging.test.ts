@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createTestCluster } from "slct/testing";
-import { whyText } from "../../../src/cli/commands/why-text.js";
+import { readFacts } from "../../../src/cli/why/facts.js";
+import { whyText } from "../../../src/cli/why/text.js";
 import { trace } from "../../../examples/debugging.js";
 import { order } from "../../../examples/order.js";
 
@@ -15,12 +16,12 @@ test("`slct why` prints what the page shows", async () => {
   cluster.worker({ processes: [order] });
   await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });
   await cluster.advance("41 min");
-  const why = await cluster.client.why("order/17");
+  const facts = await readFacts(cluster.client, "order/17");
   await cluster.close();
   vi.setSystemTime(cluster.time.now());
   onTestFinished(() => void vi.useRealTimers());
   const page = await readFile(new URL("../../../docs/sdk/debugging.md", import.meta.url), "utf8");
-  expect(/\$ slct why order\/17\n([^`]*)/.exec(page)?.[1]).toBe(whyText(why));
+  expect(/\$ slct why order\/17\n([^`]*)/.exec(page)?.[1]).toBe(whyText(facts));
 });
 
 test("a saved run shows what it waits for", async () => {

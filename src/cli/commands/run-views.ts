@@ -1,0 +1,113 @@
+/**
+ * `slct run ls` and `slct run show`: find runs, and see what one has done.
+ */
+import { Option, type Command } from "@commander-js/extra-typings";
+import type { RunSummaryOut } from "../../../protocol/runs.js";
+import type { Client } from "../../../sdk/client.js";
+import { instant, key, pairs, whole } from "../arguments.js";
+import { since } from "../describe.js";
+import { writeJson } from "../json.js";
+import { firstOf, list, type Ask } from "../many.js";
+import { errorText } from "../runs/record-text.js";
+import { runText } from "../runs/run-text.js";
+import { endOf, readTree } from "../runs/tree.js";
+import { act, show, type Shell } from "../shell.js";
+import { cut, spanText } from "../text.js";
+import { statusOption } from "./run-changes.js";
+
+type Filter = NonNullable<Parameters<Client["listRuns"]>[0]>;
+
+/** What a table shows unless the user asks for more. Programs get everything. */
+const rowsMax = 50;
+/** Children whose timelines are read: for their time in queues, and to unfold them. */
+const childrenMax = { folded: 20, unfolded: 100 };
+/** A row keeps so many columns for its note, also if the IDs are long. */
+const noteColumnsMin = 30;
+
+export function addList(run: Command): void {
+  run
+    .command("ls")
+    .description("list runs, the one that changed last first")
+    .option("--type <name>", "only runs of this workflow", key)
+    .option("--prefix <text>", "only IDs that begin like this")
+    .addOption(statusOption())
+    .option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs)
+    .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
+    .option("--before <time>", "only those last changed before then", instant)
+    .option("--counts", "show how many there are of each status")
+    .option("--limit <n>", `at most so many (default: ${rowsMax} in a table, else all)`, whole(1))
+    .option("-w, --watch", "show changes")
+    .action(
+      act((shell, { label, counts, limit, watch, ...given }) => {
+        const filter = { ...given, ...(label && { labels: label }), signal: shell.signal };
+        if (counts) return show(shell, watch, () => readCounts(shell, filter));
+        const ask: Ask<RunSummaryOut> = async (page) => {
+          const { Runs, Cursor } = await shell.client.listRuns({ ...filter, ...page, order: "newest" });
+          return { items: Runs, Cursor };
+        };
+        if (shell.out.format === "table") return show(shell, watch, () => readTable(shell, ask, limit));
+        return list(shell, { ...(limit && { limit }), ...(watch && { watch }) }, { ask, columns: {}, nameOf: idOf });
+      }),
+    );
+}
+
+const idOf = ({ ID }: RunSummaryOut) => ID;
+
+async function readCounts({ client, out }: Shell, filter: Filter): Promise<string> {
+  const { Counts, Complete } = await client.listRuns({ ...filter, counts: true, limit: 1 });
+  if (out.format === "json") return `${writeJson({ Counts, Complete })}\n`;
+  const rows = Object.entries(Counts ?? {}).filter(([status]) => status === (filter.status ?? status));
+  const COUNT = ([, count]: [string, number]) => `${count}${Complete === false ? " or more" : ""}`;
+  return out.list(rows, { STATUS: ([status]) => status, COUNT }, COUNT);
+}
+
+async function readTable({ out }: Shell, ask: Ask<RunSummaryOut>, limit: number | undefined): Promise<string> {
+  const found: RunSummaryOut[] = [];
+  for await (const runs of firstOf(ask, limit ?? rowsMax + 1)) found.push(...runs);
+  const runs = found.slice(0, limit ?? rowsMax);
+  const columns = {
+    ID: idOf,
+    STATUS: ({ Status }: RunSummaryOut) => Status,
+    AGE: ({ CreatedAt }: RunSummaryOut) => since(CreatedAt),
+    TOOK: ({ CreatedAt, EndedAt }: RunSummaryOut) => (EndedAt === undefined ? "" : spanText(EndedAt - CreatedAt)),
+  };
+  const noteAt = out.list(runs, { ...columns, NOTE: () => "" }, idOf).indexOf("NOTE");
+  const NOTE = ({ Problem, Error, PausedReason = "" }: RunSummaryOut) =>
+    cut(Problem?.Message ?? (Error ? errorText(Error) : PausedReason), Math.max(noteColumnsMin, out.columns - noteAt));
+  const more =
+    found.length > runs.length ? `These are the newest ${rowsMax}. For more, add --limit N or a filter.\n` : "";
+  return (out.list(runs, { ...columns, NOTE }, idOf) || "None.\n") + more;
+}
+
+export function addShow(run: Command): void {
+  run
+    .command("show <id>")
+    .description("show the input, steps, attempts, messages, children and end of a run")
+    .option("--children", "also the steps of its children")
+    .option("--full", "do not cut values and errors")
+    .addOption(new Option("--all", "the whole timeline").conflicts("last"))
+    .option("--last <n>", `only its last records (default: ${rowsMax} in a table, else all)`, whole(1))
+    .option("-w, --watch", "show changes")
+    .action(act((shell, id, options) => show(shell, options.watch, () => readRun(shell, id, options))));
+}
+
+interface ShowOptions {
+  readonly children?: true;
+  readonly full?: true;
+  readonly all?: true;
+  readonly last?: number;
+}
+
+async function readRun({ client, out, signal, suggest }: Shell, id: string, options: ShowOptions): Promise<string> {
+  const isTable = out.format === "table";
+  const { children, full, all, last = isTable && !all ? rowsMax : Infinity } = options;
+  const run = await client.getRun(id, { signal });
+  if (out.format === "name") return `${out.plain(id)}\n`;
+  const tree = await readTree(client, run, {
+    ...{ last, signal, values: full || !isTable ? "full" : "cut" },
+    childrenMax: children ? childrenMax.unfolded : isTable ? childrenMax.folded : 0,
+  });
+  if (isTable) return runText(run, tree, { nowMs: Date.now(), columns: out.columns, last, full, children }, suggest);
+  const Children = children && [...tree.children.values()].map((child) => endOf(child, last));
+  return `${writeJson({ ...run, ...endOf(tree.root, last), Children })}\n`;
+}

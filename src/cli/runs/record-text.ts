@@ -1,0 +1,182 @@
+/**
+ * One record of a timeline in words: its cells, its notes, and the lines below it.
+ */
+import { inboxPrefix, isInboxOf, resultOwner } from "../../../protocol/names.js";
+import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
+import { writeJson } from "../json.js";
+import { ageText, cut, spanText, timeText, visible } from "../text.js";
+import { isOpen } from "./tree.js";
+
+export interface RecordText {
+  readonly cells: readonly [op: string, kind: string, name: string, status: string, time: string];
+  /** Short remarks, the most important first. */
+  readonly notes: readonly string[];
+  /** The value that the code got, as JSON. */
+  readonly value: string | undefined;
+  /** Errors and marks. */
+  readonly lines: readonly string[];
+}
+
+export interface Setting {
+  /** The run that the record belongs to. */
+  readonly id: string;
+  readonly nowMs: number;
+  /** How long the record's child has waited for workers, and why it does not go on. */
+  readonly child?: { readonly queuedMs: number; readonly problem: string | undefined } | undefined;
+}
+
+/** A shorter wait for a worker is the normal delay of a delivery. */
+const queuedMsMin = 100;
+
+/** A longer name gets a line of its own. */
+const nameColumnsMax = 28;
+
+const marks = {
+  code_changed: "^ the code has changed here",
+  bug: "^ the bug is here",
+  too_large: "^ this is too large",
+} as const;
+
+export function recordText(record: RecordOut, setting: Setting): RecordText {
+  const { Op, Kind, Output, Cut, Problem } = record;
+  const notes = [
+    ...notesOf(record, setting),
+    ...raceNotes(record, setting),
+    queueNote(record.QueuedMs, Kind === "start" ? "" : "then "),
+  ];
+  const mark = Problem !== undefined && Problem in marks ? [marks[Problem as keyof typeof marks]] : [];
+  const name = nameOf(record, setting);
+  const short = shortName(record, name);
+  const json = Cut === undefined || typeof Output !== "string" ? writeJson(Output) : Output;
+  return {
+    cells: [/^\d/.test(Op) ? Op : "", Kind, short ?? name, statusOf(record), durationOf(record, setting)],
+    notes: notes.filter((note) => note !== undefined && note !== false),
+    value: Output === undefined ? undefined : json,
+    lines: [
+      ...(short === undefined ? [] : [name]),
+      ...mark,
+      ...errorLines(record),
+      ...(setting.child?.problem ? [setting.child.problem] : []),
+    ],
+  };
+}
+
+export function errorText({ Message, Code, Cause }: ErrorOut): string {
+  const own = Code === undefined || Message === Code ? Message : `${Message} (${Code})`;
+  return Cause === undefined || own.includes(Cause.Message) ? own : `${own}, caused by: ${errorText(Cause)}`;
+}
+
+function nameOf({ Kind, Name = "", Cases = [], Case }: RecordOut, { id }: Setting): string {
+  if (Kind !== "select" || Cases.length === 0) return Name;
+  const shown = Case === undefined ? Cases : Cases.slice(Case, Case + 1);
+  return shown.map((one) => caseText(one, id)).join(" | ");
+}
+
+/** Undefined if the name fits into its column. */
+function shortName({ Kind, Cases = [], Case }: RecordOut, name: string): string | undefined {
+  const short = cut(name, nameColumnsMax);
+  if (short === visible(name)) return undefined;
+  return Kind === "select" && Case === undefined && Cases.length > 1 ? `${Cases.length} cases` : short;
+}
+
+function caseText({ Op, Chan }: RecordCaseOut, id: string): string {
+  if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
+  if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `message ${Chan.slice(inboxPrefix(id).length)}`;
+  const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
+  return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
+}
+
+function statusOf({ Kind, Status, Child, Cases = [] }: RecordOut): string {
+  if (Status !== "completed") return Status;
+  if (Kind === "message") return Child === undefined ? "received" : "sent";
+  if (Kind === "cancel" || Kind === "undo" || Kind === "retry") return "";
+  return Kind === "select" && Cases.length > 1 ? "won" : "done";
+}
+
+function durationOf(record: RecordOut, { nowMs }: Setting): string {
+  const { Kind, StartedAt, EndedAt } = record;
+  const isInstant =
+    ["spawn", "close", "cancel", "undo", "retry"].includes(Kind) || (Kind === "start" && StartedAt === EndedAt);
+  const endMs = EndedAt ?? (isOpen(record) ? nowMs : undefined);
+  if (isInstant || StartedAt === undefined || endMs === undefined) return "";
+  // Whole seconds, so that a watched run is printed once a second at most.
+  return EndedAt === undefined ? ageText(endMs - StartedAt) : spanText(endMs - StartedAt);
+}
+
+type Note = string | false | undefined;
+
+function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
+  const { Kind, Status, Attempt = 1, DueAt, Child, From, Iteration, StartedAt } = record;
+  const due = DueAt !== undefined && (DueAt > nowMs ? `in ${ageText(DueAt - nowMs)}` : "now");
+  switch (Kind) {
+    case "step":
+      if (Status === "retrying") return [due && `next attempt ${due}`];
+      return [Attempt > 1 ? `attempt ${Attempt}${onWorker(record)}` : workerOf(record)];
+    case "start":
+    case "sleep":
+      return [Status === "waiting" && DueAt !== undefined && `until ${timeText(DueAt)}`];
+    case "message":
+    case "select":
+      return [Child && `to ${Child}`, From && `from ${From}`, Status === "waiting" && due && `timer ${due}`];
+    case "call":
+    case "spawn":
+      return [Child, queueNote(child?.queuedMs), Status === "waiting" && due && `timer ${due}`];
+    case "loop":
+      return [Iteration !== undefined && `iteration ${Iteration}`];
+    case "cancel":
+    case "undo":
+    case "retry":
+      return [StartedAt !== undefined && `at ${timeText(StartedAt)}`];
+    case "close":
+    case "end":
+      return [];
+  }
+}
+
+/** What the case that fired has won against. */
+function raceNotes({ Kind, Cases = [], Case, Child, DueAt, EndedAt }: RecordOut, { id }: Setting): Note[] {
+  if (Case === undefined || (Kind === "message" && Child !== undefined)) return [];
+  const rest = Cases[Case]?.Op !== "time" && DueAt !== undefined && EndedAt !== undefined && DueAt - EndedAt;
+  const lost = Cases.filter(({ Op, Chan }, at) => at !== Case && Chan !== null && (Op !== "time" || rest === false));
+  return [
+    lost.length > 0 && `lost: ${lost.map((one) => caseText(one, id)).join(", ")}`,
+    rest !== false && `the timer had ${spanText(rest)} left`,
+  ];
+}
+
+function queueNote(ms: number | undefined, before = ""): Note {
+  return ms !== undefined && ms >= queuedMsMin && `${before}${spanText(ms)} in the queue`;
+}
+
+function errorLines({ Kind, Status, Error, Attempts = [], Attempt }: RecordOut): string[] {
+  if (Error !== undefined && Attempt === 1 && Status === "failed") return [errorText(Error)];
+  // The record has the whole error of its last attempt, and the list only its beginning.
+  const isLast = (one: AttemptOut) => Error !== undefined && one.Attempt === Attempt;
+  const lines = Attempts.flatMap((one, at) => {
+    const before = Attempts[at - 1]?.Attempt ?? one.Attempt - 1;
+    const gap = one.Attempt - before - 1;
+    const line = attemptText(isLast(one) && Error ? { ...one, Error } : one);
+    if (gap < 1) return [line];
+    return [
+      gap === 1 ? `attempt ${before + 1} is not kept` : `attempts ${before + 1} to ${before + gap} are not kept`,
+      line,
+    ];
+  });
+  if (Error === undefined || Attempts.some(isLast)) return lines;
+  return [...lines, Kind === "retry" ? `it had failed: ${errorText(Error)}` : errorText(Error)];
+}
+
+function attemptText(attempt: AttemptOut): string {
+  const { Attempt, StartedAt, EndedAt, Error } = attempt;
+  const after = StartedAt === undefined || EndedAt === undefined ? "" : ` after ${spanText(EndedAt - StartedAt)}`;
+  return `attempt ${Attempt} failed${after}${onWorker(attempt)}: ${errorText(Error)}`;
+}
+
+/** Without the random part that a worker adds to its name. */
+function workerOf({ Worker }: Pick<RecordOut, "Worker">): string | undefined {
+  return Worker?.replace(/#[0-9a-f]{8}$/, "");
+}
+
+function onWorker(one: Pick<RecordOut, "Worker">): string {
+  return one.Worker === undefined ? "" : ` on ${workerOf(one)}`;
+}

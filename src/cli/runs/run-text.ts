@@ -1,0 +1,110 @@
+/**
+ * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
+ */
+import type { RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import { writeJson } from "../json.js";
+import type { Suggest } from "../suggestions.js";
+import { ageText, countText, cut, spanText, timeText, visible, wrapped } from "../text.js";
+import { errorText } from "./record-text.js";
+import { timeSpent } from "./time-spent.js";
+import { timelineLines, type Layout } from "./timeline-text.js";
+import { childOf, endOf, type Tree } from "./tree.js";
+
+/** A title, and its text if it has one. Prose is wrapped, and data is cut. */
+type Field = readonly [title: string, text: string | false | undefined, form?: "prose"];
+
+const titleColumns = 9;
+const proseLinesMax = 6;
+
+const missing = {
+  steps: "This run has kept no steps.",
+  times: "An older worker has run it, so some times are missing.",
+};
+
+export function runText(run: RunOut, tree: Tree, layout: Layout, suggest: Suggest): string {
+  const blocks = [
+    [visible(headline(run)), ...fieldLines(factsOf(run, layout.nowMs), layout)],
+    timelineLines(tree, layout),
+    fieldLines(outcomeOf(run, tree, layout.nowMs), layout),
+    hintsOf(run, tree, layout, suggest).map(visible),
+  ];
+  return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
+}
+
+/** The message of the problem, and when the next attempt is due. */
+export function problemText({ Message, NextAt }: RunProblemOut, nowMs: number): string {
+  if (NextAt === undefined) return Message;
+  return `${Message.replace(/[.\s]*$/, "")}. Next attempt in ${ageText(NextAt - nowMs)}.`;
+}
+
+function headline({ ID, Status, CreatedAt, EndedAt, CodeVersion, Activity, Parent, ForkOf, Worker }: RunOut): string {
+  const parts = [
+    ID,
+    EndedAt === undefined ? Status : `${Status} after ${spanText(EndedAt - CreatedAt)}`,
+    Activity === undefined ? CodeVersion && `version ${CodeVersion}` : `activity ${Activity}`,
+    Worker && `on ${Worker}`,
+    Parent && `from ${Parent}`,
+    ForkOf && `fork of ${ForkOf}`,
+  ];
+  return parts.filter(Boolean).join("  ");
+}
+
+function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, nowMs: number): Field[] {
+  const listed = (record: object, sign: string) =>
+    Object.entries(record)
+      .map((pair) => pair.join(sign))
+      .join(", ");
+  return [
+    ["Started", `${timeText(CreatedAt)}, ${ageText(nowMs - CreatedAt)} ago`],
+    ["Labels", Labels && listed(Labels, "="), "prose"],
+    ["Priority", Priority ? `${Priority}` : undefined],
+    ["Input", Input !== undefined && writeJson(Input)],
+    ["Vars", Vars && writeJson(Vars)],
+    ["Streams", Streams && listed(Streams, ": "), "prose"],
+  ];
+}
+
+function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
+  const { CreatedAt, EndedAt = nowMs, Output, Error, Problem, PausedReason } = run;
+  const spent = timeSpent(tree, { fromMs: CreatedAt, toMs: EndedAt });
+  const totals = (tree.root.Totals ?? []).map(({ Name, Count, Ms }, at): Field => {
+    return [at === 0 ? "Loops" : "", `${Name}: ${countText(Count, "time")}, ${spanText(Ms)} in all`];
+  });
+  return [
+    ...totals,
+    [
+      "Time",
+      spent &&
+        `${spanText(spent.workMs)} of work, ${spanText(spent.queueMs)} in queues, ${spanText(spent.waitMs)} of waiting`,
+    ],
+    ["Output", Output !== undefined && writeJson(Output)],
+    ["Error", Error && errorText(Error), "prose"],
+    ["Details", Error?.Details !== undefined && writeJson(Error.Details)],
+    ["Problem", Problem && problemText(Problem, nowMs), "prose"],
+    ["Paused", Problem === undefined && PausedReason, "prose"],
+  ];
+}
+
+function fieldLines(fields: readonly Field[], { columns, full }: Layout): string[] {
+  const width = columns - titleColumns;
+  return fields.flatMap(([title, text, form]) => {
+    if (!text) return [];
+    const lines = form ? wrapped(text, width, full ? Infinity : proseLinesMax) : [cut(text, full ? Infinity : width)];
+    return lines.map((line, at) => (at === 0 ? title : "").padEnd(titleColumns) + line);
+  });
+}
+
+function hintsOf({ ID, Codec, Status }: RunOut, { root, children }: Tree, layout: Layout, suggest: Suggest): string[] {
+  const { Records, Complete } = endOf(root, layout.last);
+  const unread = Records.filter((record) => childOf(record) !== undefined && !children.has(record.Child ?? ""));
+  const isStill = Status === "waiting" || Status === "pending" || Status === "paused";
+  const hints = [
+    Codec !== undefined && `The codec ${Codec} hides its steps and values. To read them, add --codec FILE.`,
+    ...(Codec === undefined ? (root.Missing ?? []).map((what) => missing[what]) : []),
+    !Complete && `This is the end of the timeline. All of it: ${suggest("run show --all", ID)}`,
+    !layout.children && children.size > 0 && `With its children: ${suggest("run show --children", ID)}`,
+    layout.children && unread.length > 0 && `Not unfolded: ${unread.length} of its children. Show each by its ID.`,
+    isStill && `Next: ${suggest("why", ID)}`,
+  ];
+  return hints.filter((hint) => typeof hint === "string");
+}

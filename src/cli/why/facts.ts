@@ -1,0 +1,63 @@
+/**
+ * Reads what `slct why` tells: the node's answer, and what the run, its type and its channels add to it.
+ *
+ * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
+ */
+import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
+import { inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import type { RunOut } from "../../../protocol/runs.js";
+import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
+
+export interface Facts {
+  readonly why: WhyOut;
+  /** Undefined for a plain state. */
+  readonly run?: RunOut | undefined;
+  /** Of a run that is retrying: how many others of its type are. */
+  readonly others?: { readonly count: number; readonly isComplete: boolean } | undefined;
+  /** The beginning of each queue in which the state is not alone, by channel. */
+  readonly queues?: ReadonlyMap<string, WaitersOut["Waiters"]>;
+  /** Of a run that waits for a message: its inboxes that have unread ones. */
+  readonly unread?: readonly ChannelOut[];
+  readonly canRetry?: boolean;
+}
+
+const queuesMax = 10;
+const waitersMax = 5;
+const inboxesMax = 20;
+
+export async function readFacts(client: Client, id: string, options: CallOptions = {}): Promise<Facts> {
+  const why = await client.why(id, options);
+  const readQueue = async (chan: string) => {
+    const page = await optional(client.listWaiters(chan, { ...options, limit: waitersMax }));
+    return [chan, page?.Waiters ?? []] as const;
+  };
+  const shared = new Set(why.Waits.flatMap(sharedChannel).slice(0, queuesMax));
+  const [run, queues] = await Promise.all([
+    optional(client.getRun(id, options)),
+    Promise.all([...shared].map(readQueue)),
+  ]);
+  const others = run?.Problem?.Code === "retrying" ? await countOthers(client, run, options) : undefined;
+  const plan = run?.Status === "failed" ? await optional(client.previewRetry(id, options)) : undefined;
+  const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
+  const inboxes = isAtInbox
+    ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))
+    : undefined;
+  const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
+  return { why, run, others, unread, queues: new Map(queues), canRetry: plan !== undefined };
+}
+
+function sharedChannel({ Chan, Of = 1 }: WaitOut): string[] {
+  return Chan && Of > 1 ? [Chan] : [];
+}
+
+async function countOthers(client: Client, { Type }: RunOut, options: CallOptions): Promise<Facts["others"]> {
+  const page = await optional(client.listRuns({ ...options, type: Type, counts: true, limit: 1 }));
+  return page?.Counts && { count: Math.max(0, page.Counts.retrying - 1), isComplete: page.Complete !== false };
+}
+
+function optional<T>(answer: Promise<T>): Promise<T | undefined> {
+  return answer.catch((error: unknown) => {
+    if (isSlctError(error)) return undefined;
+    throw error;
+  });
+}

@@ -1,0 +1,219 @@
+/**
+ * Each command that `slct why` can suggest: a shell executes it, and it has the promised effect.
+ */
+import { on } from "node:events";
+import { describe, expect, test } from "vitest";
+import type { WhyOut } from "../../../protocol/inspection.js";
+import { createClient, type ProcessRef } from "../../../sdk/client.js";
+import { activity, Failure, implement, object, process as durable, type ProcessContext } from "../../../sdk/sdk.js";
+import { adviceOf } from "../../../src/cli/why/advice.js";
+import { readFacts } from "../../../src/cli/why/facts.js";
+import { suggester } from "../../../src/cli/suggestions.js";
+import { waitFor } from "../harness.js";
+import { has, isWaiting, printed, useStage } from "./stage.js";
+
+const { api, client, deploy, shell, slct, until } = useStage(["--attempts-max=2"]);
+
+/** Checks the words before the command, and gives the command. */
+async function advice(id: string, words = ""): Promise<string> {
+  const text = adviceOf(await readFacts(client(), id), suggester());
+  expect(text.slice(0, text.indexOf("slct "))).toBe(words);
+  return text.slice(words.length).replace("VALUE", "7");
+}
+const follow = async (id: string, words = "") => printed(shell(await advice(id, words)));
+const untilWhy = (id: string, isSo: (why: WhyOut) => unknown) =>
+  waitFor(id, async () =>
+    Boolean(
+      await client()
+        .why(id)
+        .then(isSo, () => false),
+    ),
+  );
+
+/** Deploys a workflow, and starts its run `NAME/1`. */
+async function begin(name: string, code: (p: ProcessContext) => PromiseLike<unknown>) {
+  const workflow = durable(name, { version: 1 }, async (p) => code(p));
+  const running = deploy({ processes: [workflow] });
+  await client().start(workflow, null, { id: "1" });
+  return running;
+}
+
+describe("a run with a problem", () => {
+  test("retrying: its attempts, or the others", async () => {
+    const refuse = () => Promise.reject(new Error("bank is busy"));
+    await begin("pay", (p) => p.step("charge", refuse, { retry: { first: "1h", max: "1h" } }));
+    await until("pay/1", has("retrying"));
+    expect(await follow("pay/1")).toMatch(/attempt 1 failed .*: bank is busy/);
+    await client().start("pay", null, { id: "2" });
+    await until("pay/2", has("retrying"));
+    expect(await follow("pay/1")).toMatch(/^ID .*\npay\/2 waiting .*bank is busy\npay\/1 waiting .*\n$/);
+  });
+
+  test("no worker: the list of workers shows the new one", async () => {
+    await client().start("idle", null, { id: "1" });
+    await until("idle/1", has("no_worker"));
+    const command = await advice("idle/1", "start a worker for idle, and look for it with ");
+    await begin("idle", async () => {});
+    await client().result("idle/1");
+    expect(await printed(shell(command))).toContain(" idle 1\n");
+  });
+
+  test("no version, no activity: terminate ends it", async () => {
+    const activities = [implement(activity("ocr", "scan"), () => {})];
+    deploy({ processes: [durable("report", { version: 1 }, async () => {})], activities });
+    await client().start(
+      durable("report", { version: 7 }, async () => {}),
+      null,
+      { id: "1" },
+    );
+    await client().start(activity("ocr", "print"), null, { id: "1" });
+    for (const id of ["report/1", "ocr/1"]) await until(id, has("no_version"));
+    expect(await advice("ocr/1", "deploy the activity print, or ")).toBe("slct run terminate ocr/1");
+    await follow("report/1", "deploy version 7, or ");
+    expect(await client().getRun("report/1")).toMatchObject({ Status: "terminated" });
+  });
+
+  const good = (p: ProcessContext) => p.step("pack", () => 1).then(() => p.inbox("go"));
+  test.for([
+    ["code_changed", "deploy the code that this run began with, then ", (p: ProcessContext) => p.step("wrap", () => 1)],
+    [
+      "bug",
+      "correct the code and deploy it, then ",
+      (p: ProcessContext) => good(p).then(() => [].reduce(() => 0 as never)),
+    ],
+    [
+      "too_large",
+      "deploy code that stores less, then ",
+      (p: ProcessContext) => good(p).then(() => "x".repeat(5_000_000)),
+    ],
+  ] as const)("%s: resume continues it after the deployment", async ([code, words, bad]) => {
+    const id = `${code}/1`;
+    const first = await begin(code, good);
+    await until(id, isWaiting);
+    await first.stop();
+    const second = await begin(code, bad);
+    await client().tell(id, "go", "shipped");
+    await until(id, has(code));
+    await second.stop();
+    await begin(code, good);
+    await follow(id, words);
+    expect(await client().result(id)).toBe("shipped");
+  });
+
+  test("out of attempts: resume hands it out again", async () => {
+    await client().start("crash", null, { id: "1" });
+    await waitFor("the pause", async () => {
+      await client().poll({ prefix: "crash/", lease: "1s" });
+      return (await client().getRun("crash/1")).Status === "paused";
+    });
+    await begin("crash", async () => "survived");
+    await follow("crash/1", "remove what makes the attempts fail, then ");
+    expect(await client().result("crash/1")).toBe("survived");
+  });
+});
+
+describe("a run that waits gets the value", () => {
+  test.for([
+    ["inbox", (p: ProcessContext) => p.inbox("it's -ok?")],
+    ["long-inbox", (p: ProcessContext) => p.inbox("a/".repeat(40))],
+    ["promise", (p: ProcessContext) => p.promise()],
+    ["channel", (p: ProcessContext) => p.recv("-$HOME 'x'")],
+  ] as const)("%s", async ([name, code]) => {
+    await begin(name, code);
+    await until(`${name}/1`, isWaiting);
+    await follow(`${name}/1`);
+    expect(await client().result(`${name}/1`)).toBe(7);
+  });
+
+  test("in the namespace that the command was given", async () => {
+    const claim = durable("claim", { version: 1 }, async (p) => p.inbox("approve"));
+    const shop = createClient({ endpoints: api(), namespace: "shop" });
+    deploy({ processes: [claim], namespace: "shop" });
+    await shop.start(claim, null, { id: "1" });
+    await until("shop:claim/1", isWaiting);
+    const next = /^Next: (.*) VALUE$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
+    expect(await advice("shop:claim/1")).toBe("slct tell shop:claim/1 approve 7");
+    await printed(shell(`${next} 7`));
+    expect(await shop.result("claim/1")).toBe(7);
+  });
+});
+
+describe("a run that waits for something else", () => {
+  test("a receiver: recv takes its value", async () => {
+    await begin("sender", (p) => p.send("audit", 3));
+    await until("sender/1", isWaiting);
+    expect(await follow("sender/1")).toBe("3\n");
+  });
+
+  test("a timer: its timeline shows it. A run: why goes on there. A run that does not exist: cancel", async () => {
+    await begin("nap", (p) => p.sleep("3 days"));
+    await begin("guard", (p) => p.result("nap/1"));
+    await begin("widow", (p) => p.result("nobody/1"));
+    for (const id of ["nap/1", "guard/1", "widow/1"]) await until(id, isWaiting);
+    expect(await follow("nap/1")).toContain("1 sleep waiting T until ");
+    expect(await follow("guard/1")).toMatch(/^nap\/1: waiting for T\nWaits for a timer/);
+    await follow("widow/1", "start the run nobody/1, or ");
+    await until("widow/1", ({ Status }) => Status === "cancelled");
+  });
+
+  test("a limit: why goes on to the run that has the slot", async () => {
+    const job = durable("job", { version: 1, concurrency: 1 }, async (p) => p.inbox("go"));
+    deploy({ processes: [job] });
+    await client().start(job, null, { id: "1" });
+    await until("job/1", ({ Now }) => Now.some(({ Kind }) => Kind === "message"));
+    await client().start(job, null, { id: "2" });
+    await untilWhy("job/2", ({ Links }) => Links.some(({ For }) => For === "job/1"));
+    expect(await follow("job/2")).toMatch(/^job\/1: waiting for T\nWaits for a message/);
+  });
+
+  test("a circle of objects: cancel ends it", async () => {
+    const readOf = (key: string): ProcessRef<null, number> => account.of(key).read;
+    const handlers = {
+      read: () => 0,
+      compare: (o: ProcessContext, other: string): Promise<number> =>
+        o.recv("go").then(() => o.call(readOf(other), null)),
+    };
+    const account = object("account", { version: 1 }, { initial: () => 0, handlers });
+    deploy({ processes: account.processes });
+    await client().start(account.of("a").compare, "b");
+    const other = await client().start(account.of("b").compare, "a");
+    await untilWhy("account/a", ({ Waits }) => Waits.some(({ Of }) => Of === 2));
+    for (const n of [1, 2]) await client().send("go", n);
+    await untilWhy("account/a", ({ Circle }) => Circle);
+    await follow("account/a");
+    expect(await client().result(other)).toBe(0);
+  });
+
+  test("a circle of channels: send ends it", async () => {
+    await begin("ping", (p) => p.recv("pong/1/ball"));
+    await begin("pong", (p) => p.recv("ping/1/ball"));
+    await untilWhy("ping/1", ({ Circle }) => Circle);
+    await follow("ping/1");
+    expect(await client().result("ping/1")).toBe(7);
+  });
+});
+
+test("a run that has ended: the dry run of its retry, or its timeline", async () => {
+  await begin("broke", (p) => p.step("pay", () => Promise.reject(new Failure("no money"))));
+  await begin("fine", async () => "thanks");
+  for (const id of ["broke/1", "fine/1"]) await until(id, ({ EndedAt }) => EndedAt);
+  expect(await follow("broke/1")).toContain("broke/1 1 step pay failed same idempotency key");
+  expect(await follow("fine/1")).toContain('Output "thanks"');
+});
+
+test("a plain state that is paused, pending, running and done", async () => {
+  await client().putState("task", { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] });
+  await client().pauseState("task");
+  await follow("task");
+  const watching = slct((await advice("task", "start a worker, then ")).replace("slct ", ""));
+  let Lock: string | undefined;
+  for await (const chunk of on(watching.child.stdout ?? watching.child, "data")) {
+    if (String(chunk).startsWith("task: running")) break;
+    Lock ??= (await client().poll({ prefix: "task" }))[0]?.Lock;
+  }
+  watching.child.kill();
+  expect((await watching).out).toMatch(/^task: pending/);
+  expect(await follow("task")).toContain("handed out");
+  await client().putState("task", { Lock: Lock ?? "", Data: "finished" });
+  expect(await follow("task")).toContain('data: "finished"');
+});

@@ -1,0 +1,113 @@
+/**
+ * `slct run`: options, filters, formats and exit codes. jobs.test.ts has what `show` and `why` tell.
+ */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, test } from "vitest";
+import type { RecordOut } from "../../../protocol/runs.js";
+import { encrypted, Failure, process as durable } from "../../../sdk/sdk.js";
+import { program } from "./command.js";
+import { isWaiting, printed, useStage } from "./stage.js";
+
+const { client, deploy, dir, slct, until } = useStage();
+const outputOf = (line: string, input?: string) => printed(slct(line, input));
+const statusOf = async (id: string) => (await client().getRun(id)).Status;
+
+test("start takes the newest version, and the short form version 1", async () => {
+  const greet = (version: number) => durable("greet", { version }, async (p) => [version, await p.inbox("name")]);
+  deploy({ processes: [greet(1), greet(2)] });
+  expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
+    "greet/new\n",
+  );
+  await outputOf("start greet --id old");
+  await outputOf("tell greet/new name Ada --text");
+  expect(await outputOf("run result greet/new")).toBe('[2,"Ada"]\n');
+  expect(JSON.parse(await outputOf("run show greet/new -o json"))).toMatchObject({
+    ...{ Status: "completed", Input: 30, Labels: { tenant: "acme", a: "b=c" }, Priority: -5 },
+    Records: [{ Kind: "start" }, { Kind: "message", Output: "Ada" }, { Kind: "end" }],
+  });
+  expect(await client().getRun("greet/old")).toMatchObject({ CodeVersion: "1" });
+  expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
+});
+
+test("a filter lists, counts and changes the same runs", async () => {
+  const nap = durable("nap", { version: 1 }, (p) => p.sleep("1 day"));
+  deploy({ processes: [nap] });
+  for (const id of ["a1", "b1", "a2"])
+    await until((await client().start(nap, null, { id, labels: { team: id.slice(0, 1) } })).id, isWaiting);
+  const filter = "--type nap --label team=a --status waiting";
+  expect(await outputOf(`run ls ${filter} --since 1h`)).toBe(
+    "ID STATUS AGE TOOK NOTE\nnap/a2 waiting T\nnap/a1 waiting T\n",
+  );
+  expect(await outputOf(`run ls ${filter} --counts -o name`)).toBe("2\n");
+  expect(await outputOf(`run terminate ${filter} --dry-run`)).toBe(
+    "nap/a1 would be terminated\nnap/a2 would be terminated\n2 runs would be terminated.\n",
+  );
+  expect(await outputOf(`run cancel ${filter} -o name`)).toBe("nap/a1\nnap/a2\n");
+  await until("nap/a1", ({ Status }) => Status === "cancelled");
+  expect(await statusOf("nap/b1")).toBe("waiting");
+
+  expect(await slct("run terminate - --reason old", "nap/a1\nnap/b1\n")).toEqual({
+    code: 1,
+    out: "nap/b1 is terminated\n",
+    err: "slct: nap/a1 has ended: it is cancelled\n",
+  });
+  expect(await slct("run cancel nap/none")).toMatchObject({ code: 66, out: "" });
+  expect(await slct("cancel nap/none")).toEqual({ code: 1, out: "nap/none\n", err: "" });
+});
+
+test("retry continues a run, and fork copies it", async () => {
+  const done: string[] = [];
+  const bill = durable("bill", { version: 1 }, async (p) => {
+    await p.step("reserve", () => done.push("reserve"));
+    await p.step("charge", () => (done.push("charge") > 2 ? "paid" : Promise.reject(new Failure("declined"))));
+  });
+  deploy({ processes: [bill] });
+  await client().start(bill, null, { id: "1" });
+  await until("bill/1", ({ Status }) => Status === "failed");
+  expect(await slct("run retry bill/1 --from chrage")).toMatchObject({ code: 65, out: "" });
+  expect(await outputOf("run retry bill/1 -o json")).toBe('{"ID":"bill/1","Retried":true}\n');
+  await client().result("bill/1");
+  expect(await slct("run retry bill/1")).toMatchObject({
+    code: 1,
+    err: "slct: bill/1 has not failed: it is completed\n",
+  });
+  expect(await outputOf("run fork bill/1 --from charge --id 2")).toBe("bill/2\n");
+  await client().result("bill/2");
+  expect(done).toEqual(["reserve", "charge", "charge", "charge"]);
+});
+
+test("a long run shows its end, and the command that shows all", async () => {
+  // The journal has more than the 1 MiB of a page.
+  const many = durable("many", { version: 1 }, async (p) => {
+    await Promise.all(Array.from({ length: 70 }, () => p.step("row", () => "x".repeat(18_000))));
+  });
+  deploy({ processes: [many] });
+  await client().result(await client().start(many, null, { id: "1" }));
+  const end = await outputOf("run show many/1");
+  expect(end.split("\n").length).toBeLessThan(65);
+  expect(end).toContain("\n70 step row done");
+  const all = await outputOf(`${/All of it: slct (.*)/.exec(end)?.[1]} -o json`);
+  const { Records } = JSON.parse(all) as { Records: RecordOut[] };
+  expect(new Set(Records.map(({ Op }) => Op)).size).toBe(72);
+});
+
+test("--codec reads and writes encoded runs", async () => {
+  const file = join(dir(), "codec.mjs");
+  const sdk = new URL("../sdk/client.js", pathToFileURL(program));
+  writeFileSync(file, `import { encrypted } from "${sdk.href}"; export default [encrypted(new Uint8Array(16))];`);
+  let isBroken = true;
+  const secret = durable("secret", { version: 1 }, async (p, pin: number) =>
+    p.step("double", () => (isBroken ? Promise.reject(new Failure("not yet")) : 2 * pin)),
+  );
+  deploy({ processes: [secret], codec: encrypted(new Uint8Array(16)) });
+  await outputOf(`--codec ${file} run start secret 4321 --id 1`);
+  await until("secret/1", ({ Status }) => Status === "failed");
+  isBroken = false;
+  expect(await outputOf(`run retry --type secret --codec ${file}`)).toBe("secret/1 is retried\n1 run retried.\n");
+  expect(await outputOf(`run result secret/1 --codec ${file}`)).toBe("8642\n");
+  expect(await outputOf(`run show secret/1 --codec ${file}`)).toMatch(/Input 4321\n[^]*step double done/);
+  expect(await outputOf("run show secret/1")).toContain("The codec aes-gcm:1 hides its steps and values.");
+  expect((await slct("run result secret/1")).err).toContain("--codec FILE");
+});

@@ -1,0 +1,64 @@
+/**
+ * One node for all tests of a file, with a client, workers that a test deploys, and the command.
+ */
+import { execFile } from "node:child_process";
+import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
+import { newestVersion } from "../../../protocol/features.js";
+import type { RunOut } from "../../../protocol/runs.js";
+import { createClient, type Client } from "../../../sdk/client.js";
+import { worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { TestCluster, waitFor } from "../harness.js";
+import { shellVariables, slct, type Ran } from "./command.js";
+
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
+
+export function useStage(flags: readonly string[] = []) {
+  let cluster: TestCluster;
+  let client: Client;
+  const api = () => cluster.member("n1").api;
+  beforeAll(async () => {
+    cluster = await TestCluster.open(1, flags);
+    client = createClient(api());
+    await waitFor("the newest cluster version", async () => (await client.cluster()).ClusterVersion === newestVersion);
+  });
+  afterAll(() => cluster.close());
+
+  return {
+    api,
+    client: () => client,
+    dir: () => cluster.dir,
+    /** Starts a worker, which stops at the end of the test. */
+    deploy: (options: WorkerOptions) => {
+      const running = worker({ endpoints: api(), logger, grace: 0, ...options });
+      onTestFinished(() => running.stop());
+      return running;
+    },
+    /** Runs the command. The words of `line` are separated by spaces. */
+    slct: (line: string, input?: string) => slct(api(), line.split(" "), input),
+    /** Runs a line in a shell. */
+    shell: (line: string) =>
+      new Promise<Ran>((resolve) => {
+        const env = { ...shellVariables(cluster.dir), SLCT_ENDPOINTS: api() };
+        const child = execFile("sh", ["-c", line], { env }, (_, out, err) =>
+          resolve({ code: child.exitCode, out, err }),
+        );
+        child.stdin?.end();
+      }),
+    /** Waits until the run exists and is as described. */
+    until: (id: string, isSo: (run: RunOut) => unknown) =>
+      waitFor(id, async () => {
+        const run = await client.getRun(id).catch(() => undefined);
+        return run !== undefined && Boolean(isSo(run)) && run;
+      }),
+  };
+}
+
+export const isWaiting = ({ Status }: RunOut) => Status === "waiting";
+export const has = (code: string) => (run: RunOut) => run.Problem?.Code === code;
+
+/** The output of a command that has succeeded, with `T` for each short time, and one space between columns. */
+export async function printed(command: PromiseLike<Ran>): Promise<string> {
+  const { code, out, err } = await command;
+  expect({ code, err }).toEqual({ code: 0, err: "" });
+  return out.replace(/\b[\d.]+ m?s\b/g, "T").replace(/ +/g, " ");
+}
