@@ -64,7 +64,11 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(({ Type }) => Type === type) : []));
   if (offers.length === 0)
     return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
-  if (run === undefined || run.slct === layouts.unpinned) return undefined;
+  if (run === undefined) return undefined;
+  if (run.slct === layouts.unpinned) {
+    const Message = `The run has no version, and the workers of ${type} are too old to choose one.`;
+    return offers.some(({ Serves }) => Serves) ? undefined : { Code: "no_version", Message, Since };
+  }
   const activity = taskOf(run)?.activity;
   const wanted = activity ?? run.version;
   if (offers.some(({ Serves }) => Serves === undefined || isServed(Serves, wanted))) return undefined;

@@ -21,6 +21,7 @@ export interface Selection {
   readonly Limit?: number | undefined;
   readonly Reason?: string | undefined;
   readonly From?: string | undefined;
+  readonly requestId?: string | undefined;
 }
 
 /** Runs that are changed at the same time. */
@@ -85,10 +86,10 @@ async function change(
   service: Service,
   action: Action,
   seen: Seen,
-  { DryRun, Reason, From }: Selection,
+  { DryRun, Reason, From, requestId }: Selection,
 ): Promise<boolean> {
   const { ID } = seen.state;
-  if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun }));
+  if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun, requestId }));
   if (DryRun) return true;
   return action === "cancel" ? cancel(service, ID, Reason) : terminate(service, ID, Reason);
 }

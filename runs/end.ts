@@ -4,7 +4,7 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { layouts, terminatingReason, withMark, type DoneData } from "../protocol/run.js";
+import { cancelSelect, layouts, terminatingReason, withMark, type DoneData } from "../protocol/run.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";
@@ -16,11 +16,14 @@ import { withJournal, withRun } from "./states.js";
  * @returns false if it was cancelled before. @throws `not_found`; `ended` if it has ended in another way
  */
 export async function cancel(service: Service, id: string, reason: Json = null): Promise<boolean> {
-  const { status, state } = await seeRun(service, id);
-  if (status === "cancelled") return false;
-  if (isEnd(status)) throw hasEnded(service, id, status);
-  const isNew = await close(service, { Chan: cancelChannel(id), Value: reason });
-  if (isNew && status === "paused" && state.PausedReason !== terminatingReason) await resume(service, id);
+  const { status, state } = await seeRun({ ...service, codec: undefined }, id);
+  const Chan = cancelChannel(id);
+  if (isEnd(status) && status !== "cancelled" && !(await getChannel(service, Chan))?.Closed)
+    throw hasEnded(service, id, status);
+  // A run listens until it is cancelled, or its time is over.
+  const select = state.Selects.find(({ ID }) => ID === cancelSelect);
+  const isNew = select !== undefined && select.Result === undefined && (await close(service, { Chan, Value: reason }));
+  if (select && status === "paused" && state.PausedReason !== terminatingReason) await resume(service, id);
   return isNew;
 }
 
@@ -80,12 +83,14 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
   const data: DoneData = { slct: layouts.whole, ...head, result, end: "terminated" };
   const ran = run ? terminatedRun(seen, run, service.nowMs()) : state.Data;
   const open = [{ Chan: resultChannel(id), Value: result }, ...(await dependents(service, seen, result))];
-  const isClosed = await Promise.all(open.map(async ({ Chan }) => (await getChannel(service, Chan))?.Closed));
+  // What the token may not write goes on.
+  const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
+  const mayClose = await Promise.all(open.map(isOpen));
   const Labels = withMark(state.Labels, "terminated");
   const patch = {
     ...{ Lock, ...(Labels && { Labels }) },
     Cancel: Selects.flatMap(({ ID, Result }) => (Result ? [] : ID)),
-    Close: open.filter((_, at) => !isClosed[at]),
+    Close: open.filter((_, at) => mayClose[at]),
   };
   const bare = { ...patch, Data: data, Journal: { Keep: 0 } };
   try {

@@ -29,10 +29,12 @@ export interface Service {
   /** 32 hex digits that nobody can guess. */
   newSeed(): string;
   /** Only a client has codecs. */
-  readonly codec?: {
-    encode(value: object): Promise<object>;
-    decode(value: Json | undefined): Promise<Json | undefined>;
-  };
+  readonly codec?:
+    | {
+        encode(value: object): Promise<object>;
+        decode(value: Json | undefined): Promise<Json | undefined>;
+      }
+    | undefined;
   /** Only a node knows them. The list has those that poll for types with this prefix. */
   workers?(prefix: string): Promise<WorkersOut | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */

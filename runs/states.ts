@@ -105,15 +105,14 @@ export function checkReadable(service: Service, { state, codec }: Seen): void {
   throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. Use a client that has this codec.`);
 }
 
-/** @returns undefined if entries were dropped since the state was read */
 export async function journalPage(
   service: Service,
-  { ID, JournalID }: StateOut,
+  id: string,
   range: { readonly from: number; readonly limit: number },
-): Promise<readonly JournalEntry[] | undefined> {
-  const page = await get<JournalOut>(service, statePath(ID, "/journal"), range);
-  if (page.JournalID !== JournalID) return undefined;
-  return (await Promise.all(page.Entries.map((entry) => decode(service, entry)))) as unknown as JournalEntry[];
+) {
+  const page = await get<JournalOut>(service, statePath(id, "/journal"), range);
+  const entries = await Promise.all(page.Entries.map((entry) => decode(service, entry)));
+  return { ...page, entries: entries as unknown as readonly JournalEntry[] };
 }
 
 /** @throws `version_mismatch` if entries were dropped since the state was read */
@@ -121,12 +120,13 @@ export async function withJournal(service: Service, state: StateOut, data: Store
   if (data.slct !== layouts.apart) return { journal: [], ...data };
   const journal: JournalEntry[] = [];
   for (const length = state.JournalLength ?? 0; journal.length < length;) {
-    const page = await journalPage(service, state, {
+    const page = await journalPage(service, state.ID, {
       from: journal.length,
       limit: Math.min(pageMax, length - journal.length),
     });
-    if (page === undefined) throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
-    journal.push(...page);
+    if (page.JournalID !== state.JournalID)
+      throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
+    journal.push(...page.entries);
   }
   return { ...data, journal };
 }

@@ -16,10 +16,13 @@ export interface Message {
   /** The name of the sender's token. */
   readonly from?: string | undefined;
   readonly requestId?: string | undefined;
+  /** A state that is no run gets an inbox too. */
+  readonly isForAnyState?: true;
 }
 
 /** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */
-export async function tell(service: Service, id: string, { inbox, letter, from, requestId }: Message): Promise<void> {
+export async function tell(service: Service, id: string, message: Message): Promise<void> {
+  const { inbox, letter, from, requestId, isForAnyState } = message;
   const Chan = inboxChannel(id, inbox);
   const Data = await encode(service, {
     ...(from !== undefined && { from }),
@@ -45,7 +48,7 @@ export async function tell(service: Service, id: string, { inbox, letter, from, 
   if (answer === undefined) {
     const state = await get<StateOut>(service, statePath(id)).catch(unless("not_found"));
     // The sender needs no codec for the data of the run.
-    if (!state || !see(state)) throw noRun(service, id, state);
+    if (!state || !(isForAnyState || see(state))) throw noRun(service, id, state);
     const body = { Buffer: lettersMax, KeepWaiters: true, Owner: id };
     // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
     await service.request({ method: "PUT", path: channelPath(Chan), body }).catch(unless("exists"));

@@ -10,7 +10,7 @@ import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { surveyOf } from "./read.js";
 import type { Service } from "./service.js";
-import { channelPath, checkReadable, decode, get, journalPage, pageMax, statePath, withRun } from "./states.js";
+import { channelPath, checkReadable, decode, get, journalPage, pageMax, seeRun, statePath } from "./states.js";
 
 export interface TimelineQuery {
   readonly cursor?: string | undefined;
@@ -26,38 +26,32 @@ const inboxesMax = 100;
 const unreadMax = 100;
 
 /** The cursor is a position in the journal. @throws `not_found`, `encoded`, `bad_request` */
-export function readTimeline(service: Service, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
+export async function readTimeline(service: Service, id: string, query: TimelineQuery = {}): Promise<TimelineOut> {
   const { cursor, order = "oldest", values = "cut" } = query;
   if (cursor && !/^\d{1,9}$/.test(cursor)) throw service.error("bad_request", "This is not a cursor of a timeline.");
-  return withRun(service, id, async (seen) => {
-    checkReadable(service, seen);
-    const { from, entries, length } = await entriesOf(service, seen, query);
-    const [isFirst, isLast] = [from === 0, from + entries.length >= length];
-    const { summary, holder } = await surveyOf(service, seen);
-    const unread = isLast ? await unreadOf(service, id) : [];
-    const timeline = timelineOf(seen, { entries, isFirst, isLast, values, holder, problem: summary.Problem, unread });
-    const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
-    return {
-      ...timeline,
-      Records: await withSenders(service, id, timeline.Records),
-      Cursor: next ? String(next) : null,
-    };
-  });
+  const seen = await seeRun(service, id);
+  checkReadable(service, seen);
+  const { from, entries, length } = await entriesOf(service, seen, query);
+  const [isFirst, isLast] = [from === 0, from + entries.length >= length];
+  const { summary, holder } = await surveyOf(service, seen);
+  const unread = isLast ? await unreadOf(service, id) : [];
+  const timeline = timelineOf(seen, { entries, isFirst, isLast, values, holder, problem: summary.Problem, unread });
+  const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
+  return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
 }
 
+/** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
 async function entriesOf(service: Service, { state, run }: Seen, { cursor, limit = pageMax, order }: TimelineQuery) {
   const own = run?.slct === layouts.apart ? undefined : (run?.journal ?? []);
   const length = own?.length ?? state.JournalLength ?? 0;
   const at = Math.min(length, cursor ? Number(cursor) : order === "newest" ? length : 0);
   for (let count = Math.min(limit, order === "newest" ? at : length - at); ;) {
     const from = order === "newest" ? at - count : at;
-    const entries =
-      count === 0
-        ? []
-        : (own?.slice(from, from + count) ?? (await journalPage(service, state, { from, limit: count })));
-    if (entries === undefined) throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
-    if (order !== "newest" || entries.length >= count) return { from, entries, length };
-    // The size has ended the page before the position from which it was to reach back.
+    if (own || count === 0) return { from, entries: own?.slice(from, from + count) ?? [], length };
+    const { entries, JournalLength } = await journalPage(service, state.ID, { from, limit: count });
+    const isWhole = from + entries.length >= Math.min(at, JournalLength);
+    if (order !== "newest" || isWhole) return { from, entries, length: Math.min(length, JournalLength) };
+    // Its size has ended the page before the position from which it was to reach back.
     count = entries.length;
   }
 }

@@ -112,7 +112,9 @@ export function changeByFilter(action: Action): RunHandler {
   return async (exchange, service) => {
     checkNoQuery(exchange);
     const body = await bodyOf(exchange, action === "retry" ? "RetryRunsBody" : "EndRunsBody");
-    const page = await changeRuns(service, action, selectionOf(body, exchange.api.rules.limits.idBytesMax));
+    const { requestId } = preconditionsOf(exchange.req);
+    const selection = selectionOf(body, exchange.api.rules.limits.idBytesMax);
+    const page = await changeRuns(service, action, { ...selection, requestId });
     return answer(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
   };
 }

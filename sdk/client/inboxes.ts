@@ -42,7 +42,13 @@ export function inboxCalls(access: Access, hasToken: boolean) {
         await validateStored(name, stored);
         const letter = { ...stored, ...storedHeaders(headers) };
         const from = hasToken ? await senderOf(others) : undefined;
-        await tell(serviceOf(access, others), id, { inbox: topicName(name), letter, from, requestId });
+        await tell(serviceOf(access, others), id, {
+          inbox: topicName(name),
+          letter,
+          from,
+          requestId,
+          isForAnyState: true,
+        });
       });
     },
   };

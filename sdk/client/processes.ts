@@ -180,9 +180,11 @@ function runs(access: Access) {
       return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
         const done = ahead
           ? undefined
-          : await cancel(serviceOf(access, others), id, toJson(reason, "a reason")).catch(unless("not_found", "ended"));
+          : await cancel(serviceOf(access, others), id, toJson(reason, "a reason")).catch(
+              unless("not_found", "ended", "forbidden"),
+            );
         if (done !== undefined) return done;
-        // A state that is no run may wait there too.
+        // A state that is no run may wait there too, and a token may be for the channel alone.
         if (!ahead && !(await calls.getChannel(chan, others).catch(unless("not_found")))?.Receivers) return false;
         return (await calls.closeChannel(chan, reason, others).catch(unless("closed"))) !== undefined;
       });

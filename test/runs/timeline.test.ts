@@ -186,6 +186,9 @@ test("with a codec a node shows the waits, and a client with that codec everythi
   expect(seen).toMatchObject({ Status: "waiting", Codec: codec.name, Now: [{ Kind: "message", Name: "go" }] });
   expect(JSON.stringify([seen, await cluster.client.getState("main/1")])).not.toMatch(/4111"|secret/);
   await expect(cluster.client.getTimeline("main/1")).rejects.toMatchObject({ code: "encoded" });
+  await cluster.client.cancel((await client.start(main, "", { id: "2" })).id);
+  await cluster.untilQuiescent();
+  expect((await cluster.client.listRuns({ status: "cancelled" })).Runs).toMatchObject([{ ID: "main/2" }]);
   await cluster.client.terminate("main/1");
   expect(await client.getRun("main/1")).toMatchObject({ Status: "terminated", Input: "4111" });
   expect(await recordsOf("main/1", client)).toContainEqual(expect.objectContaining({ Name: "secret", Output: "4111" }));
