@@ -1,6 +1,8 @@
 /**
  * A workflow, a worker and a client in one program. Run `npm start`, then `node dist/examples/hello.js [endpoint…]`.
+ * With `--worker` it only serves the workflow, for runs that others start.
  */
+import { parseArgs } from "node:util";
 import { createClient } from "slct/client";
 import { process as durable, worker } from "slct/sdk";
 
@@ -14,7 +16,13 @@ const refund = durable("refund", { version: 1 }, async (p, amount: number) => {
 
 const endpoints = ["http://127.0.0.1:8081", "http://127.0.0.1:8082", "http://127.0.0.1:8083"];
 
-if (process.argv.length > 2) endpoints.splice(0, endpoints.length, ...process.argv.slice(2));
+const { values, positionals } = parseArgs({ options: { worker: { type: "boolean" } }, allowPositionals: true });
+if (positionals.length > 0) endpoints.splice(0, endpoints.length, ...positionals);
+if (values.worker) {
+  console.log("The worker for refund runs until Ctrl-C.");
+  await worker({ processes: [refund], endpoints, stopOn: ["SIGINT", "SIGTERM"] }).stopped;
+  process.exit();
+}
 
 const running = worker({ processes: [refund], endpoints });
 const client = createClient({ endpoints });

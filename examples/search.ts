@@ -16,9 +16,8 @@ export function bill(client: Client, tenant: string, total: number) {
 
 export async function overview(client: Client, tenant: string) {
   const filter = { type: "invoice", labels: { tenant } };
-  const { States } = await client.listStates({ ...filter, status: "failed", since: "1 day" });
-  const { Counts } = await client.countStates(filter);
-  return { failed: States.map(({ ID }) => ID), done: Counts.done };
+  const { Runs, Counts } = await client.listRuns({ ...filter, status: "failed", since: "1 day", counts: true });
+  return { failed: Runs.map(({ ID }) => ID), done: Counts?.completed };
 }
 
 export function openShop(endpoints: string) {

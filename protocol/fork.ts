@@ -36,7 +36,7 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
   const kept = point.journal.filter((entry) => !("isOpen" in entry));
   const obstacle = obstacleIn(kept, all, ownId);
   if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
-  const { process, seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs } = old;
+  const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs } = old;
   const round = Number.parseInt(random.slice(0, 8), 16) + 1;
   const isUnpinned = old.slct === layouts.unpinned && fork.version === undefined;
   const isApart = old.slct === layouts.apart && kept.length > 0;
@@ -52,7 +52,15 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     timeoutMs,
   };
   return {
-    ...{ slct: layout, process, version, request, seed: kept.length === 0 ? random : seed, input, turn: 0 },
+    ...{
+      slct: layout,
+      process: old.process,
+      version,
+      request,
+      seed: kept.length === 0 ? random : seed,
+      input,
+      turn: 0,
+    },
     ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as object),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId },

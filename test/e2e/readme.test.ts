@@ -27,7 +27,7 @@ const quietCurl = 'curl() { command curl -s "$@"; }';
 
 const [, program = ""] = /```ts\n([\s\S]*?)```/.exec(read("README.md")) ?? [];
 
-test.runIf(needs("bash", "curl")).each(["README.md", "docs/api/reference.md", "docs/operations.md"])(
+test.runIf(needs("bash", "curl")).each(["docs/api/reference.md", "docs/operations.md"])(
   "the commands of %s print what it shows",
   async (page) => {
     const cluster = await TestCluster.open(3);
@@ -41,18 +41,23 @@ describe("the program of the README", () => {
   beforeAll(async () => void (cluster = await TestCluster.open(3)));
   afterAll(() => cluster.close());
 
-  test.runIf(needs("bash", "curl"))("is the worker for docs/api/runs.md, and active until it is killed", async () => {
-    const file = fileOf(program.slice(0, program.indexOf("const client")), cluster);
-    const worker = spawn(process.execPath, [file], { stdio: "inherit" });
-    onTestFinished(() => void worker.kill("SIGKILL"));
-    await checkPage("docs/api/runs.md", cluster);
-    const seen = async (node: string) =>
-      (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.map(({ Active }) => Active).join();
-    for (const node of cluster.ids) expect(await seen(node)).toBe("true");
-    worker.kill("SIGKILL");
-    for (const node of cluster.ids)
-      await waitFor(`${node} to miss the worker`, async () => (await seen(node)) === "false");
-  });
+  test.runIf(needs("bash", "curl"))(
+    "is the worker for the README and docs/api/runs.md, and active until it is killed",
+    async () => {
+      const args = [builtFile("examples/hello.js"), "--worker", cluster.member("n1").api];
+      const worker = spawn(process.execPath, args, { stdio: "inherit" });
+      onTestFinished(() => void worker.kill("SIGKILL"));
+      await checkPage("docs/api/runs.md", cluster);
+      const seen = async (node: string) =>
+        (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.map(({ Active }) => Active).join();
+      for (const node of cluster.ids) expect(await seen(node)).toBe("true");
+      await cluster.call("/state/refund%2F17?force=true", { method: "DELETE" });
+      await checkPage("README.md", cluster);
+      worker.kill("SIGKILL");
+      for (const node of cluster.ids)
+        await waitFor(`${node} to miss the worker`, async () => (await seen(node)) === "false");
+    },
+  );
 
   test("runs", async () => {
     const { stdout } = await promisify(execFile)(process.execPath, [fileOf(program, cluster)]);

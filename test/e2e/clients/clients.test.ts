@@ -1,5 +1,5 @@
 /**
- * The walk of the README with the HTTP clients that people use, directly and through nginx and HAProxy.
+ * The life of a state, with the HTTP clients that people use, directly and through nginx and HAProxy.
  */
 import { join } from "node:path";
 import { EventSource } from "eventsource";
@@ -39,7 +39,7 @@ for (const client of clients)
   describe.runIf(client.needs === undefined || needs(client.needs))(client.name, () => {
     const { name, ask } = client;
     for (const way of allWays)
-      test.runIf(isOpen(way))(`the README, ${way}`, async () => {
+      test.runIf(isOpen(way))(`the life of a state, ${way}`, async () => {
         const urls = ways.get(way) ?? [];
         const id = encodeURIComponent(`order/${name}/${way}`);
         const url = (step: number) => urls[step % urls.length] ?? "";
