@@ -199,6 +199,8 @@ export interface TaskInput {
 
 /** All tasks have the same version, because they contain nothing that a replay could find changed. */
 export const taskVersion = "1";
+/** The operation of its step. The first one is the promise by which it can be completed from outside. */
+export const taskOp = "2";
 
 export function taskOf({ task, input }: Pick<RunningData, "task" | "input">): TaskInput | undefined {
   return task && typeof (input as Partial<TaskInput> | null)?.activity === "string"

@@ -5,7 +5,17 @@ import type { Json, SelectOut } from "./answers.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
-import { letterOf, marks, readRetrySelect, retrySelect, shortened, sinceOf, startSelect } from "./run.js";
+import {
+  letterOf,
+  marks,
+  readRetrySelect,
+  retrySelect,
+  shortened,
+  sinceOf,
+  startSelect,
+  taskOf,
+  taskOp,
+} from "./run.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
@@ -48,9 +58,10 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
     ...entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen))),
     ...(isLast ? [...retryOf(seen), ...openOf(seen, page)] : []),
   ];
+  const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(seen, entries)] : []),
-    ...inOrder(withCalls(own)),
+    ...inOrder(withCalls(isTask ? own.map(unwrapped) : own)),
     ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
@@ -228,6 +239,12 @@ function dueOf({ Cases }: SelectOut): number | undefined {
 }
 
 // ---------------------------------------------------------------------------------------------------------- finishing
+
+/** The step of a task gives `{ value }`, or `{ pending }` if somebody else completes it. */
+function unwrapped(draft: Draft): Draft {
+  const isWrapped = draft.Op === taskOp && draft.Status === "completed";
+  return isWrapped ? { ...draft, Output: (draft.Output as { readonly value?: Json } | null)?.value } : draft;
+}
 
 /** The start of a child and the first wait for its result are one call, at the place of the start. */
 function withCalls(drafts: readonly Draft[]): Draft[] {
