@@ -15,7 +15,7 @@ export interface Followed {
   readonly timelines: ReadonlyMap<string, TimelineOut | SlctError>;
 }
 
-const recordsMax = { run: 200, child: 50 };
+const recordsMax = { run: 100, child: 50 };
 export const unfoldedMax = 20;
 /** Children, running steps and workers change while the version of the run stays. */
 const waitMs = { busy: 1500, calm: 10_000 };

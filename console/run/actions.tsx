@@ -1,5 +1,6 @@
 /** What a person can do to runs. */
 import type { AgainOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { unless } from "../../sdk/values/errors.js";
 import { readJson } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
@@ -33,7 +34,8 @@ export const markedActions: Record<string, Action<RunSummaryOut>> = {
   Retry: {
     effect: "Each run goes on where it failed.",
     fits: mayRetry,
-    run: ({ ID }) => post(`${runPath(ID)}/retry`, {}),
+    // The retry of a parent may have retried this run already.
+    run: ({ ID }) => post(`${runPath(ID)}/retry`, {}).catch(unless("not_failed")),
   },
   ...steering,
 };

@@ -99,7 +99,7 @@ function sentence({
       return "Waits for a worker.";
     case "running": {
       const steps = Now.filter((one) => one.Status === "running" && one.Kind === "step").map(nameOf);
-      return `Runs${steps[0] ? ` ${steps.slice(0, thingsMax).join(", ")}` : ""} on ${Worker ?? "a worker"}.`;
+      return `Runs${steps[0] ? ` the ${steps[1] ? "steps" : "step"} ${steps.slice(0, thingsMax).join(", ")}` : ""} on ${Worker ?? "a worker"}.`;
     }
     case "waiting":
       return waitsFor(ID, Now);

@@ -42,18 +42,26 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
     own.find(({ record }) => record.Problem ?? record.Op === run.Problem?.Op) ??
     own.find(({ record }) => isOpen(record) && record.Kind !== "loop") ??
     own.findLast(({ record }) => run.Status === "failed" && record.Status === "failed" && record.Kind !== "end") ??
-    own.at(-1);
+    own.at(place.order === "newest" ? -1 : 0);
   function choose(row: Extract<Row, { is: "record" }>) {
     setQuery({ op: row.record.Op, of: row.run === run.ID ? "" : row.run });
     // On a narrow screen the panel is below the rows.
     requestAnimationFrame(() => panel.current?.scrollIntoView({ block: "nearest" }));
   }
+  if (rows.length === 0) return null;
   const timeline = timelines.get(run.ID);
   const { Cursor = null, Totals = [], Missing } = timeline && "Records" in timeline ? timeline : {};
   return (
     <div class="columns timeline">
       <Section title="Timeline" more={pager(place, Cursor, go)}>
-        <Waterfall rows={rows} chosen={chosen?.key} choose={choose} fold={fold} hasSums={!Missing && !run.Codec} />
+        <Waterfall
+          key={JSON.stringify(place)}
+          rows={rows}
+          chosen={chosen?.key}
+          choose={choose}
+          fold={fold}
+          hasSums={!Missing && !run.Codec}
+        />
       </Section>
       {chosen && (
         <div class="panel" ref={panel}>

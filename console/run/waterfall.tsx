@@ -1,4 +1,5 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { lengthOf, extentOf, isOpen, slicesOf, type Piece } from "../timeline/pieces.js";
 import type { Row } from "../timeline/rows.js";
 import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
@@ -38,6 +39,15 @@ export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
       )}
     </li>
   );
+  const axis = (hasLabels: boolean) => (
+    <div class="axis" aria-hidden>
+      {scale.flatMap(marksOf).map(({ text, isShortened, ...place }) => (
+        <div class={isShortened ? "shortened" : ""} style={within(place)}>
+          {hasLabels && <span>{text}</span>}
+        </div>
+      ))}
+    </div>
+  );
   const total = (use: Piece["kind"]) => (
     <span>
       <i class={`piece ${use}`} /> {use}{" "}
@@ -46,12 +56,13 @@ export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
   );
   return (
     <div class="waterfall">
-      {scale.length > 0 && (
-        <div class="axis" aria-hidden>
-          {scale.map(marks)}
+      <div class="scroller" ref={useFollowing()}>
+        {scale.length > 0 && <div class="ruler">{axis(true)}</div>}
+        <div class="rows">
+          {axis(false)}
+          <ol>{rows.map(line)}</ol>
         </div>
-      )}
-      <ol>{rows.map(line)}</ol>
+      </div>
       {scale.length > 0 && (
         <small class="legend row">
           {[total("work"), total("queue"), total("wait")]}
@@ -69,18 +80,25 @@ export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
   );
 }
 
-function marks(stretch: Stretch, n: number) {
-  if (stretch.isShortened)
-    return (
-      <div class="shortened" style={within(stretch)}>
-        <span>{timeSpan(lengthOf([stretch]))}</span>
-      </div>
-    );
-  return ticksOf(stretch).map((tick) => (
-    <div style={within(tick)}>
-      <span>{tick.ms === 0 ? n === 0 && "0" : `${n === 0 ? "" : "+"}${timeSpan(tick.ms)}`}</span>
-    </div>
-  ));
+/** Keeps the chosen row in sight while the run goes on, until the user scrolls or chooses. */
+function useFollowing() {
+  const ref = useRef<HTMLDivElement>(null);
+  const lastTop = useRef(0);
+  useLayoutEffect(() => {
+    const [box, row] = [ref.current, ref.current?.querySelector('[aria-pressed="true"]')];
+    if (!box || !row || box.scrollTop !== lastTop.current || box.matches(":focus-within")) return;
+    box.scrollTop += Math.max(0, row.getBoundingClientRect().bottom - box.getBoundingClientRect().bottom);
+    lastTop.current = box.scrollTop;
+  });
+  return ref;
+}
+
+/** After a shortened time, the labels count from its end. */
+function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & { text: string })[] {
+  const { left, width, isShortened } = stretch;
+  if (isShortened) return [{ left, width, isShortened, text: timeSpan(lengthOf([stretch])) }];
+  const textOf = (ms: number) => (n === 0 ? (ms === 0 ? "0" : timeSpan(ms)) : ms === 0 ? "" : `+${timeSpan(ms)}`);
+  return ticksOf(stretch).map(({ ms, ...place }) => ({ ...place, isShortened, text: textOf(ms) }));
 }
 
 function label({ record }: RecordRow) {

@@ -137,13 +137,13 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
   test("opens a long run at its end, and reads a large value on demand", async () => {
     const long = process("long", { version: 1 }, async (p) => {
       await p.step("large", () => `${"x".repeat(5000)} the rest`);
-      await Promise.all(Array.from({ length: 230 }, (_, n) => p.step(`step ${n + 1}`, () => n)));
+      await Promise.all(Array.from({ length: 130 }, (_, n) => p.step(`step ${n + 1}`, () => n)));
     });
     work({ processes: [long] });
     await client().result(await client().start(long, null, { id: "1" }));
     const page = await visit("run/long/1");
-    await see(page, "step 230 ", "Timeline");
-    expect(await page.locator(".choose").count()).toBeLessThan(210);
+    await see(page, "step 130 ", "Timeline");
+    expect(await page.locator(".choose").count()).toBeLessThan(110);
     await press(page, "Earlier");
     await see(page, "step 1 ", "Timeline");
     for (const button of ["End", "Beginning"]) await press(page, button);
