@@ -1,57 +1,26 @@
 /**
- * `slct dev --demo`: a small shop. Orders come in and are paid, and a large one waits for an approval that never comes.
+ * `slct dev --demo`: runs a small shop, and opens the order that waits for its approval in the console.
  */
 import { spawn } from "node:child_process";
 import { createClient } from "../../../sdk/client.js";
-import { Failure, process as durable, worker } from "../../../sdk/sdk.js";
-
-const approvalAbove = 1000;
-const ordersMax = 500;
-const stuck = "order/1042";
-
-const payment = durable("payment", { version: 1 }, async (p, total: number) => {
-  await p.sleep(total > approvalAbove ? 0 : "8s");
-  if (total === 13) throw new Failure("the card was declined", { code: "declined" });
-  return p.step("charge", () => `receipt for ${total} EUR`);
-});
-
-const order = durable("order", { version: 1 }, async (p, total: number) => {
-  p.vars["total"] = total;
-  await p.step("reserve stock", () => true);
-  p.vars["paid"] = await p.call(payment, total, { id: p.info.key });
-  if (total > approvalAbove) p.vars["approval"] = await p.recv(`approval-${p.info.key}`);
-  return p.step("ship", () => `parcel ${p.info.key}`);
-});
-
-const shop = durable("shop", { version: 1 }, async (p) => {
-  p.spawn(order, 4800, { id: "1042" });
-  await p.loop(1, async (n, p) => {
-    p.spawn(order, n === 3 ? 13 : 20 + Math.floor(p.random() * 200), { id: `${1042 + n}` });
-    await p.sleep(n < 8 ? "100ms" : "3s");
-    return n < ordersMax ? n + 1 : p.done();
-  });
-});
+import { largeOrder, openShop } from "./shop.js";
 
 /** Runs the shop until `ended` resolves. @param slct how to call the command */
 export async function demo(endpoints: readonly string[], slct: string, ended: Promise<unknown>): Promise<void> {
-  const client = createClient({ endpoints });
-  // A declined card is a part of the show.
-  const running = worker({ client, processes: [shop, order, payment], warn: () => undefined });
+  const close = await openShop(createClient({ endpoints }));
   try {
-    const { id } = await client.start(shop, null, { id: "demo" });
-    await client.getState(id, { after: 2, wait: "10s" });
-    const page = `${endpoints[0]}/console?older=0#/process/${encodeURIComponent(stuck)}`;
-    process.stdout.write(`${stuck} is stuck. See why, and send what is missing: ${page}
+    const page = `${endpoints[0]}/console?older=0#/run/${encodeURIComponent(largeOrder)}`;
+    process.stdout.write(`${largeOrder} waits for an approval. See its steps, and approve it: ${page}
 Or in another terminal:
 
-  ${slct} why ${stuck}
-  ${slct} send approval-1042 true
-  ${slct} result ${stuck}
+  ${slct} run show ${largeOrder}
+  ${slct} tell ${largeOrder} approve true
+  ${slct} result ${largeOrder}
 `);
     openBrowser(page);
     await ended;
   } finally {
-    await running.stop();
+    await close();
   }
 }
 

@@ -72,15 +72,15 @@ test.runIf(needs("bash"))(
   },
 );
 
-test.runIf(needs("bash"))("--demo opens the order that is stuck, and its lines finish that order", async () => {
+test.runIf(needs("bash"))("--demo opens the order that waits, and its lines finish that order", async () => {
   const [BROWSER, opened] = [join(dir, "browser"), join(dir, "opened")];
   writeFileSync(BROWSER, `#!/bin/sh\necho "$1" > ${opened}.new && mv ${opened}.new ${opened}\n`, { mode: 0o755 });
   const dev = run(env.SLCT_ENDPOINTS, ["dev", "--demo", "--port", `${port}`], undefined, { BROWSER });
   onTestFinished(async () => void (await interrupt(dev)));
   await prints(dev, "result order/1042");
   await waitFor("the browser", () => existsSync(opened));
-  expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console?older=0#/process/order%2F1042\n`);
-  await prints(slct("why", "order/1042", "--watch"), "receive from approval-1042");
+  expect(readFileSync(opened, "utf8")).toBe(`http://127.0.0.1:${port}/console?older=0#/run/order%2F1042\n`);
+  await prints(slct("why", "order/1042", "--watch"), "approve");
   expect((await runAll(dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [], dir, env))[2]).toContain("parcel 1042");
   expect(await interrupt(dev)).toBe(0);
 });
