@@ -167,7 +167,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("shows markup in every field of a run as text", async () => {
     const markup = (field: string) => `<img src=x onerror=${field}()>`;
-    const hostile = process("hostile", { version: markup("version") }, async (p) => {
+    const hostile = process("hostile", { version: markup("version") }, async (p, _input: string) => {
       p.vars[markup("varName")] = markup("var");
       await p.step(markup("step"), () => markup("output"));
       await p.inbox(markup("inbox"));
