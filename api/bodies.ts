@@ -152,6 +152,7 @@ const BatchItem = Type.Object({
 const point = maybe(["string", "integer"], { description: "An Op of the timeline, or the name of a step." });
 const headers = json("An object of strings, which goes with the run to all that it starts.");
 const reason = maybe(["string"], { maxLength: 1024 });
+const taskLock = maybe(["string"], { description: "From the poll." });
 const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
 /** A name that is ignored could be meant to narrow the change. */
 const strict = { additionalProperties: false };
@@ -189,6 +190,25 @@ export const runBodies = {
   }),
   EndRunsBody: Type.Object({ ...selection, Reason: reason }, strict),
   RetryRunsBody: Type.Object({ ...selection, From: point }, strict),
+  HeartbeatBody: Type.Object({
+    Lock: taskLock,
+    Details: json("Any JSON: how far the attempt is. The next one gets it as LastDetails."),
+    For: maybe(["number"], { description: "Seconds, 1–3600; default 30." }),
+    KeepAlive: maybe(["boolean"], { description: "Only extend the lease: the activity counts as silent." }),
+  }),
+  CompleteBody: Type.Object({ Lock: taskLock, Output: json("Any JSON: the result of the activity.") }),
+  FailBody: Type.Object({
+    Lock: taskLock,
+    Error: Type.Object({ Message: Type.String(), Code: maybe(["string"]), Details: json("Any JSON.") }),
+    Final: maybe(["boolean"], { description: "No further attempt follows." }),
+    RetryAfter: maybe(["number", "string"], {
+      description: 'The pause before the next attempt: milliseconds or "1m".',
+    }),
+  }),
+  ReleaseBody: Type.Object({
+    Lock: taskLock,
+    Begun: maybe(["boolean"], { description: "The activity has begun, so the attempt counts as lost." }),
+  }),
 };
 
 /** Every body by its name in the components of /openapi.json. */

@@ -181,7 +181,7 @@ export function warnIgnored(res: ServerResponse, names: Iterable<string>): void 
   }
 }
 
-function warn(res: ServerResponse, warning: string): void {
+export function warn(res: ServerResponse, warning: string): void {
   const given = [res.getHeader("Slct-Warning") ?? []].flat();
   if (given.length < warningsMax && !given.includes(warning)) res.appendHeader("Slct-Warning", warning);
 }

@@ -51,7 +51,7 @@ export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequ
 function readPath(url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
   const [path = ""] = url.split("?", 1);
   const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
-  if (name === undefined) return { pattern: path, params: {} };
+  if (name === undefined || path === "/state/poll") return { pattern: path, params: {} };
   const param = kind === "state" ? "id" : "chan";
   try {
     return { pattern: `/${kind}/:${param}${rest}`, params: { [param]: decodeURIComponent(name) } };

@@ -19,6 +19,7 @@ import { retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/run
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import type { InnerRoutes } from "./inner.js";
+import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
 import { openService } from "./run-service.js";
@@ -81,6 +82,11 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },
   { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },
   { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
+  { path: "/queue/:queue/poll", right: "names", methods: { GET: overStates(pollQueue) }, unsafeGet: true },
+  { path: "/run/:id/heartbeat", right: "names", methods: { POST: overStates(beatTask) } },
+  { path: "/run/:id/complete", right: "names", methods: { POST: overStates(completeTask) } },
+  { path: "/run/:id/fail", right: "names", methods: { POST: overStates(failTask) } },
+  { path: "/run/:id/release", right: "names", methods: { POST: overStates(releaseTask) } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
   { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },
@@ -107,7 +113,7 @@ export const routes: readonly Route[] = [
 /** What a route for runs can ask for. */
 const ofStates: InnerRoutes = new Map(
   routes
-    .filter(({ path }) => /^\/(state|channel)(\/:|$)|^\/select$/.test(path))
+    .filter(({ path }) => /^\/(state|channel)(\/:|$)|^\/(select|state\/poll)$/.test(path))
     .flatMap((route) =>
       (Object.entries(route.methods) as [Method, Handler][]).map(
         ([method, handler]) =>

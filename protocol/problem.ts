@@ -5,7 +5,7 @@ import type { StateOut } from "./answers.js";
 import { typeOf } from "./names.js";
 import { bugReason, isOutOfAttempts, layouts, retrySelect, shortened, taskOf, type StoredData } from "./run.js";
 import type { RunProblemOut, WorkerOut } from "./runs.js";
-import { isServed, upTo } from "./serves.js";
+import { isServed, limited, upTo } from "./serves.js";
 
 export interface Symptoms {
   readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &
@@ -61,7 +61,9 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const { ID, Status, Callback, Results, UpdatedAt } = state;
   if (workers === undefined || Callback || (Status !== "pending" && Status !== "running")) return undefined;
   const [type, Since] = [typeOf(ID), Results?.[0]?.At ?? UpdatedAt];
-  const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(({ Type }) => Type === type) : []));
+  const covers = ({ Type }: { readonly Type: string }) =>
+    Type.endsWith("*") ? ID.startsWith(Type.slice(0, -1)) : Type === type;
+  const offers = workers.flatMap(({ Active, Types }) => (Active ? Types.filter(covers) : []));
   if (offers.length === 0)
     return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
   if (run === undefined) return undefined;
@@ -69,9 +71,14 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
     const Message = `The run has no version, and the workers of ${type} are too old to choose one.`;
     return offers.some(({ Serves }) => Serves) ? undefined : { Code: "no_version", Message, Since };
   }
-  const activity = taskOf(run)?.activity;
+  const { activity, limited: hasLimit } = taskOf(run) ?? {};
   const wanted = activity ?? run.version;
-  if (offers.some(({ Serves }) => Serves === undefined || isServed(Serves, wanted))) return undefined;
+  const has = (item: string) => offers.some(({ Serves }) => Serves === undefined || isServed(Serves, item));
+  if (has(hasLimit ? limited(wanted) : wanted)) return undefined;
+  if (has(wanted)) {
+    const Message = `The activity ${wanted} of ${type} has a concurrency or rate limit, and no worker applies it. It needs a TypeScript worker.`;
+    return { Code: "no_version", Message, Since };
+  }
   const served = [...new Set(offers.flatMap(({ Serves = [] }) => Serves))]
     .filter((one) => !one.startsWith(upTo("")))
     .sort()

@@ -191,10 +191,22 @@ export function isEnvelope(value: unknown): value is Envelope {
   return typeof codec === "string" && typeof bytes === "string";
 }
 
-/** The input of a task. */
+/** The input of a task: that of its activity, and the options of its caller. Times are milliseconds, or text. */
 export interface TaskInput {
   readonly activity: string;
   readonly input?: Json;
+  readonly timeout?: number | string;
+  readonly heartbeat?: number | string;
+  readonly retry?: {
+    readonly attempts?: number;
+    readonly first?: number | string;
+    readonly max?: number | string;
+    readonly factor?: number;
+    readonly never?: readonly string[];
+  };
+  /** For workers that have no definition of the activity. `limited`: it has a concurrency or rate limit. */
+  readonly limited?: true;
+  readonly keep?: "result";
 }
 
 /** All tasks have the same version, because they contain nothing that a replay could find changed. */
@@ -470,7 +482,7 @@ export interface Holder {
 
 /**
  * The details of a lease: the last heartbeat of each step, by operation. `begun` has the steps that began without a checkpoint,
- * each with the `turn` of the data at that time.
+ * each with the `turn` of the data at that time. A node that serves a task over HTTP adds `heardAt`: see task.ts.
  */
 export type LeaseDetails = { readonly [op: string]: Json } & {
   readonly begun?: readonly (Begun & { readonly turn: number })[];

@@ -301,3 +301,35 @@ export interface QueuesOut {
   /** False: a limit has cut the list. */
   readonly Complete: boolean;
 }
+
+// ---------------------------------------------------------------------------------------------------------- activities
+
+/** An attempt of a task, for a worker that has only HTTP. */
+export interface TaskOut {
+  readonly ID: string;
+  readonly Activity: string;
+  readonly Input: Json;
+  readonly Attempt: number;
+  /** The same for all attempts. */
+  readonly IdempotencyKey: string;
+  /** The last details of the attempt before. */
+  readonly LastDetails: Json;
+  readonly Headers: { readonly [name: string]: string };
+  readonly Lock: string;
+  readonly LockUntil: number;
+  /** How long the lease lasts from now, for a worker whose clock differs. */
+  readonly LeaseMs: number;
+  /** The time for this attempt, and the longest time between two of its heartbeats. */
+  readonly TimeoutMs?: number;
+  readonly HeartbeatMs?: number;
+}
+
+/** The answer to a heartbeat. */
+export interface HeartbeatOut extends Pick<TaskOut, "LockUntil" | "LeaseMs"> {
+  /** Nobody needs the result any more. */
+  readonly Cancelled: boolean;
+  readonly Reason?: string;
+}
+
+/** A task after the end of an attempt. */
+export type TaskEndOut = Pick<RunSummaryOut, "ID" | "Status">;

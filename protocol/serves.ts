@@ -13,10 +13,18 @@ export function upTo(version: string): string {
   return migrates + version;
 }
 
+/** The item for an activity with a concurrency or rate limit, which this worker applies. */
+export function limited(activity: string): string {
+  return `${activity} (limited)`;
+}
+
 /** Whether a worker with this list runs the version or the activity. */
 export function isServed(serves: readonly string[], wanted: string): boolean {
   return serves.some(
-    (one) => one === wanted || (one.startsWith(migrates) && !isOlder(one.slice(migrates.length), wanted)),
+    (one) =>
+      one === wanted ||
+      one === limited(wanted) ||
+      (one.startsWith(migrates) && !isOlder(one.slice(migrates.length), wanted)),
   );
 }
 

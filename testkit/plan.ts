@@ -4,7 +4,7 @@
  * `7!3b,5a` means the random schedule 7, a worker that dies before its third put-back arrives, and one that dies after
  * the fifth is stored.
  */
-import { Random } from "../sdk/interpreter/random.js";
+import { Random } from "../protocol/random.js";
 
 /** What can go wrong, by the letter of a plan. `what` is for example `"step charge" of order/17`. */
 export const faultTexts = {

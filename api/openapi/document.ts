@@ -22,6 +22,7 @@ const tags: Readonly<Record<string, string>> = {
   channel: "Channels",
   select: "Channels",
   events: "Events",
+  queue: "Runs",
   findings: "Inspection",
   waits: "Inspection",
   timers: "Inspection",

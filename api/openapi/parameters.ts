@@ -106,6 +106,21 @@ export const parameters = {
   from: query("from", index, "Position of the first entry; default 0."),
   force: query("force", { type: "boolean" }, "Delete without holding the lock."),
   delay: query("delay", ranged("number", ranges.delay), "Seconds until it is pending again."),
+  queue: {
+    name: "queue",
+    in: "path",
+    required: true,
+    description: "The name of a queue, with its namespace.",
+    schema: text,
+  },
+  activities: {
+    ...query(
+      "serves",
+      { ...text, maxLength: servesLengthMax },
+      "The activities of the worker, with commas between them.",
+    ),
+    required: true,
+  },
   older: query("older", ranged("number", ranges.older), "Seconds. Shorter waits are no findings."),
   consistency: query("consistency", { enum: ["linearizable", "stale"] }, "stale reads what this node has."),
   RequestId: header(

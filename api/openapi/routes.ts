@@ -43,6 +43,18 @@ function byFilter(verb: string, name: BodyName): RouteDoc {
   };
 }
 
+function ofTask(summary: string, name: BodyName, answer: "Heartbeat" | "TaskEnd" = "TaskEnd"): RouteDoc {
+  const errors = [...body, "not_found", "lock_error"] as const;
+  return {
+    summary,
+    parameters: ["runId", "SlctLock", "SlctMinIndex"],
+    body: name,
+    bodyRequired: true,
+    answers: { 200: answer },
+    errors,
+  };
+}
+
 /** By method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "PUT /run/{id}": {
@@ -108,6 +120,22 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "POST /run/cancel": byFilter("Cancel", "EndRunsBody"),
   "POST /run/terminate": byFilter("Terminate", "EndRunsBody"),
   "POST /run/retry": byFilter("Retry", "RetryRunsBody"),
+  "GET /queue/{queue}/poll": {
+    summary: "Take tasks of activities from a queue; waits for one if there is none.",
+    parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],
+    answers: { 200: "Tasks" },
+  },
+  "POST /run/{id}/heartbeat": ofTask(
+    "Extend the lease of a task, and learn whether it was cancelled.",
+    "HeartbeatBody",
+    "Heartbeat",
+  ),
+  "POST /run/{id}/complete": ofTask("End a task with the result of its activity.", "CompleteBody"),
+  "POST /run/{id}/fail": ofTask(
+    "End an attempt with an error. The policy of the caller decides about the next one.",
+    "FailBody",
+  ),
+  "POST /run/{id}/release": ofTask("Give a task back, for another worker.", "ReleaseBody"),
   "GET /state/poll": {
     summary: "Take pending states without callback, by priority and then oldest first; waits for one if there is none.",
     parameters: ["prefix", "wait", "max", "lease", "serves", "SlctWorker", "SlctMinIndex"],

@@ -113,6 +113,15 @@ export const runSchemas = {
     Version: whole,
     Cursor: cursor,
   }),
+  Tasks: list(
+    Type.Object({
+      ...{ ID: text, Activity: text, Input: Type.Unsafe<Json>({}), Attempt: whole, IdempotencyKey: text },
+      ...{ LastDetails: Type.Unsafe<Json>({}), Headers: byName(text), Lock: text, LockUntil: ms, LeaseMs: whole },
+      ...{ TimeoutMs: maybe(Type.Number()), HeartbeatMs: maybe(Type.Number()) },
+    }),
+  ),
+  Heartbeat: Type.Object({ Cancelled: yes, Reason: maybe(text), LockUntil: ms, LeaseMs: whole }),
+  TaskEnd: Type.Object({ ID: text, Status: RunSummary.properties.Status }),
   Told: Type.Object({ ID: text, Inbox: text }),
   Retried: Type.Object({ ID: text, DryRun: yes, Again: again, MaybeAgain: again, Complete: yes }),
   RunsChanged: Type.Object({

@@ -66,6 +66,9 @@ const synonyms: readonly (readonly [string, string])[] = [
   ["lease", "For"],
   ["data", "Input"],
   ["version", "CodeVersion"],
+  ["data", "Output"],
+  ["value", "Output"],
+  ["result", "Output"],
   // It stands one level too high.
   ["cases", "Selects"],
   ["op", "Cases"],

@@ -23,7 +23,7 @@ export function refusal(endpoint: string, answer: Answer, namespace: Namespace):
 }
 
 /** Routes that nodes up to 0.2.0 lack. */
-const newRoutes = /^\/(run|workers|queues)(?=\/|$)/;
+const newRoutes = /^\/(run|workers|queues?)(?=\/|$)/;
 
 /**
  * Such a node answers `not_found`, as if there were no such run, and sends no `Slct-Cluster-Version`.

@@ -10,9 +10,10 @@ import { checkCalls, type Circle } from "./circles.js";
 import { keepsDates } from "./earlier.js";
 import { newSelects } from "./operations.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
-import { atMostOnce, lostEntry, unfinished } from "./steps.js";
+import { atMostOnce, unfinished } from "./steps.js";
 import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
 import { sightingsOf } from "./notes.js";
+import { lostEntry } from "../../protocol/attempts.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {

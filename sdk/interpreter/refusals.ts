@@ -11,7 +11,8 @@ import { isStranded } from "./agenda.js";
 import type { Commit } from "./commit.js";
 import { fullestPart, tooMany } from "./payload.js";
 import type { Effect, Origin, Run } from "./run.js";
-import { isAtMostOnce, lostEntry, lostRetry, type DueStep } from "./steps.js";
+import { isAtMostOnce, lostRetry, type DueStep } from "./steps.js";
+import { lostEntry } from "../../protocol/attempts.js";
 
 export type Refusal =
   /** It is too large, or the service does not take its content. `isTold`: the code has got such an error already. */

@@ -8,11 +8,11 @@
  * ```
  */
 import type { Json } from "../../protocol/answers.js";
-import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
+import { retrySelect, type JournalEntry, type StepRetry, type Stored } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { stepsOf } from "./operations.js";
-import { inRound, keySeed, Random } from "./random.js";
+import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
 import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, stepNotes, type Span } from "./notes.js";
 
@@ -34,21 +34,10 @@ export type StepResult =
 /** When the next attempt begins, if the failed one has set it. */
 export type NextAttempt = { readonly After: number } | { readonly At: number };
 
-const defaults = { attempts: 10, first: "1s", max: "1m", factor: 2 } as const;
-/** For a policy without a longest pause. The service takes no timer of more than a thousand years. */
-const pauseMaxMs = 365 * 86_400_000;
-/** Random part of a pause, so that steps that failed together do not all come back together. */
-const jitter = 0.2;
-
 export function newStep({ retries, registered }: Run, named: Named, name: string, policy: Policy): OpenStep {
   const retry = retries.get(named.op);
   const state = retry && registered.has(retrySelect(named.op, retry.attempts)) ? "sleeping" : "due";
   return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false };
-}
-
-/** The same for every attempt of a step, and different for all other steps of all runs. */
-export function idempotencyKey({ data: { seed, retried } }: Run, op: string): string {
-  return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
 }
 
 /** Steps whose results are not known. */
@@ -106,11 +95,9 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
   step.state = "sleeping";
   step.begunMs = undefined;
   const attempts = before + 1;
-  // A replay gets the same pause.
-  const chance = new Random(run.data.seed, `retry ${op} ${attempts}`).next();
   const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
   run.retries.set(op, { is, attempts, error, ...more, ...failedNotes(run, op, error, span) });
-  const time = next ?? { After: delayMs(attempts, chance, step.policy) };
+  const time = next ?? { After: pauseMs({ seed: run.data.seed, op }, attempts, backoffOf(step.policy)) };
   run.unstored.timers.set(retrySelect(op, attempts), { Op: 3, ...time });
   return undefined;
 }
@@ -118,7 +105,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
 /** Whether the step has another attempt after this error. */
 export function mayRetry({ retries }: Run, { op, aborted, policy }: OpenStep, thrown: unknown): boolean {
   const attempts = (retries.get(op)?.attempts ?? 0) + 1;
-  return !aborted && !(thrown instanceof Failure) && attempts < (policy.attempts ?? defaults.attempts);
+  return !aborted && !(thrown instanceof Failure) && hasAttemptLeft(attempts, policy);
 }
 
 /** The timer after so many attempts has fired. */
@@ -148,27 +135,16 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
   return unfinished(run).filter((step) => isAtMostOnce(step) && (step.state === "running" || !step.aborted));
 }
 
-/** How a step that runs at most once ends if its result is never stored. */
-export function lostEntry({ op, is }: OpenStep): JournalEntry {
-  return { op, is, error: { ...died(is, 1), maybeDone: true } };
-}
-
 /** The record of a step whose attempts up to this one have begun. */
 export function lostRetry(run: Run, { op, is }: OpenStep, attempt: number, before: StepRetry | undefined): StepRetry {
   const [attempts, error] = [before?.attempts ?? 0, died(is, attempt)];
   return { ...before, is, attempts, lost: attempt - attempts, error, ...lostNotes(run, op, attempt, error) };
 }
 
-function died(is: string, attempt: number): WrittenError {
-  return { message: `the worker died during attempt ${attempt} of ${is}`, code: "worker_died" };
-}
-
-/**
- * The pause after the attempt number `attempts`.
- * @param chance in [0, 1)
- */
-function delayMs(attempts: number, chance: number, policy: Policy): number {
-  const { first = defaults.first, max = defaults.max, factor = defaults.factor } = policy;
-  const pause = Math.min(durationMs(first) * factor ** (attempts - 1), limitMs(max), pauseMaxMs);
-  return Math.round(pause * (1 - jitter * chance));
+function backoffOf({ first, max, factor }: Policy): Backoff {
+  return {
+    firstMs: first === undefined ? first : durationMs(first),
+    maxMs: max === undefined ? max : limitMs(max),
+    factor,
+  };
 }

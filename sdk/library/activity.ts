@@ -15,7 +15,7 @@ import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
 import { applyToInput, checkInput, checkResult } from "../process/accepts.js";
 import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
-import { limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
+import { isLimited, limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
 import { activityKinds } from "../process/options.js";
 import { taskVersion } from "../../protocol/run.js";
 
@@ -109,8 +109,12 @@ export function activity<Input = null, Output = void>(
   const limits = storedLimits(options);
   const { within = Infinity, priority } = options;
   const limit = limitMs(within) < Infinity && { within };
-  const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits });
   const order = { limits: limitsOf(`${queue}:${name}`, options), ...(priority !== undefined && { priority }) };
+  const traits = {
+    ...(isLimited(options) && { limited: true }),
+    ...(options.keep === "result" && { keep: options.keep }),
+  };
+  const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits, ...traits });
   const warnings = warningsAbout(`activity ${name}`, options, activityKinds satisfies KindsOf<typeof options>);
   const task = {
     name: queue,
@@ -192,7 +196,7 @@ function unknownActivity(queue: string, name: string): string {
 }
 
 async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string, Implementation>): Promise<Json> {
-  const { activity: name, input, accepted, retry: sent, ...limits } = task;
+  const { activity: name, input, accepted, retry: sent, timeout = Infinity, heartbeat = Infinity } = task;
   const found = known.get(name);
   if (found === undefined) {
     throw new Failure(unknownActivity(p.info.name, name), { code: "unknown_activity" });
@@ -207,7 +211,7 @@ async function perform(p: ProcessContext, task: Task, known: ReadonlyMap<string,
     return { value: (schema ? await checkResult(schema, value, theResult) : value) as Json };
   };
   const retry = { ...sent, ...(never !== undefined && { never }) };
-  const end = await p.step(name, step, { ...limits, retry });
+  const end = await p.step(name, step, { timeout, heartbeat, retry });
   if (!("pending" in end)) return end.value as Json;
   const value = await settled(p, promise, task);
   if (schema === undefined) return value;

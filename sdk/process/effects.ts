@@ -20,7 +20,7 @@ import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./c
 import type { Instance } from "./instance.js";
 import { isInPart, newScope, spawnsOf, type Scope } from "../interpreter/scope.js";
 import { spawnKinds } from "./options.js";
-import { inRound, keySeed, Random } from "../interpreter/random.js";
+import { inRound, keySeed, Random } from "../../protocol/random.js";
 import type { Effect } from "../interpreter/run.js";
 import { awaitable } from "./waiting.js";
 

@@ -59,6 +59,12 @@ export function limitsOf(name: string, { concurrency, rate }: Limits<never>): Li
   return (concurrency ?? rate) === undefined ? undefined : (input) => limits.map((of) => of(input));
 }
 
+/** A limit of Infinity is none. */
+export function isLimited({ concurrency, rate }: Limits<never>): boolean {
+  const limits: unknown[] = [concurrency, rate].map((given) => (typeof given === "object" ? given?.limit : given));
+  return limits.some((limit) => limit !== undefined && limit !== Infinity);
+}
+
 /** What a key is, if it does not tell inputs apart. It is still used, because workers of earlier releases use it. */
 function senseless(key: string | undefined): string | undefined {
   if (key === "") return "an empty text";

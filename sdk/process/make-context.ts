@@ -7,7 +7,7 @@ import { notice, type Cancellation } from "../interpreter/cancellation.js";
 import { step } from "../interpreter/interpreter.js";
 import { leaveLoop } from "../interpreter/loops.js";
 import { endOperation, endScope, isWaiting, passSpawns, tell } from "../interpreter/operations.js";
-import { Random } from "../interpreter/random.js";
+import { Random } from "../../protocol/random.js";
 import { beginPart, lastOp, newScope, type Scope } from "../interpreter/scope.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";

@@ -12,11 +12,12 @@ import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
 import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
-import { idempotencyKey, type NextAttempt, type StepResult } from "../interpreter/steps.js";
+import type { NextAttempt, StepResult } from "../interpreter/steps.js";
 import type { Span } from "../interpreter/notes.js";
 import type { Subject } from "./logger.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
+import { idempotencyKey } from "../../protocol/attempts.js";
 
 export interface StepEnd {
   readonly op: string;
@@ -96,7 +97,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       return given.publish(topicName(stream), stored);
     };
     const more = {
-      idempotencyKey: idempotencyKey(runner.run, step.op),
+      idempotencyKey: idempotencyKey(runner.run.data, step.op),
       retryAfter,
       retryAt,
       publish,

@@ -5,8 +5,8 @@ import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
-import { ownChannels, resultChannel } from "../../protocol/names.js";
-import { cancelSelect, repairSelect, type DoneData, type StoredData } from "../../protocol/run.js";
+import { ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
+import { cancelSelect, repairSelect, taskOf, type DoneData, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
@@ -19,6 +19,7 @@ import { readJournal } from "./journals.js";
 import type { Found } from "./registry.js";
 import { subjectOf } from "./logger.js";
 import type { Runtime } from "./runtime.js";
+import { isServed } from "../../protocol/serves.js";
 
 /**
  * How long a task waits for a worker that knows its activity, and a process that does not fit a new version for one that
@@ -59,7 +60,8 @@ async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runt
   const read = client && (() => readJournal(state, client, signal));
   const found = runtime.registry.find(await withJournal(data, runtime.codecs, read));
   const lack = found.process.lacks?.(found.data.input);
-  if (lack !== undefined && isNew(state, runtime)) throw new SlctError("unknown_process", lack);
+  if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, holder))))
+    throw new SlctError("unknown_process", lack);
   return {
     ...originOf(state, found),
     ...runtime.surroundings,
@@ -84,6 +86,13 @@ export function originOf(
     isPinned,
     keep: process.keepOf?.(data.input),
   };
+}
+
+/** Workers can share a queue without sharing its activities, and a backlog can be older than any deployment. */
+async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: Holder): Promise<boolean> {
+  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(unless("not_ready", "forbidden"));
+  const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
+  return isServed(offers, taskOf(data)?.activity ?? "");
 }
 
 /** During a deployment another worker may be able to run the process already, or still. */

@@ -5,7 +5,9 @@ import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import { layouts, type StoredInput, type Stored, type RunningData, type StoredData } from "../../protocol/run.js";
-import { isOlder, upTo } from "../../protocol/serves.js";
+import { isOlder, limited, upTo } from "../../protocol/serves.js";
+import type { Activity } from "../library/activity.js";
+import { isLimited } from "../process/limits.js";
 import { acceptInput } from "../process/accepts.js";
 import { bugOf } from "../process/thrown.js";
 import type { AnyProcess, MigrationValues } from "../process/definition.js";
@@ -39,10 +41,12 @@ export class Registry {
   }
 
   /** What the polls for each name say that this worker can run. */
-  serves(activities: readonly { readonly queue: string; readonly activity: string }[]): Map<string, readonly string[]> {
+  serves(activities: readonly Activity<never, unknown>[]): Map<string, readonly string[]> {
     const servesOf = (name: string) => [
       ...this.#versionsOf(name).flatMap(({ version, migrate }) => (migrate ? [version, upTo(version)] : version)),
-      ...activities.filter(({ queue }) => queue === name).map(({ activity }) => activity),
+      ...activities
+        .filter(({ queue }) => queue === name)
+        .map(({ activity, options }) => (isLimited(options) ? limited(activity) : activity)),
     ];
     return new Map(this.names.map((name) => [name, servesOf(name)]));
   }

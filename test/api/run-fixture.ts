@@ -39,9 +39,12 @@ export async function ask(request: string, body?: object | string, init: Request
   });
   const { status, headers } = answer;
   const text = await answer.text();
-  expect(text).not.toMatch(/"(seed|lock)"/i);
+  expect(text).not.toMatch(path.startsWith("/queue/") ? /"seed"/ : /"(seed|lock)"/i);
   const [bare = ""] = path.split("?");
-  const route = bare in document.paths ? bare : bare.replace(/^\/run\/[^/]+/, "/run/{id}");
+  const route =
+    bare in document.paths
+      ? bare
+      : bare.replace(/^\/run\/[^/]+/, "/run/{id}").replace(/^\/queue\/[^/]+/, "/queue/{queue}");
   if (route in document.paths && status !== 403) {
     const type = answer.ok ? "application/json" : "application/problem+json";
     const parts = ["paths", route, method.toLowerCase(), "responses", String(status), "content", type, "schema"];

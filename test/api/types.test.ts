@@ -66,6 +66,9 @@ interface Runs {
   Runs: runs.RunsOut;
   Timeline: runs.TimelineOut;
   Retried: runs.RetryOut;
+  Tasks: readonly runs.TaskOut[];
+  Heartbeat: runs.HeartbeatOut;
+  TaskEnd: runs.TaskEndOut;
   RunsChanged: runs.RunsChangedOut;
 }
 

@@ -59,6 +59,14 @@ describe("the program of the README", () => {
     },
   );
 
+  test.runIf(needs("bash", "curl", "jq"))("has a worker in bash beside it, from docs/api/activities.md", async () => {
+    const [, script = ""] = /```sh\n([^]*?)```/.exec(read("docs/api/activities.md")) ?? [];
+    // Its curl would go on with a poll, so the whole group is ended.
+    const { pid = NaN } = spawn("bash", ["-c", here(script, cluster)], { stdio: "ignore", detached: true });
+    onTestFinished(() => void process.kill(-pid));
+    await checkPage("docs/api/activities.md", cluster);
+  });
+
   test("runs", async () => {
     const { stdout } = await promisify(execFile)(process.execPath, [fileOf(program, cluster)]);
     expect(stdout).toBe("paid 30 EUR, approved by finance\n");
@@ -67,7 +75,7 @@ describe("the program of the README", () => {
 
 async function checkPage(page: string, cluster: TestCluster): Promise<void> {
   const steps = stepsOf(read(page));
-  expect(steps.length).toBeGreaterThan(2);
+  expect(steps.length).toBeGreaterThan(1);
   const dir = mkdtempSync(join(tmpdir(), "slct-page-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const commands = steps.map(({ command }) => withLock(here(command, cluster)));

@@ -142,9 +142,14 @@ test("every route of the running service is covered", async () => {
   );
   expect(served.length).toBeGreaterThan(20);
   // The client makes batches by itself: batcher.test.ts.
+  // Its workers run the code of tasks themselves.
+  const forOthers = [
+    "GET /queue/{queue}/poll",
+    ...["heartbeat", "complete", "fail", "release"].map((action) => `POST /run/{id}/${action}`),
+  ];
   // It does these itself with runs/, because it has the codecs.
   const own = ["PUT /run/{id}", ...["tell", "cancel", "retry", "fork"].map((action) => `POST /run/{id}/${action}`)];
-  expect(served.filter((route) => !(route in routes))).toEqual([...own, "POST /batch"]);
+  expect(served.filter((route) => !(route in routes))).toEqual([...own, ...forOthers, "POST /batch"]);
 });
 
 test("all of them are methods", () => {

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Json, ResultOut } from "../../../protocol/answers.js";
 import type { JournalEntry } from "../../../protocol/run.js";
 import { hasChanges } from "../../../sdk/interpreter/commit.js";
-import { Random } from "../../../sdk/interpreter/random.js";
+import { Random } from "../../../protocol/random.js";
 import { isOver, type Run } from "../../../sdk/interpreter/run.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { World, type Happening } from "./world.js";

@@ -1,0 +1,83 @@
+/**
+ * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/tasks.ts does the work.
+ */
+import { isProcessName, splitId } from "../../protocol/names.js";
+import { SlctError } from "../../protocol/errors.js";
+import { shortened } from "../../protocol/run.js";
+import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
+import type { Service } from "../../runs/service.js";
+import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
+import { lockOf } from "../wire/commands.js";
+import { clamp, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
+import { textOf, valueOf } from "../wire/runs.js";
+import { afterMs } from "../wire/times.js";
+import { refuse } from "../wire/values.js";
+import type { RunHandler } from "./runs.js";
+
+/** Characters of the message of an error. The rest is cut, because a worker could not do better. */
+const messageLengthMax = 16 * 1024;
+
+export const pollQueue: RunHandler = async (exchange, service) => {
+  const { api, params, query, req, res } = exchange;
+  const queue = params["queue"] ?? "";
+  if (!isProcessName(splitId(queue).id))
+    throw new SlctError("bad_id", "The name of a queue has letters, digits, dots, dashes and underscores.");
+  const serves =
+    servesOf(query) ?? refuse("serves is needed: the activities of this worker, with commas between them.");
+  const limits = { waitMs: waitMsOf(exchange), max: wholeOf(query, "max", ranges.max), leaseMs: msOf(query, "lease") };
+  const tasks = await pollTasks(service, {
+    queue,
+    serves,
+    worker: workerOf(req),
+    ...limits,
+    warn: (text) => warn(res, text),
+  });
+  return { ...json(200, tasks, api.node.appliedIndex), ...(tasks.length === 0 && { changed: false }) };
+};
+
+export const beatTask: RunHandler = async (exchange, service) => {
+  const { Lock, Details, For, KeepAlive } = await neededBodyOf(exchange, "HeartbeatBody");
+  const forMs = Math.round(clamp(For ?? ranges.lease.default, ranges.lease) * 1000);
+  const beat = {
+    lock: lockIn(exchange, Lock),
+    details: valueOf(Details, "Details"),
+    forMs,
+    isKeepAlive: KeepAlive ?? false,
+  };
+  return json(200, await heartbeat(service, idOf(exchange), beat), exchange.api.node.appliedIndex);
+};
+
+export const completeTask: RunHandler = async (exchange, service) => {
+  const { Lock, Output } = await neededBodyOf(exchange, "CompleteBody");
+  return end(exchange, service, Lock, { kind: "complete", output: valueOf(Output, "Output") });
+};
+
+export const failTask: RunHandler = async (exchange, service) => {
+  const { Lock, Error, Final, RetryAfter } = await neededBodyOf(exchange, "FailBody");
+  const [code, details] = [textOf(Error.Code, "Error.Code"), valueOf(Error.Details, "Error.Details")];
+  const message =
+    shortened(Error.Message, messageLengthMax).replace(/\p{Surrogate}/gu, "\ufffd") ||
+    (code ?? "an error without a message");
+  const error = { message, ...(code !== undefined && { code }), ...(details !== undefined && { details }) };
+  const retryAfterMs = RetryAfter == null ? undefined : afterMs(RetryAfter, "RetryAfter");
+  return end(exchange, service, Lock, { kind: "fail", error, isFinal: Final ?? false, retryAfterMs });
+};
+
+export const releaseTask: RunHandler = async (exchange, service) => {
+  const { Lock, Begun } = await neededBodyOf(exchange, "ReleaseBody");
+  return end(exchange, service, Lock, { kind: "release", hasBegun: Begun ?? false });
+};
+
+async function end(exchange: Exchange, service: Service, lock: string | null | undefined, how: End): Promise<Reply> {
+  return json(
+    200,
+    await endAttempt(service, idOf(exchange), lockIn(exchange, lock), how),
+    exchange.api.node.appliedIndex,
+  );
+}
+
+function lockIn({ req }: Exchange, inBody: string | null | undefined): string {
+  return (
+    lockOf(inBody, preconditionsOf(req).lock) ?? refuse("The body needs the Lock with which the poll gave the task.")
+  );
+}

@@ -1,0 +1,313 @@
+/**
+ * Decides for a task what the SDK's worker decides by running its code: whether an attempt begins, and what its end stores.
+ *
+ * The code of every task is the same, one step (sdk/library/activity.ts). So a node needs no interpreter to serve it to a
+ * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
+ */
+import type { Json, ResultOut, StateOut } from "./answers.js";
+import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "./attempts.js";
+import { parseDuration } from "./duration.js";
+import { labelOf } from "./operation.js";
+import type { SelectBody } from "./requests.js";
+import {
+  cancelSelect,
+  layouts,
+  marks,
+  readRetrySelect,
+  retrySelect,
+  shortError,
+  startSelect,
+  taskOp,
+  taskVersion,
+  withTry,
+} from "./run.js";
+import type {
+  Completion,
+  DoneData,
+  JournalEntry,
+  LeaseDetails,
+  Notes,
+  RunningData,
+  StepRetry,
+  StoredData,
+  TaskInput,
+  WrittenError,
+} from "./run.js";
+import { startNow } from "./start.js";
+
+/** A task whose step has not ended. */
+export interface Task {
+  readonly state: StateOut;
+  /** With the start in its journal, once that has come. */
+  readonly data: RunningData;
+  readonly input: TaskInput;
+  /** The label of its step. */
+  readonly is: string;
+}
+
+/** What is stored. Without `add` the task has ended. */
+export type Change = { readonly data: RunningData; readonly add: readonly SelectBody[] } | { readonly data: DoneData };
+
+/** What a node remembers of an attempt, in the details of its lease. */
+export interface Attempt {
+  readonly n: number;
+  /** When it began, and when its last heartbeat came. */
+  readonly t: number;
+  readonly heardAt: number;
+  readonly w?: string | undefined;
+  readonly details?: Json | undefined;
+}
+
+export interface Failed {
+  readonly error: WrittenError;
+  readonly isFinal?: boolean | undefined;
+  readonly retryAfterMs?: number | undefined;
+}
+
+/** A lease that ends at a limit can end so much earlier by the clock of the log. */
+const slackMs = 250;
+
+/** Undefined if only the SDK's worker can go on: it is no task, or its step has returned `pending()`. */
+export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task | undefined {
+  const input = stored.input as unknown as TaskInput | null;
+  // Release 0.1.0 does not mark tasks.
+  if (typeof input?.activity !== "string" || stored.version !== taskVersion) return undefined;
+  const { journal = [], ended = [] } = stored;
+  const isBeyondStart =
+    (state.JournalLength ?? 0) > 1 || journal.some(({ op }) => op !== startSelect && op !== cancelSelect);
+  if (isBeyondStart || ended.some((entry) => "value" in entry && !isValue(entry.value))) return undefined;
+  const at = resultOf(state, startSelect)?.At ?? (stored.slct === layouts.apart ? state.CreatedAt : undefined);
+  const start =
+    journal.find(({ op }) => op === startSelect) ??
+    (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
+  const slct = stored.slct === layouts.apart ? layouts.extended : stored.slct;
+  const data = { ...without(stored, "gaps", "begun"), slct, keepsDates: true as const, journal: start ? [start] : [] };
+  return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
+}
+
+/** Whether the task has a concurrency or rate limit, by its caller's word or because it has waited at one. */
+export function isLimited({ input, state }: Task): boolean {
+  return input.limited === true || state.Selects.some(({ ID, Cases }) => ID === startSelect && Cases[0]?.Op === 2);
+}
+
+/** The cancellation of the task, or the end of its time. */
+export function interruptionOf({ state, data }: Task): WrittenError | undefined {
+  const { Case, Data = null } = resultOf(state, cancelSelect) ?? {};
+  if (Case === undefined) return undefined;
+  if (Case === 0)
+    return { message: typeof Data === "string" ? Data : "the process was cancelled", code: "cancelled", details: Data };
+  const details = { Kind: "run", Details: null };
+  return { message: `the process took longer than ${data.timeoutMs} ms`, code: "timeout", details, maybeDone: true };
+}
+
+// ----------------------------------------------------------------------------------------------------------- beginning
+
+/** An attempt begins, after `checkpoint` is stored if there is one. */
+export interface Beginning {
+  readonly attempt: Attempt;
+  readonly checkpoint?: RunningData;
+}
+
+/** For a task that was just handed out. */
+export function begin(task: Task, worker: string | undefined, nowMs: number): Beginning | Change {
+  const { state, data, is } = task;
+  const [known] = data.ended ?? [];
+  const earlier = (state.Attempt ?? 1) > 1 ? attemptOf(task, state.LastDetails) : undefined;
+  const excess = earlier && excessOf(task, earlier, (state.LastErrorAt ?? nowMs) + slackMs, state.LastDetails);
+  const interruption = interruptionOf(task);
+  if (known && "value" in known) return endedWith(task, known, completionOf(known.value));
+  if (interruption) return endedWith(task, undefined, { error: interruption });
+  if (earlier && excess) return fail(task, earlier, { error: excess }, state.LastErrorAt ?? nowMs);
+  if (known && "error" in known) return endedWith(task, known, { error: known.error });
+  if (earlier && isAtMostOnce(task)) return release(task, earlier, true);
+  const isSleeping = state.Selects.some(({ ID, Result }) => Result === undefined && readRetrySelect(ID));
+  if (isSleeping || data.journal.length === 0) return { data: next(data), add: [] };
+  const counted = earlier ? withLost(task, earlier) : data;
+  const { attempts = 0, lost = 0, details } = counted.retries?.[taskOp] ?? {};
+  const attempt = { n: attempts + lost + 1, t: nowMs, heardAt: nowMs, w: worker, details: earlier?.details ?? details };
+  if (isAtMostOnce(task)) return { attempt, checkpoint: { ...next(data), ended: [lostEntry({ op: taskOp, is })] } };
+  return { attempt, ...(earlier && { checkpoint: next(counted) }) };
+}
+
+// ----------------------------------------------------------------------------------------------------------- the lease
+
+/** The attempt that holds the task, or held it last. A lease has no details until it is first extended. */
+export function attemptOf({ state, data }: Task, details: Json | undefined, worker?: string): Attempt {
+  const { attempts = 0, lost = 0, details: before } = data.retries?.[taskOp] ?? {};
+  const n = attempts + lost + 1;
+  const { begun, heardAt, [taskOp]: last = before } = (details ?? {}) as LeaseDetails;
+  const { t = state.UpdatedAt, w = worker } = (begun instanceof Array && begun.find((one) => (one.n ?? 1) === n)) || {};
+  return { n, t, heardAt: typeof heardAt === "number" ? Math.max(heardAt, t) : t, w, details: last };
+}
+
+/** Reverse of {@link attemptOf}. The timeline and the SDK's worker read them too. */
+export function detailsOf({ data, is }: Task, { n, t, heardAt, w, details }: Attempt): Json {
+  const begun = [{ op: taskOp, is, t, n, ...(w !== undefined && { w }), turn: data.turn }];
+  return { ...(details !== undefined && { [taskOp]: details }), begun, heardAt };
+}
+
+export function limitsOf({ input }: Task): {
+  readonly timeoutMs: number | undefined;
+  readonly heartbeatMs: number | undefined;
+} {
+  return { timeoutMs: msOf(input.timeout), heartbeatMs: msOf(input.heartbeat) };
+}
+
+/** When the attempt exceeds its time or has been silent for too long. */
+export function deadlineOf(task: Task, { t, heardAt }: Attempt): number {
+  const { timeoutMs = Infinity, heartbeatMs = Infinity } = limitsOf(task);
+  return Math.min(t + timeoutMs, heardAt + heartbeatMs);
+}
+
+/** The error of an attempt that has exceeded a limit at `atMs`. The SDK's worker enforces the limits of its own attempts. */
+export function excessOf(
+  task: Task,
+  attempt: Attempt,
+  atMs: number,
+  details: Json | undefined,
+): WrittenError | undefined {
+  const { begun, heardAt } = (details ?? {}) as LeaseDetails;
+  const isOurs = heardAt !== undefined && begun?.[0]?.t === attempt.t && (heardAt as number) >= attempt.t;
+  if (!isOurs || atMs < deadlineOf(task, attempt)) return undefined;
+  const { timeout, heartbeat } = task.input;
+  const isLate = deadlineOf(task, attempt) === attempt.t + (msOf(timeout) ?? Infinity);
+  const message = `${task.is} ${isLate ? `took longer than ${timeout}` : `was silent for longer than ${heartbeat}`}`;
+  return {
+    message,
+    code: "timeout",
+    details: { Kind: isLate ? "step" : "heartbeat", Details: attempt.details ?? null },
+  };
+}
+
+// --------------------------------------------------------------------------------------------- the end of an attempt
+
+export function complete(task: Task, attempt: Attempt, output: Json | undefined, nowMs: number): Change {
+  const value = output === undefined ? {} : { value: output };
+  return endedWith(task, { op: taskOp, is: task.is, value, ...stepNotes(task, attempt, nowMs) }, completionOf(value));
+}
+
+/** Applies the policy of the caller. */
+export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterMs }: Failed, nowMs: number): Change {
+  const { data, input, is } = task;
+  const before = data.retries?.[taskOp];
+  const failures = (before?.attempts ?? 0) + 1;
+  const interruption = interruptionOf(task);
+  const isNever = error.code !== undefined && input.retry?.never?.includes(error.code);
+  if (interruption || isFinal || isNever || !hasAttemptLeft(failures, backoffOf(task))) {
+    // Only a final error says that nothing was done, and only for its own attempt.
+    const isRefusal = isFinal && !interruption && attempt.n === 1;
+    const last = { ...(interruption ?? error), ...(!isRefusal && { maybeDone: true as const }) };
+    return endedWith(task, { op: taskOp, is, error: last, ...stepNotes(task, attempt, nowMs) }, { error: last });
+  }
+  const { tries, ...notes } = stepNotes(task, attempt, nowMs);
+  const retry: StepRetry = {
+    ...{ is, attempts: failures, error, ...(before?.lost !== undefined && { lost: before.lost }) },
+    ...(attempt.details !== undefined && { details: attempt.details }),
+    ...notesOf(input, { tries: withTry(tries, { ...notes, error: shortError(error) }) }),
+  };
+  const After = retryAfterMs ?? pauseMs({ seed: data.seed, op: taskOp }, failures, backoffOf(task));
+  const add = [{ ID: retrySelect(taskOp, failures), Cases: [{ Op: 3 as const, After }] }];
+  return { data: { ...next(data), retries: { [taskOp]: retry } }, add };
+}
+
+/** The worker gives the task back. An attempt that has begun is lost, which uses up none of the policy's unless that has only one. */
+export function release(task: Task, attempt: Attempt, hasBegun: boolean): Change {
+  if (!hasBegun || !isAtMostOnce(task))
+    return { data: next(hasBegun ? withLost(task, attempt) : task.data), add: [startNow] };
+  const entry = lostEntry({ op: taskOp, is: task.is });
+  return endedWith(task, entry, { error: { ...died(task.is, 1), maybeDone: true } });
+}
+
+function withLost({ data, input, is }: Task, { n, w, details }: Attempt): RunningData {
+  const before = data.retries?.[taskOp];
+  const [attempts, error] = [before?.attempts ?? 0, died(is, n)];
+  const tries = notesOf(input, { tries: withTry(before?.tries, { n, ...(w !== undefined && { w }), error }) });
+  const retry = { is, attempts, lost: n - attempts, error, ...(details !== undefined && { details }), ...tries };
+  return { ...data, retries: { [taskOp]: retry } };
+}
+
+function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completion): Change {
+  const { state, data, input } = task;
+  const cancellation = resultOf(state, cancelSelect);
+  const isFailed = "error" in outcome && cancellation?.Case !== 0;
+  const result = "error" in outcome ? { error: { code: "failed", ...outcome.error } } : outcome;
+  const journal = [
+    ...data.journal,
+    ...(cancellation ? [entryOf(cancellation)] : []),
+    ...(step ? [step] : []),
+    ...("error" in outcome ? [mark(marks.failed, step), mark(marks.undo)] : []),
+  ];
+  const run = { ...without(next(data), "retries"), journal };
+  const kept = isFailed ? { failed: true as const, run } : input.keep !== "result" && { ran: run };
+  const head = {
+    slct: layouts.whole,
+    process: data.process,
+    version: data.version,
+    ...(data.request && { request: data.request }),
+  };
+  return { data: { ...head, result, ...("error" in outcome && !isFailed && { end: "cancelled" as const }), ...kept } };
+}
+
+// ---------------------------------------------------------------------------------------------------------------- parts
+
+/** No worker that has the task in memory goes on from there. */
+function next(data: RunningData): RunningData {
+  return { ...without(data, "ended"), turn: data.turn + 1 };
+}
+
+function without<T extends object>(
+  data: T,
+  ...members: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries"))[]
+): T {
+  return Object.fromEntries(
+    Object.entries(data).filter(([member]) => !(members as readonly string[]).includes(member)),
+  ) as T;
+}
+
+function resultOf({ Selects }: StateOut, select: string): ResultOut | undefined {
+  return Selects.find(({ ID }) => ID === select)?.Result;
+}
+
+function entryOf({ Select, At, Case, Data }: ResultOut): JournalEntry {
+  return { op: Select, is: Select, at: At, case: Case, ...(Data !== undefined && { data: Data }), kept: true };
+}
+
+function mark(op: string, cause?: JournalEntry): JournalEntry {
+  return { op, is: op, did: true, ...(cause && { causes: [cause.op] }) };
+}
+
+function isValue(value: Json): boolean {
+  return typeof value === "object" && value !== null && !("pending" in value);
+}
+
+function completionOf(value: Json): Completion {
+  const { value: output } = value as { readonly value?: Json };
+  return output === undefined ? { value: null, none: true } : { value: output };
+}
+
+function notesOf<N extends Notes>({ keep }: TaskInput, notes: N): N | Record<string, never> {
+  return keep === "result" ? {} : notes;
+}
+
+function stepNotes({ data, input }: Task, { n, t, w }: Attempt, nowMs: number): Notes {
+  const tries = data.retries?.[taskOp]?.tries;
+  return notesOf(input, {
+    t,
+    ms: Math.max(0, nowMs - t),
+    ...(w !== undefined && { w }),
+    ...(n > 1 && { n }),
+    ...(tries && { tries }),
+  });
+}
+
+function isAtMostOnce({ input }: Task): boolean {
+  return input.retry?.attempts === 1;
+}
+
+function backoffOf({ input: { retry = {} } }: Task): Backoff {
+  return { attempts: retry.attempts, factor: retry.factor, firstMs: msOf(retry.first), maxMs: msOf(retry.max) };
+}
+
+function msOf(duration: number | string | undefined): number | undefined {
+  return typeof duration === "string" ? parseDuration(duration) : duration;
+}

@@ -1,0 +1,269 @@
+/**
+ * Serves tasks to workers that have only HTTP. protocol/task.ts decides what each request stores.
+ */
+import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../protocol/answers.js";
+import { idempotencyKey } from "../protocol/attempts.js";
+import { longFingerprint } from "../protocol/fingerprint.js";
+import { ownChannels, prefixOf, resultChannel } from "../protocol/names.js";
+import type { PatchBody } from "../protocol/requests.js";
+import { storedData, taskOp, withMark, type DoneData, type Holder } from "../protocol/run.js";
+import type { HeartbeatOut, TaskEndOut, TaskOut } from "../protocol/runs.js";
+import { limited, writeServes } from "../protocol/serves.js";
+import { see } from "../protocol/summary.js";
+import * as rules from "../protocol/task.js";
+import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
+import type { Service } from "./service.js";
+import { get, getChannel, lockState, looksMax, patchState, seeRun, statePath, unless } from "./states.js";
+
+export interface Poll {
+  /** With its namespace. */
+  readonly queue: string;
+  readonly serves: readonly string[];
+  readonly worker: string;
+  readonly waitMs: number;
+  readonly max: number;
+  readonly leaseMs: number;
+  /** Gets the reason why a task that the worker serves is given back. */
+  readonly warn: (warning: string) => void;
+}
+
+type HandOut = StateOut & LeaseOut;
+
+/** A task that was given back waits for a part of its age, so that it neither spins nor waits long for the right worker. */
+const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
+/** Hand-outs that one request looks at without finding an attempt. */
+const roundsMax = 100;
+/** The service grants no shorter lease. */
+const leaseMinMs = 1000;
+
+// ---------------------------------------------------------------------------------------------------------------- poll
+
+/** It goes on waiting while all that it gets is ended here, or is for other workers. */
+export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]> {
+  const { queue, serves, waitMs, max, leaseMs } = poll;
+  const endMs = service.nowMs() + waitMs;
+  for (let round = 0; round < roundsMax; round++) {
+    const wait = Math.max(0, endMs - service.nowMs()) / 1000;
+    const query = { prefix: prefixOf(queue), serves: writeServes(serves), wait, max, lease: leaseMs / 1000 };
+    const states = await get<HandOut[]>(service, "/state/poll", query);
+    if (states.length === 0) break;
+    const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
+    const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
+    // Another request may end the task at the same time.
+    const taken = states.map((state) => take(service, state, poll, offers).catch(unless("lock_error", "not_found")));
+    const tasks = (await Promise.all(taken)).filter((task) => task !== undefined);
+    if (tasks.length > 0) return tasks;
+  }
+  return [];
+}
+
+/** @param offers what the workers of the queue say that they serve */
+async function take(
+  service: Service,
+  state: HandOut,
+  poll: Poll,
+  offers: ReadonlySet<string>,
+): Promise<TaskOut | undefined> {
+  const { ID, Lock } = state;
+  const { done, run, codec } = see(state) ?? {};
+  if (done) return void (await endAgain(service, state, done));
+  const nowMs = Math.floor(service.nowMs());
+  const task = run && rules.taskIn(state, run, nowMs);
+  if (codec !== undefined) poll.warn("encoded: a task with a codec needs a worker that has the codec");
+  if (task === undefined || !poll.serves.includes(task.input.activity)) return void (await giveBack(service, state));
+  const { activity, input = null } = task.input;
+  if ((rules.isLimited(task) || offers.has(limited(activity))) && !rules.interruptionOf(task)) {
+    poll.warn(`limited: ${encodeURIComponent(activity)} has a concurrency or rate limit and needs a TypeScript worker`);
+    return void (await giveBack(service, state));
+  }
+  const step = rules.begin(task, poll.worker, nowMs);
+  if (!("attempt" in step)) return void (await store(service, task, step, { Lock }).catch(unless("already_resolved")));
+  const { attempt, checkpoint } = step;
+  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint) });
+  const { timeoutMs, heartbeatMs } = rules.limitsOf(task);
+  const held = { ...task, data: checkpoint ?? task.data };
+  const needsDetails = (timeoutMs ?? heartbeatMs ?? checkpoint) !== undefined;
+  const lease = needsDetails
+    ? await extend(service, held, attempt, { Lock, forMs: poll.leaseMs })
+    : { LockUntil: state.LockUntil, LeaseMs: poll.leaseMs };
+  return {
+    ...{ ID, Activity: activity, Input: input, Attempt: attempt.n, IdempotencyKey: idempotencyKey(task.data, taskOp) },
+    ...{ LastDetails: attempt.details ?? null, Headers: task.data.headers ?? {}, Lock, ...lease },
+    ...(timeoutMs !== undefined && { TimeoutMs: timeoutMs }),
+    ...(heartbeatMs !== undefined && { HeartbeatMs: heartbeatMs }),
+  };
+}
+
+function giveBack(service: Service, { ID, Lock, Results, UpdatedAt }: HandOut): Promise<unknown> {
+  const ageMs = UpdatedAt - (Results[0]?.At ?? UpdatedAt);
+  const delay = Math.min(Math.max(ageMs * givenBack.part, givenBack.minMs), givenBack.maxMs) / 1000;
+  return service.request({ method: "DELETE", path: statePath(ID, "/lock"), query: { delay }, lock: Lock });
+}
+
+/** A result has come after the end, or a retry was cut short after it had opened the result. */
+async function endAgain(
+  service: Service,
+  { ID, Lock, Selects }: StateOut & { Lock: string },
+  { result, failed }: DoneData,
+): Promise<PutAnswerOut> {
+  const Chan = resultChannel(ID);
+  const Close = (await getChannel(service, Chan))?.Closed ? [] : [{ Chan, Value: result }];
+  return patchState(service, ID, { Lock, Cancel: openSelects(Selects), Failed: failed, Close, Own: ownChannels(ID) });
+}
+
+// ------------------------------------------------------------------------------------------------------------ the lease
+
+export interface Heartbeat {
+  readonly lock: string;
+  readonly details: Json | undefined;
+  readonly forMs: number;
+  /** It only extends the lease. The activity stays silent. */
+  readonly isKeepAlive: boolean;
+}
+
+/** @throws `not_found`; `lock_error` if the lease is over, or the attempt has exceeded a limit */
+export async function heartbeat(
+  service: Service,
+  id: string,
+  { lock, details, forMs, isKeepAlive }: Heartbeat,
+): Promise<HeartbeatOut> {
+  const held = await heldTask(service, id, lock);
+  if (held === undefined) throw service.error("lock_error", `This lock does not hold ${id}.`);
+  const { task, attempt, holder, nowMs } = held;
+  const excess = rules.excessOf(task, attempt, nowMs, holder.details);
+  if (excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
+  const heard = { ...attempt, ...(!isKeepAlive && { heardAt: nowMs }), ...(details !== undefined && { details }) };
+  const lease = await extend(service, task, heard, { Lock: lock, forMs });
+  const interruption = rules.interruptionOf(task);
+  return { Cancelled: interruption !== undefined, ...(interruption && { Reason: interruption.message }), ...lease };
+}
+
+/** The lease ends with the limits of the attempt, so that the next poll finds it if the worker hangs. */
+async function extend(
+  service: Service,
+  task: Task,
+  attempt: Attempt,
+  { Lock, forMs }: { Lock: string; forMs: number },
+) {
+  const LeaseMs = Math.max(leaseMinMs, Math.min(forMs, Math.ceil(rules.deadlineOf(task, attempt) - service.nowMs())));
+  const body = { Lock, For: LeaseMs / 1000, Details: rules.detailsOf(task, attempt) };
+  const { LockUntil } = await service.request<LeaseOut>({
+    method: "POST",
+    path: statePath(task.state.ID, "/lock"),
+    body,
+  });
+  return { LockUntil, LeaseMs };
+}
+
+interface Held {
+  readonly task: Task;
+  readonly attempt: Attempt;
+  readonly holder: Holder;
+  readonly nowMs: number;
+}
+
+/** Undefined if the lock is not the current one. */
+async function heldTask(service: Service, id: string, lock: string): Promise<Held | undefined> {
+  const { state, run, done } = await seeRun(service, id);
+  const holder = await service.holder?.(id);
+  if (holder?.lock !== lock) return undefined;
+  const task = run && !done && rules.taskIn(state, run, state.UpdatedAt);
+  if (!task) throw service.error("bad_request", `${id} is not a task of an activity.`);
+  const attempt = rules.attemptOf(task, holder.details, holder.worker);
+  return { task, attempt, holder, nowMs: Math.floor(service.nowMs()) };
+}
+
+// ------------------------------------------------------------------------------------------------ the end of an attempt
+
+export type End =
+  | { readonly kind: "complete"; readonly output: Json | undefined }
+  | ({ readonly kind: "fail" } & Failed)
+  | { readonly kind: "release"; readonly hasBegun: boolean };
+
+/**
+ * The lock makes the request ID, so a repetition gets the first answer.
+ * @throws `not_found`; `lock_error` if the lease is over. An attempt that has exceeded a limit is stored as failed first
+ */
+export async function endAttempt(service: Service, id: string, Lock: string, end: End): Promise<TaskEndOut> {
+  const requestId = longFingerprint(`${end.kind} ${Lock}`);
+  for (let looks = 0; looks < looksMax; looks++) {
+    const held = await heldTask(service, id, Lock);
+    if (held === undefined)
+      return answerOf(
+        service,
+        await service.request({ method: "PATCH", path: statePath(id), body: { Lock }, requestId }),
+      );
+    const { task, attempt, holder, nowMs } = held;
+    const excess = end.kind === "fail" ? undefined : rules.excessOf(task, attempt, nowMs, holder.details);
+    const change = excess ? rules.fail(task, attempt, { error: excess }, nowMs) : changeOf(held, end);
+    const stored = await store(service, task, change, { Lock, requestId: excess ? undefined : requestId }).catch(
+      unless("already_resolved"),
+    );
+    if (stored && excess) throw service.error("lock_error", `The attempt is over: ${excess.message}.`);
+    if (stored) return answerOf(service, stored);
+  }
+  throw service.error("busy", `${id} changes all the time.`);
+}
+
+function changeOf({ task, attempt, nowMs }: Held, end: End): Change {
+  switch (end.kind) {
+    case "complete":
+      return rules.complete(task, attempt, end.output, nowMs);
+    case "fail":
+      return rules.fail(task, attempt, end, nowMs);
+    case "release":
+      return rules.release(task, attempt, end.hasBegun);
+  }
+}
+
+/** The state of a task that was cancelled is `done` too. */
+async function answerOf(service: Service, { ID, Status }: PutAnswerOut): Promise<TaskEndOut> {
+  return { ID, Status: Status === "waiting" || Status === "failed" ? Status : (await seeRun(service, ID)).status };
+}
+
+/** @throws `already_resolved` if a result has come since the task was read */
+async function store(
+  service: Service,
+  task: Task,
+  change: Change,
+  { Lock, requestId }: { Lock: string; requestId?: string | undefined },
+) {
+  const { ID, Selects, Labels: own } = task.state;
+  const { data } = change;
+  const Labels = withMark(own, "result" in data ? data.end : data.retries && "retrying");
+  const send = (patch: PatchBody) => {
+    const ask = (body: PatchBody) =>
+      service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body, requestId });
+    // Cluster version 1 has no labels.
+    return Labels
+      ? ask({ ...patch, Lock, Labels })
+          .catch(unless("not_ready"))
+          .then((answer) => answer ?? ask({ ...patch, Lock }))
+      : ask({ ...patch, Lock });
+  };
+  if ("add" in change) return send({ ...dataOf(task, change.data), Add: change.add });
+  const { run, ran, ...bare } = change.data;
+  const Chan = resultChannel(ID);
+  const end = { Cancel: openSelects(Selects), Failed: bare.failed, Own: ownChannels(ID), ...dataOf(task, bare) };
+  const closing = { ...end, Close: [{ Chan, Value: bare.result }] };
+  const whole =
+    (run ?? ran) &&
+    (await send({ ...closing, Data: data }).catch(unless("too_large", "too_many", "too_deep", "closed")));
+  // If somebody else has closed the result, the one in the data is the valid one.
+  const stored = whole ?? (await send(closing).catch(unless("closed"))) ?? (await send(end));
+  if (stored.Status !== "pending") return stored;
+  // A cancellation has come during the attempt, and its result keeps the state from ending.
+  const again = await lockState(service, ID, { ifVersion: stored.Version }).catch(
+    unless("lock_error", "version_mismatch", "busy"),
+  );
+  return again ? endAgain(service, again, bare) : stored;
+}
+
+/** A task whose journal the SDK's worker has moved out of its data gets it back. */
+function dataOf({ state }: Task, data: Change["data"]): PatchBody {
+  return { Data: "result" in data ? data : storedData(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
+}
+
+function openSelects(selects: StateOut["Selects"]): string[] {
+  return selects.flatMap(({ ID, Result }) => (Result ? [] : ID));
+}
