@@ -85,5 +85,7 @@ function facts({ Status, Version, Priority, Callback, Labels = {}, CreatedAt, Up
 }
 
 function values({ Vars: Variables, LastDetails, Data }: StateOut) {
-  return <Values of={{ Variables, "Last heartbeat": LastDetails, Data: Data ?? undefined }} />;
+  // The data of a run has the seed of its secret IDs, so it is folded.
+  const data: unknown = isProcessData(Data) ? { stored: Data } : (Data ?? undefined);
+  return <Values of={{ Variables, "Last heartbeat": LastDetails, Data: data }} />;
 }

@@ -167,8 +167,8 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("shows markup in every field of a run as text", async () => {
     const markup = (field: string) => `<img src=x onerror=${field}()>`;
-    const hostile = process("hostile", { version: markup("version") }, async (p, _input: string) => {
-      p.vars[markup("varName")] = markup("var");
+    const hostile = process("hostile", { version: markup("version") }, async (p, input: string) => {
+      p.vars[markup("varName")] = input;
       await p.step(markup("step"), () => markup("output"));
       await p.inbox(markup("inbox"));
       await p.step("last", () => {
