@@ -86,20 +86,22 @@ export function Runs() {
           columns={{ Run, ...columns }}
           source={source}
           keyOf={({ ID }) => ID}
-          empty={isFiltered ? noMatch : noRuns}
+          empty={isFiltered ? noMatch : noRuns(!!counts?.total)}
         />
       </div>
     </>
   );
 }
 
-const noRuns = [
+const noRuns = (hasStates: boolean) => [
   <b>No runs yet.</b>,
   <span class="soft">
     A run appears here when a program starts a workflow. To see some, try <code>npx slct dev --demo</code>.
   </span>,
-  <span class="soft">The counts above include plain states, which no SDK has started.</span>,
-  <Link text="See the plain states" to="#/processes?status=" look="button" />,
+  hasStates && [
+    <span class="soft">The counts above include plain states, which no SDK has started.</span>,
+    <Link text="See the plain states" to="#/processes?status=" look="button" />,
+  ],
 ];
 
 const columns: Columns<RunSummaryOut> = {
