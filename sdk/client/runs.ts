@@ -116,7 +116,10 @@ function reads(access: Access) {
       const { until, after, wait = 0 } = options;
       let found!: RunOut;
       await inLegs(requester, wait, async ({ waitMs }) => {
-        found = await requester.call<RunOut>("GET", runPath(run), options, { query: { until, after }, waitMs });
+        found = await requester.call<RunOut>("GET", runPath(run), options, {
+          query: { until, after },
+          waitMs: waitMs || undefined,
+        });
         return isReached(found, options) || undefined;
       });
       const { Codec, Worker, Problem } = found;
