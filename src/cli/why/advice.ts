@@ -39,7 +39,7 @@ function forProblem({ ID, Type, CodeVersion, Activity }: RunOut, { Code }: RunPr
     case "no_worker":
       return `start a worker for ${Type}, and look for it with ${suggest("workers")}`;
     case "no_version": {
-      const missing = Activity ? `the activity ${Activity}` : CodeVersion ? `version ${CodeVersion}` : "its version";
+      const missing = Activity ? `the activity ${Activity}` : CodeVersion ? `version ${CodeVersion}` : "a newer worker";
       return `deploy ${missing}, or ${suggest("run terminate", ID)}`;
     }
     case "code_changed":

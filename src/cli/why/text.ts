@@ -34,7 +34,7 @@ export function whyText(facts: Facts, suggest = suggester()): string {
   const isTold = ({ Routine, Chan }: WaitOut) => !Routine || Chan === inboxChannel(ID) || (Waits.length === 1 && !run);
   const lines = [
     run?.EndedAt ? `${ID}: ${run.Status} ${since(run.EndedAt)} ago` : `${ID}: ${Status} for ${since(why.Since)}`,
-    ...(run?.Problem ? problemLines(facts) : statusLines(why)),
+    ...(run?.Problem ? problemLines(facts) : statusLines(facts)),
     ...Waits.filter((wait) => isTold(wait) && !isRetryTimer(wait)).flatMap((wait) => waitLines(wait, facts)),
     ...unread.map(
       ({ Chan, Values }) =>
@@ -56,12 +56,16 @@ function problemLines({ run, others }: Facts): Line[] {
   ];
 }
 
-function statusLines(why: WhyOut): Line[] {
+function statusLines({ why, run }: Facts): Line[] {
   const { Status, Callback, Worker = Callback ?? "a worker", LeaseUntil, DelayedUntil } = why;
+  // A run without any worker has a problem.
+  const queued = run
+    ? "It is in its queue until a worker is free."
+    : "It has a result, but no worker is polling for it.";
   return [
     why.PausedReason && `It was paused: ${why.PausedReason}`,
     LeaseUntil && `It is with ${Worker}, attempt ${why.Attempt}. The lease ends in ${until(LeaseUntil)}.`,
-    Status === "pending" && !Callback && !DelayedUntil && "It has a result, but no worker is polling for it.",
+    Status === "pending" && !Callback && !DelayedUntil && queued,
     Status !== "waiting" && Callback && `Its callback is ${Callback}.`,
     why.LastError && `Last error: ${why.LastError}`,
     DelayedUntil && `Attempt ${why.Attempt + 1} can begin in ${until(DelayedUntil)}.`,
