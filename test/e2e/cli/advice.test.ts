@@ -38,7 +38,7 @@ async function begin(name: string, code: (p: ProcessContext) => PromiseLike<unkn
   return running;
 }
 
-describe("a run with a problem", () => {
+describe.concurrent("a run with a problem", () => {
   test("retrying: its attempts, or the others", async () => {
     const refuse = () => Promise.reject(new Error("bank is busy"));
     await begin("pay", (p) => p.step("charge", refuse, { retry: { first: "1h", max: "1h" } }));
@@ -112,7 +112,7 @@ describe("a run with a problem", () => {
   });
 });
 
-describe("a run that waits gets the value", () => {
+describe.concurrent("a run that waits gets the value", () => {
   test.for([
     ["inbox", (p: ProcessContext) => p.inbox("it's -ok?")],
     ["long-inbox", (p: ProcessContext) => p.inbox("a/".repeat(40))],
@@ -138,7 +138,7 @@ describe("a run that waits gets the value", () => {
   });
 });
 
-describe("a run that waits for something else", () => {
+describe.concurrent("a run that waits for something else", () => {
   test("a receiver: recv takes its value", async () => {
     await begin("sender", (p) => p.send("audit", 3));
     await until("sender/1", isWaiting);
@@ -193,7 +193,7 @@ describe("a run that waits for something else", () => {
   });
 });
 
-test("a run that has ended: the dry run of its retry, or its timeline", async () => {
+test.concurrent("a run that has ended: the dry run of its retry, or its timeline", async () => {
   await begin("broke", (p) => p.step("pay", () => Promise.reject(new Failure("no money"))));
   await begin("fine", async () => "thanks");
   for (const id of ["broke/1", "fine/1"]) await until(id, ({ EndedAt }) => EndedAt);
@@ -201,7 +201,7 @@ test("a run that has ended: the dry run of its retry, or its timeline", async ()
   expect(await follow("fine/1")).toContain('Output "thanks"');
 });
 
-test("a plain state that is paused, pending, running and done", async () => {
+test.concurrent("a plain state that is paused, pending, running and done", async () => {
   await client().putState("task", { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] });
   await client().pauseState("task");
   await follow("task");

@@ -43,7 +43,7 @@ test.each([
   ["start order --at=", 64, "must not be empty"],
   ["run start order --label acme", 64, "name=value"],
   ["run ls --status done", 64, "completed"],
-  ["run ls --codec FILE", 64, "cannot be loaded"],
+  ["run ls --codec DIR/none.mjs", 64, "cannot be loaded"],
   ["run show order/none", 66, "slct run ls"],
   ["run terminate --status paused", 64, "by --type or by --prefix"],
   ["run terminate --prefix=", 64, "must not be empty"],

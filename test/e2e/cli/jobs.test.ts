@@ -8,7 +8,7 @@ import { has, isWaiting, printed, useStage } from "./stage.js";
 const { client, deploy, slct, until } = useStage();
 const outputOf = (line: string) => printed(slct(line));
 
-test("why is it stuck? A retrying step is named, also without a worker", async () => {
+test.concurrent("why is it stuck? A retrying step is named, also without a worker", async () => {
   const refuse = () => Promise.reject(new Error("bank is busy"));
   const pay = durable("pay", { version: 1 }, (p) => p.step("charge", refuse, { retry: { first: "1h", max: "1h" } }));
   const running = deploy({ processes: [pay] });
@@ -23,7 +23,7 @@ Next: slct run ls --type pay --status retrying
   expect(await outputOf("findings --older 0 --prefix pay/1")).toMatch(/retrying T pay\/1 Step charge has failed once/);
 });
 
-test("what did earlier attempts throw?", async () => {
+test.concurrent("what did earlier attempts throw?", async () => {
   const flaky = durable("flaky", { version: 1 }, (p) =>
     p.step("charge", ({ attempt }) => (attempt < 8 ? Promise.reject(new Error(`error ${attempt}`)) : "paid"), {
       retry: { first: "1ms", max: "1ms", attempts: 8 },
@@ -42,7 +42,7 @@ test("what did earlier attempts throw?", async () => {
 `);
 });
 
-test("is a worker missing?", async () => {
+test.concurrent("is a worker missing?", async () => {
   deploy({ processes: [5, 6].map((version) => durable("report", { version }, async () => {})), name: "desk" });
   await outputOf("run start report --id 1 --code-version 7");
   await outputOf("run start forgotten --id 1");
@@ -55,7 +55,7 @@ test("is a worker missing?", async () => {
   expect(await outputOf("queues --prefix forgotten")).toBe("TYPE PENDING OLDEST RUNNING WORKERS\nforgotten 1 T 0 0\n");
 });
 
-test("which change broke the replay?", async () => {
+test.concurrent("which change broke the replay?", async () => {
   const ship = (step: string) =>
     durable("ship", { version: 1 }, async (p) => {
       await p.step(step, () => 1);
@@ -73,7 +73,7 @@ test("which change broke the replay?", async () => {
   expect(text).toMatch(/Problem The code has changed at operation 1: [^]*step pack[^]*step wrap[^]*jobs\.test\.ts:\d+/);
 });
 
-test("where did the time go?", async () => {
+test.concurrent("where did the time go?", async () => {
   const scan = activity<null, string>("ocr", "scan");
   const letter = durable("letter", { version: 1 }, (p) => p.call(scan, null, { id: "1" }));
   deploy({ processes: [letter] });
@@ -89,7 +89,7 @@ test("where did the time go?", async () => {
   expect(await outputOf(unfold)).toMatch(/\n│ start done T in the queue.*\n│ [\d.]+ step scan done T py-1/);
 });
 
-test("what would a retry repeat?", async () => {
+test.concurrent("what would a retry repeat?", async () => {
   const invoice = durable("invoice", { version: 1 }, async (p) => {
     await p.step("reserve", () => 1);
     await p.step("send", () => Promise.reject(new Failure("no address")));
@@ -107,7 +107,7 @@ test("what would a retry repeat?", async () => {
   expect(await client().getRun("invoice/1")).toMatchObject({ Version });
 });
 
-test("did my message arrive?", async () => {
+test.concurrent("did my message arrive?", async () => {
   const claim = durable("claim", { version: 1 }, async (p) => [await p.inbox("approve"), await p.inbox("pay")]);
   const boss = durable("boss", { version: 1 }, (p) => p.tell("claim/1", "approve", true));
   deploy({ processes: [claim, boss] });
@@ -123,7 +123,7 @@ test("did my message arrive?", async () => {
   );
 });
 
-test("who else waits on this channel?", async () => {
+test.concurrent("who else waits on this channel?", async () => {
   const crew = durable("crew", { version: 1 }, (p) => p.recv("jobs"));
   deploy({ processes: [crew] });
   for (const id of ["a", "b", "c"]) await until((await client().start(crew, null, { id })).id, isWaiting);
@@ -133,7 +133,7 @@ Waits to receive from jobs for T, number 2 of 3 in line
 `);
 });
 
-test("why did this case win?", async () => {
+test.concurrent("why did this case win?", async () => {
   const order = durable("order", { version: 1 }, async (p) => {
     await p.select({ paid: p.recv("paid"), cancelled: p.recv("withdrawn"), late: p.after("1 day") });
     await p.select({ rated: p.inbox("rate"), late: p.after("1ms") });
@@ -148,7 +148,7 @@ test("why did this case win?", async () => {
   expect(text).toMatch(/\n2 select timer won T lost: message rate/);
 });
 
-test("who waits for whom?", async () => {
+test.concurrent("who waits for whom?", async () => {
   const ring = durable("ring", { version: 1 }, async (p, next: string) => {
     await p.select({ ended: p.result(`ring/${next}`) });
   });

@@ -14,7 +14,7 @@ const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));
 const statusOf = async (id: string) => (await client().getRun(id)).Status;
 
-test("start takes the newest version, and the short form version 1", async () => {
+test.concurrent("start takes the newest version, and the short form version 1", async () => {
   const greet = (version: number) => durable("greet", { version }, async (p) => [version, await p.inbox("name")]);
   deploy({ processes: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
@@ -31,7 +31,7 @@ test("start takes the newest version, and the short form version 1", async () =>
   expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
 });
 
-test("a filter lists, counts and changes the same runs", async () => {
+test.concurrent("a filter lists, counts and changes the same runs", async () => {
   const nap = durable("nap", { version: 1 }, (p) => p.sleep("1 day"));
   deploy({ processes: [nap] });
   for (const id of ["a1", "b1", "a2"])
@@ -57,7 +57,7 @@ test("a filter lists, counts and changes the same runs", async () => {
   expect(await slct("cancel nap/none")).toEqual({ code: 1, out: "nap/none\n", err: "" });
 });
 
-test("retry continues a run, and fork copies it", async () => {
+test.concurrent("retry continues a run, and fork copies it", async () => {
   const done: string[] = [];
   const bill = durable("bill", { version: 1 }, async (p) => {
     await p.step("reserve", () => done.push("reserve"));
@@ -78,7 +78,7 @@ test("retry continues a run, and fork copies it", async () => {
   expect(done).toEqual(["reserve", "charge", "charge", "charge"]);
 });
 
-test("a long run shows its end, and the command that shows all", async () => {
+test.concurrent("a long run shows its end, and the command that shows all", async () => {
   // The journal has more than the 1 MiB of a page.
   const many = durable("many", { version: 1 }, async (p) => {
     await Promise.all(Array.from({ length: 70 }, () => p.step("row", () => "x".repeat(18_000))));
@@ -93,7 +93,7 @@ test("a long run shows its end, and the command that shows all", async () => {
   expect(new Set(Records.map(({ Op }) => Op)).size).toBe(72);
 });
 
-test("--codec reads and writes encoded runs", async () => {
+test.concurrent("--codec reads and writes encoded runs", async () => {
   const file = join(dir(), "codec.mjs");
   const sdk = new URL("../sdk/client.js", pathToFileURL(program));
   writeFileSync(file, `import { encrypted } from "${sdk.href}"; export default [encrypted(new Uint8Array(16))];`);

@@ -1,12 +1,14 @@
 /**
  * One node for all tests of a file, with a client, workers that a test deploys, and the command.
+ *
+ * The tests run at the same time, so each has workflows and channels of its own.
  */
 import { execFile } from "node:child_process";
-import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import { newestVersion } from "../../../protocol/features.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
-import { worker, type WorkerOptions } from "../../../sdk/sdk.js";
+import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { shellVariables, slct, type Ran } from "./command.js";
 
@@ -15,22 +17,28 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} };
 export function useStage(flags: readonly string[] = []) {
   let cluster: TestCluster;
   let client: Client;
+  let env: Record<string, string>;
+  const workers: Worker[] = [];
   const api = () => cluster.member("n1").api;
   beforeAll(async () => {
     cluster = await TestCluster.open(1, flags);
     client = createClient(api());
+    env = { ...shellVariables(cluster.dir), SLCT_ENDPOINTS: api() };
     await waitFor("the newest cluster version", async () => (await client.cluster()).ClusterVersion === newestVersion);
   });
-  afterAll(() => cluster.close());
+  afterAll(async () => {
+    await Promise.all(workers.map((one) => one.stop()));
+    await cluster.close();
+  });
 
   return {
     api,
     client: () => client,
     dir: () => cluster.dir,
-    /** Starts a worker, which stops at the end of the test. */
+    /** Starts a worker, which stops after the last test. */
     deploy: (options: WorkerOptions) => {
       const running = worker({ endpoints: api(), logger, grace: 0, ...options });
-      onTestFinished(() => running.stop());
+      workers.push(running);
       return running;
     },
     /** Runs the command. The words of `line` are separated by spaces. */
@@ -38,7 +46,6 @@ export function useStage(flags: readonly string[] = []) {
     /** Runs a line in a shell. */
     shell: (line: string) =>
       new Promise<Ran>((resolve) => {
-        const env = { ...shellVariables(cluster.dir), SLCT_ENDPOINTS: api() };
         const child = execFile("sh", ["-c", line], { env }, (_, out, err) =>
           resolve({ code: child.exitCode, out, err }),
         );
