@@ -15,8 +15,9 @@ const repeated = ["endpoints", "context", "namespace", "tokenFile", "codec"];
 export function suggester(flags: OptionValues = {}): Suggest {
   const given = repeated.flatMap((name) => (typeof flags[name] === "string" ? option(flagOf(name), flags[name]) : []));
   return (command, ...names) => {
-    const endOfOptions = names.some((name) => name.startsWith("-")) ? ["--"] : [];
-    return ["slct", ...given, command, ...endOfOptions, ...names.map(quoted)].join(" ");
+    const words = names.map(quoted);
+    const hasDash = names.some((name) => name.startsWith("-"));
+    return ["slct", command, ...(hasDash ? [...given, "--", ...words] : [...words, ...given])].join(" ");
   };
 }
 

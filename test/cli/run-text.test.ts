@@ -86,7 +86,8 @@ test.for([
   [{}, "order/17", "slct why order/17"],
   [{}, "-it's $5", "slct why -- '-it'\\''s $5'"],
   [{}, "a\u202e'", "slct why $'a\\u202e\\''"],
-  [{ tokenFile: "my token", output: "table" }, "a", "slct --token-file 'my token' why a"],
+  [{ tokenFile: "my token", output: "table" }, "a", "slct why a --token-file 'my token'"],
+  [{ namespace: "shop" }, "-a", "slct why --namespace shop -- -a"],
 ] as const)("with the flags %j, a suggestion for %j", ([flags, id, line]) => {
   expect(suggester(flags)("why", id)).toBe(line);
 });

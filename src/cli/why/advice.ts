@@ -84,8 +84,8 @@ export function isAtLimit({ Select, Op, Chan }: WaitOut): boolean {
 /** The command that completes this case of the state `id`, with a value in the form that the state expects. */
 function serve(id: string, op: WaitOut["Op"], chan: string, suggest: Suggest): string {
   const owner = ownerOf(chan);
-  if (op === "recv" && isInboxOf(id, chan)) return `${suggest("tell", id, chan.slice(inboxPrefix(id).length))} VALUE`;
-  if (owner !== undefined && isPromiseOf(owner, chan)) return `${suggest("close", chan)} '{"value":VALUE}'`;
+  if (op === "recv" && isInboxOf(id, chan)) return suggest("tell", id, chan.slice(inboxPrefix(id).length), "VALUE");
+  if (owner !== undefined && isPromiseOf(owner, chan)) return suggest("close", chan, '{"value":VALUE}');
   if (op === "recv" && resultOwner(chan) !== undefined) return `start the run ${owner}, or ${suggest("cancel", id)}`;
-  return op === "recv" ? `${suggest("send", chan)} VALUE` : suggest("recv", chan);
+  return op === "recv" ? suggest("send", chan, "VALUE") : suggest("recv", chan);
 }

@@ -131,9 +131,9 @@ describe.concurrent("a run that waits gets the value", () => {
     deploy({ processes: [claim], namespace: "shop" });
     await shop.start(claim, null, { id: "1" });
     await until("shop:claim/1", isWaiting);
-    const next = /^Next: (.*) VALUE$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
+    const next = /^Next: (.*)$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
     expect(await advice("shop:claim/1")).toBe("slct tell shop:claim/1 approve 7");
-    await printed(shell(`${next} 7`));
+    await printed(shell(next?.replace("VALUE", "7") ?? ""));
     expect(await shop.result("claim/1")).toBe(7);
   });
 });
