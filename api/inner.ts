@@ -32,7 +32,7 @@ export interface InnerRequest extends Inner {
 export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequest): [Handler, Exchange] | undefined {
   const { api, caller, req: outer, res } = whole;
   const { method, url, body, requestId, ifVersion } = inner;
-  const { pattern, params } = readPath(url);
+  const { pattern, params } = readPath(method, url);
   const route = routes.get(`${method} ${pattern}`);
   if (route === undefined) return undefined;
   const { query, ignored } = parseQuery(url, route.parameters);
@@ -48,10 +48,10 @@ export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequ
   return [route.handler, { api, caller, req, res, params, query, inner }];
 }
 
-function readPath(url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
+function readPath(method: string, url: string): Pick<Exchange, "params"> & { readonly pattern: string } {
   const [path = ""] = url.split("?", 1);
   const [, kind, name, rest = ""] = /^\/(state|channel)\/([^/]*)(\/.*)?$/.exec(path) ?? [];
-  if (name === undefined || path === "/state/poll") return { pattern: path, params: {} };
+  if (name === undefined || `${method} ${path}` === "GET /state/poll") return { pattern: path, params: {} };
   const param = kind === "state" ? "id" : "chan";
   try {
     return { pattern: `/${kind}/:${param}${rest}`, params: { [param]: decodeURIComponent(name) } };

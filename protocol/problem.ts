@@ -53,7 +53,8 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
     /, operation (\S+): (the journal has .*?)(?:\. Give changed code a new version)?$/.exec(text) ?? [];
   if (Code === "code_changed" && Op !== undefined)
     return { Code, Message: `The code has changed at operation ${Op}: ${sides}.`, Since, Op };
-  return { Code, Message: text.replace(/^\w/, (first) => first.toUpperCase()), Since };
+  // The reason of a bug has the line, and then the stack.
+  return { Code, Message: text.replace(/(:\d+\)) at .*/, "$1").replace(/^\w/, (first) => first.toUpperCase()), Since };
 }
 
 /** A worker that lacks the version takes the run for a moment, so a running one counts too. */

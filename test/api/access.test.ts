@@ -8,6 +8,7 @@ import { hashOf, parseTokens, writeRights } from "../../api/access/tokens.js";
 import { bodySchemas, runBodies } from "../../api/bodies.js";
 import { routes } from "../../api/routes.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
+import { typeOf } from "../../protocol/names.js";
 
 const rights = {
   reader: "read shop/",
@@ -80,6 +81,11 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/terminate": ["/run/NAME/terminate", writers],
   "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
+  "GET /queue/:queue/poll": ["/queue/TYPE/poll?serves=none", writers],
+  "POST /run/:id/heartbeat": ["/run/NAME/heartbeat", writers, { Lock: "a" }],
+  "POST /run/:id/complete": ["/run/NAME/complete", writers, { Lock: "a" }],
+  "POST /run/:id/fail": ["/run/NAME/fail", writers, { Lock: "a", Error: { Message: "a" } }],
+  "POST /run/:id/release": ["/run/NAME/release", writers, { Lock: "a" }],
   "POST /run/cancel": ["/run/cancel", writers, { Prefix: "NAME", DryRun: true }],
   "POST /run/terminate": ["/run/terminate", writers, { Prefix: "NAME", DryRun: true }],
   "POST /run/retry": ["/run/retry", writers, { Prefix: "NAME", DryRun: true }],
@@ -126,7 +132,7 @@ describe("routes", () => {
     const [path, inside, body] = requests[route] ?? ["", []];
     const may = async (who: string | undefined, name: string) => {
       const named = body && (JSON.parse(JSON.stringify(body).replace("NAME", name)) as object);
-      return mayDo(who, method, path.replace("NAME", encodeURIComponent(name)), named);
+      return mayDo(who, method, path.replace("NAME", encodeURIComponent(name)).replace("TYPE", typeOf(name)), named);
     };
     const allowed = async (name: string) => {
       const each = await Promise.all(everybody.map(async (who) => ((await may(who, name)) ? [who] : [])));
