@@ -4,7 +4,7 @@
  * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
-import { ownerOf, resultChannel } from "../../protocol/names.js";
+import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type JournalEntry } from "../../protocol/run.js";
@@ -54,10 +54,19 @@ export function misfitOf(run: Run, { op, is }: Named, given?: string): Misfit | 
   const entry = run.journal.get(op);
   const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
   const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
-  if (recorded !== is) return { op, recorded, asked: is };
+  if (recorded !== is && !(entry && isSameInFork(run, recorded, is))) return { op, recorded, asked: is };
   const known = entry && "given" in entry ? entry.given : undefined;
   if (known === undefined || given === undefined || known === given) return undefined;
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
+}
+
+/** The code may build names from the key of its run, and a fork has another key than its original. */
+function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: string): boolean {
+  const original = data.retried?.forkOf;
+  if (original === undefined) return false;
+  const keyOf = (one: string) => one.slice(prefixOf(data.process).length);
+  const asBefore = (label: string) => label.split(keyOf(id)).join(keyOf(original));
+  return asBefore(recorded) === asBefore(asked);
 }
 
 /** @throws Error of the cancellation if the thread does not know of it yet. Nothing interrupts undoing */

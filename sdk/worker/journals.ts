@@ -11,8 +11,8 @@ import type { JournalHead } from "../client/states.js";
 const askAgainMs = 60_000;
 /** A process waits for the answer. */
 const answerMsMax = 2000;
-/** When the service was asked last, by its client. Infinity: it has journals, and will not lose them. */
-const askedMs = new WeakMap<Client, number>();
+/** The last question of each client. Runs that ask at the same time share its answer. */
+const asked = new WeakMap<Client, { readonly answer: Promise<boolean>; atMs: number }>();
 
 /** @throws SlctError `lock_error` */
 export async function readJournal(state: JournalHead, client: Client, signal: AbortSignal): Promise<readonly Json[]> {
@@ -22,16 +22,19 @@ export async function readJournal(state: JournalHead, client: Client, signal: Ab
 }
 
 /** Whether all nodes know journals. Histories came with them, and every token that may run a process may read its history. */
-export async function hasJournals(id: string, client: Client, clock: Clock): Promise<boolean> {
-  const lastMs = askedMs.get(client) ?? -Infinity;
-  if (lastMs === Infinity) return true;
-  if (clock.now() - lastMs < askAgainMs) return false;
-  askedMs.set(client, clock.now());
+export function hasJournals(id: string, client: Client, clock: Clock): Promise<boolean> {
+  const last = asked.get(client);
+  if (last && clock.now() - last.atMs < askAgainMs) return last.answer;
   // Without an answer the process is stored as if there were none.
-  const isKnown = await client.getHistory(id, { retry: false, timeoutMs: answerMsMax }).then(
-    ({ Changes }) => Changes.length > 0,
+  const answer = client.getHistory(id, { retry: false, timeoutMs: answerMsMax }).then(
+    ({ Changes }) => {
+      // A service that has journals does not lose them.
+      if (Changes.length > 0) question.atMs = Infinity;
+      return Changes.length > 0;
+    },
     () => false,
   );
-  if (isKnown) askedMs.set(client, Infinity);
-  return isKnown;
+  const question = { answer, atMs: clock.now() };
+  asked.set(client, question);
+  return answer;
 }

@@ -1,6 +1,6 @@
 /** The routes of docs/api/activities.md, with real callers, and TypeScript workers at the same queue. */
 import { expect, test } from "vitest";
-import type { HeartbeatOut, TaskOut } from "../../protocol/runs.js";
+import type { TaskOut } from "../../protocol/runs.js";
 import { activity, encrypted, implement, process, type ActivityOptions, type Failure } from "../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { ask, change } from "./run-fixture.js";
@@ -24,7 +24,7 @@ async function call(options?: ActivityOptions<unknown, unknown>): Promise<() => 
 
 async function poll(query = "serves=scan"): Promise<TaskOut[]> {
   return (await change(`GET /queue/shop:ocr/poll?${query}`, undefined, { headers: { "slct-worker": "py" } }))
-    .body as TaskOut[];
+    .body as unknown as TaskOut[];
 }
 
 async function take(query?: string): Promise<TaskOut> {
@@ -190,7 +190,7 @@ test.for(["waits", "runs", "sleeps"])("a task is cancelled while it %s", async (
   if (task && when === "sleeps") await report(task, "fail", busy);
   await cluster.client.cancel("ocr/1", "not needed");
   if (task && when === "runs") {
-    expect((await report(task, "heartbeat")).body as HeartbeatOut).toMatchObject({
+    expect((await report(task, "heartbeat")).body).toMatchObject({
       Cancelled: true,
       Reason: "not needed",
     });

@@ -160,6 +160,15 @@ describe("fork", () => {
       "b",
       "b",
     ],
+    [
+      "after names with its key",
+      async (p) => {
+        await p.select({ paid: p.recv(`paid-${p.info.key}`), late: p.after(5) });
+        await p.call(child, [], { id: p.info.key }).then(() => step(p, "b"));
+      },
+      "b",
+      "b",
+    ],
     ["in the iteration that has failed", inLoop, "bank", "bank a2 b"],
     [
       "at a wait that is open",
@@ -308,6 +317,16 @@ describe("many runs", () => {
     await cluster.advance("1m");
     expect(await listed("retrying")).toEqual([]);
     expect((await cluster.client.getState("many/retrying")).Labels).toEqual({ own: "1" });
+  });
+
+  test("that begin to retry at the same moment on a new worker are all found", async () => {
+    const flaky = process("flaky", { version: 1 }, (p) =>
+      p.step("call", () => work(5).then(() => Promise.reject(new Error("busy")))),
+    );
+    for (const id of ["1", "2", "3"]) await cluster.client.start(flaky, null, { id });
+    startWorker({ processes: [flaky] });
+    await pass(10);
+    expect((await cluster.client.listRuns({ type: "flaky", status: "retrying" })).Runs).toHaveLength(3);
   });
 
   test("are changed by a filter, but not by a dry run or a filter that is too wide", async () => {
