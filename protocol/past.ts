@@ -1,5 +1,5 @@
 /**
- * Keeps a few records that the journal of a run has dropped or never had. They travel with every put-back, so they are small.
+ * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
 import { errorOf } from "./rollback.js";
 import { shortError, type Past, type PastEntry } from "./run.js";
@@ -9,25 +9,37 @@ const entriesMax = 20;
 const lengthMax = 2048;
 /** Names of steps with a total. */
 const totalsMax = 20;
+/** A loop whose last entries are so close would spend a quarter of its time on storing them. Its checkpoints have fewer. */
+const busy = { spanMs: 10_000, entries: 1 } as const;
 
 export function withPast(past: Past | undefined, added: readonly PastEntry[]): Past {
-  const totals = new Map(Object.entries(past?.totals ?? {}));
+  const totals = { ...past?.totals };
   for (const { is, ms = 0 } of added) {
-    const [count, sum] = totals.get(is) ?? [0, 0];
-    if (is.startsWith("step ") && (count > 0 || totals.size < totalsMax)) totals.set(is, [count + 1, sum + ms]);
+    if (!is.startsWith("step ")) continue;
+    const [count, sum] = totals[is] ?? [0, 0];
+    if (count > 0 || Object.keys(totals).length < totalsMax) totals[is] = [count + 1, sum + ms];
   }
-  const all = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
+  const entries = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
+  return { entries, totals };
+}
+
+/** What a commit has of it. @param isCheckpoint steps go on, so another commit follows */
+export function storedPast({ entries, totals }: Past, isCheckpoint = false): Past {
+  const spanMs = (entries.at(-1)?.t ?? Infinity) - (entries[0]?.t ?? 0);
+  const wanted =
+    isCheckpoint && entries.length === entriesMax && spanMs < busy.spanMs ? entries.slice(-busy.entries) : entries;
   let length = 0;
-  const tooLong = all.findLastIndex((entry) => (length += JSON.stringify(entry).length) > lengthMax);
-  return { entries: all.slice(tooLong + 1), ...(totals.size > 0 && { totals: Object.fromEntries(totals) }) };
+  const tooLong = wanted.findLastIndex((entry) => (length += JSON.stringify(entry).length) > lengthMax);
+  return { entries: wanted.slice(tooLong + 1), totals };
 }
 
 function withoutValues(entry: PastEntry): PastEntry {
   if ("left" in entry || "did" in entry) return entry;
-  const { op, is, t, ms, n, due } = entry;
-  const head = JSON.parse(JSON.stringify({ op, is, t, ms, n, due })) as Pick<PastEntry, "op" | "is">;
+  const { op, is, t = 0, ms = 0, n, due } = entry;
+  const head = { op, is, ...(t > 0 && { t, ms }), ...(n && { n }), ...(due && { due }) };
   const found = errorOf(entry);
   const error = typeof found?.message === "string" && { error: shortError(found) };
-  if ("at" in entry) return { ...head, at: entry.at, case: entry.case, ...(error && { closed: true, data: error }) };
-  return { ...head, ...(error || { value: null }) };
+  if ("at" in entry)
+    return Object.assign(head, { at: entry.at, case: entry.case }, error && { closed: true as const, data: error });
+  return Object.assign(head, error || { value: null });
 }

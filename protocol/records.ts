@@ -44,7 +44,12 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     }
     case "close":
       return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
-    default:
+    case "make":
+    case "chan":
+    case "promise":
+    case "go":
+    case "scope":
+    case undefined:
       return [];
   }
 }

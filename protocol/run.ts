@@ -119,7 +119,7 @@ export interface Past {
   /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
   readonly entries: readonly PastEntry[];
   /** The steps of those iterations, by label. */
-  readonly totals?: { readonly [is: string]: readonly [count: number, ms: number] };
+  readonly totals: { readonly [is: string]: readonly [count: number, ms: number] };
 }
 
 export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: string; readonly left: true } & Notes);

@@ -19,7 +19,7 @@ import {
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
-import { withPast } from "./past.js";
+import { storedPast, withPast } from "./past.js";
 
 export const valueModes = ["cut", "full", "none"] as const;
 
@@ -108,7 +108,11 @@ export function terminatedRun(seen: Seen, run: StoredData, nowMs: number): Store
       },
     ];
   });
-  return { ...run, begun: [...begunOf(run, seen.state.LastDetails).values()], past: withPast(run.past, left) };
+  return {
+    ...run,
+    begun: [...begunOf(run, seen.state.LastDetails).values()],
+    past: storedPast(withPast(run.past, left)),
+  };
 }
 
 // ------------------------------------------------------------------------------------------------------- start and end

@@ -8,6 +8,15 @@ import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 /** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
 const inDataMax = 16 * 1024;
 
+/** Each commit asks for all entries, and an entry does not change after its turn. */
+const lengths = new WeakMap<JournalEntry, number>();
+
+function lengthOf(entry: JournalEntry): number {
+  const length = lengths.get(entry) ?? JSON.stringify(entry).length;
+  lengths.set(entry, length);
+  return length;
+}
+
 export class Journal {
   #entries: JournalEntry[];
   readonly #byOp = new Map<string, JournalEntry>();
@@ -35,7 +44,7 @@ export class Journal {
   /** Whether it is too large for `Data`. */
   get isLarge(): boolean {
     let length = 0;
-    return this.#entries.some((entry) => (length += JSON.stringify(entry).length) > inDataMax);
+    return this.#entries.some((entry) => (length += lengthOf(entry)) > inDataMax);
   }
 
   /** It is stored in the journal of the state from now on. There it stays, also if it becomes small again. */

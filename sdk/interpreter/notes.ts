@@ -4,7 +4,7 @@
  * The notes travel in the commits that happen anyway, and no decision of the interpreter depends on them. With
  * `keep: "result"` each function here gives nothing.
  */
-import { withPast } from "../../protocol/past.js";
+import { storedPast, withPast } from "../../protocol/past.js";
 import { begunMax, shortError, taskOf, withTry } from "../../protocol/run.js";
 import type { Begun, Notes, PastEntry, Sightings, StepRetry, WrittenError } from "../../protocol/run.js";
 import type { Effect, Open, OpenStep, Run } from "./run.js";
@@ -138,6 +138,6 @@ export function sightingsOf(run: Run, steps: readonly OpenStep[], isOver: boolea
     ...family,
     ...(begun.length > 0 && { begun }),
     ...(Object.keys(waits).length > 0 && { waits }),
-    ...(run.past && { past: run.past }),
+    ...(run.past && { past: storedPast(run.past, begun.length > 0) }),
   };
 }

@@ -98,10 +98,10 @@ test("both kinds of worker take turns at one task", async () => {
   await report(first, "heartbeat", { Details: 1 });
   await report(first, "fail", busy);
   const seen: unknown[] = [];
-  const scan = implement(scanWith(), (_, { attempt, idempotencyKey, lastDetails, heartbeat, retryAfter }) => {
-    seen.push(attempt, idempotencyKey, lastDetails);
-    heartbeat(2);
-    retryAfter("1m");
+  const scan = implement(scanWith(), (_, a) => {
+    seen.push(a.attempt, a.idempotencyKey, a.lastDetails);
+    a.heartbeat(2);
+    a.retryAfter("1m");
     throw new Error("busy too");
   });
   const worker = quietWorker({ activities: [scan] });

@@ -121,7 +121,7 @@ describe("terminate", () => {
   test("of an object fails the message that it handles, and those that wait", async () => {
     await begin((p) => Promise.all([1, 2].map(() => p.call(account.of("a").wait).catch(({ code }: Failure) => code))));
     await cluster.client.terminate("account/a");
-    expect(((await cluster.client.result("main/1")) as string[]).toSorted()).toEqual(["ended", "terminated"]);
+    expect((await cluster.client.result<string[]>("main/1")).toSorted()).toEqual(["ended", "terminated"]);
   });
 
   test("that was cut short is completed by the next one, and an ended run stays as it is", async () => {

@@ -141,6 +141,19 @@ test("pages from either end have each record once, also if values are large", as
   expect(Records[1]?.Output).toHaveLength(400_000);
 });
 
+test("the checkpoints of a busy loop stay small", async () => {
+  const main = process("main", { version: 1 }, (p) =>
+    p.loop(0, async (n, p) => (await p.step("poll", () => work(10)), n < 40 ? n + 1 : p.done())),
+  );
+  const lengths: number[] = [];
+  cluster.onRequest = ({ body = "" }) => void (body.includes('"Hold"') && lengths.push(body.length));
+  startWorker({ processes: [main] });
+  const started = await cluster.client.start(main, null);
+  await cluster.complete(cluster.client.result(started));
+  expect(Math.max(...lengths.slice(20))).toBeLessThan(700);
+  expect((await recordsOf(started.id)).filter(({ Past }) => Past)).toHaveLength(20);
+});
+
 test("an attempt whose worker died is listed, and a message to an object is a run", async () => {
   const counter = object("counter", { version: 1 }, { initial: () => 0, handlers: { add: (o) => (o.state += 1) } });
   const main = process("main", { version: 1 }, async (p) => {

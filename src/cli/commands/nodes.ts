@@ -16,7 +16,7 @@ export function addNodes(program: Command): void {
     .option("--nodes <n>", "how many nodes (default: 1)", whole(1, 9))
     .option("--port <port>", "port of the first node; the others follow (default: 8081)", whole(1, 65_000))
     .option("--data <dir>", "keep the data here (default: delete it at the end)")
-    .option("--demo", "run a small shop, and open it in the console")
+    .option("--demo", "run a small shop, and open one of its orders in the console")
     .allowUnknownOption()
     .action(async (flags, options) => (await import("../local/dev.js")).dev(flags, options));
   program

@@ -106,7 +106,7 @@ describe.concurrent("a run with a problem", () => {
       await client().poll({ prefix: "crash/", lease: "1s" });
       return (await client().getRun("crash/1")).Status === "paused";
     });
-    await begin("crash", async () => "survived");
+    await begin("crash", () => Promise.resolve("survived"));
     await follow("crash/1", "remove what makes the attempts fail, then ");
     expect(await client().result("crash/1")).toBe("survived");
   });
@@ -195,7 +195,7 @@ describe.concurrent("a run that waits for something else", () => {
 
 test.concurrent("a run that has ended: the dry run of its retry, or its timeline", async () => {
   await begin("broke", (p) => p.step("pay", () => Promise.reject(new Failure("no money"))));
-  await begin("fine", async () => "thanks");
+  await begin("fine", () => Promise.resolve("thanks"));
   for (const id of ["broke/1", "fine/1"]) await until(id, ({ EndedAt }) => EndedAt);
   expect(await follow("broke/1")).toContain("broke/1 1 step pay failed same idempotency key");
   expect(await follow("fine/1")).toContain('Output "thanks"');
