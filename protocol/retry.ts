@@ -89,10 +89,14 @@ export function retriedData(
 export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<"again" | "maybe", AgainOut[]> {
   const { removed, journal, at } = rollback;
   const Keys = (from ?? run.undone) ? "new" : "same";
+  const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
+  const starts = new Map(spawns.map((record) => [record.Child, record]));
   const listed = (entries: readonly JournalEntry[]) => {
     const records = entries.flatMap((entry) => recordsOf(entry, seen));
     const started = new Set(records.flatMap(({ Kind, Child }) => (Kind === "spawn" && Child) || []));
-    return records.flatMap(({ Op, Kind, Name, Status, Child }): AgainOut[] => {
+    return records.flatMap(({ Kind, Status, Child, ...own }): AgainOut[] => {
+      // As in the timeline, a call has the operation and the name of its start.
+      const { Op, Name } = (Kind === "call" && starts.get(Child)) || own;
       const isCall = Kind === "call" && Status !== "completed" && !started.has(Child ?? "");
       if (Kind !== "step" && Kind !== "spawn" && Kind !== "loop" && !isCall) return [];
       return [

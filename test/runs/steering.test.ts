@@ -275,6 +275,8 @@ test.for<[string, Code, string | undefined, string, string]>([
   const text = (list: typeof Again) => list.map(({ ID, Name, Keys }) => `${ID} ${Name} ${Keys}`).join(", ");
   expect([text(Again), text(MaybeAgain)]).toEqual([again, maybe]);
   expect(await cluster.client.getState("main/1")).toEqual(before);
+  for (const { ID, Op, Name } of Again)
+    expect(await recordsOf(ID)).toContainEqual(expect.objectContaining({ Op, Name }));
 
   [ran, keys, isDown] = [[], [], false];
   await cluster.client.retry("main/1", options);
