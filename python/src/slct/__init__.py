@@ -1,0 +1,37 @@
+"""Client and activity worker for slct, a service for durable workflows."""
+
+from ._answers import Attempt, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
+from ._cases import Case, Received, Selected, after, at, otherwise, recv, send
+from ._client import AsyncClient, AsyncRun, Client, Run
+from ._errors import Failure, SlctError
+from ._task import Task
+from ._worker import Worker
+
+__version__ = "0.2.0"
+
+__all__ = [
+    "AsyncClient",
+    "AsyncRun",
+    "Attempt",
+    "Case",
+    "ChannelInfo",
+    "Client",
+    "Failure",
+    "Problem",
+    "Received",
+    "Record",
+    "Repeated",
+    "RetryPlan",
+    "Run",
+    "RunInfo",
+    "Selected",
+    "SlctError",
+    "Status",
+    "Task",
+    "Worker",
+    "after",
+    "at",
+    "otherwise",
+    "recv",
+    "send",
+]

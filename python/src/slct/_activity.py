@@ -1,0 +1,201 @@
+"""Calls the function of an activity: a `def` in a thread, an `async def` in the event loop of the program."""
+
+import asyncio
+import functools
+import inspect
+import logging
+import sys
+import threading
+import typing
+from collections.abc import Callable, Coroutine
+from concurrent.futures import Future
+from dataclasses import dataclass
+from queue import SimpleQueue
+from types import SimpleNamespace
+from typing import Any
+
+from ._decode import decode
+from ._encode import encode
+from ._errors import Failure, SlctError, describe
+from ._request import given
+from ._task import Task
+
+log = logging.getLogger("slct.worker")
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """How an attempt has ended: the action `complete`, `fail` or `release`, and its body without the lock."""
+
+    action: str
+    body: dict[str, Any]
+
+
+def failed(code: str, message: str, details: Any = None, *, is_final: bool = False) -> Outcome:
+    return Outcome("fail", {"Error": given(Message=message, Code=code, Details=details), "Final": is_final})
+
+
+class Activity:
+    """A function, and which of its parameters get the input and the task."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._function = function
+        self.is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
+        self._signature = _signature(function)
+        self._input: str | None = None
+        self._task: str | None = None
+        self._hint: Any = Any
+        for name, parameter in self._signature.parameters.items():
+            if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+                continue
+            is_required = parameter.default is parameter.empty
+            if self._task is None and (_is_task(parameter) or (self._input is not None and is_required)):
+                self._task = name
+            elif self._input is None:
+                self._input = name
+            elif is_required:
+                raise TypeError(f"{function!r} has the parameter {name}, but an activity gets only an input and a Task")
+        if self._task is not None and not _may_be_task(self._signature.parameters[self._task]):
+            raise TypeError(f"{function!r} has two inputs, but an activity gets one: make a dataclass of them")
+
+    def resolve_hint(self) -> None:
+        """Evaluates the hint of the input, which may name a class that was defined after the function."""
+        written = self._signature.parameters[self._input].annotation if self._input else inspect.Parameter.empty
+        if written is inspect.Parameter.empty:
+            return
+        inner = inspect.unwrap(getattr(self._function, "func", self._function))
+        names = getattr(inner, "__globals__", None) or getattr(inspect.getmodule(inner), "__dict__", {})
+        try:
+            self._hint = typing.get_type_hints(SimpleNamespace(__annotations__={"input": written}), names)["input"]
+        except NameError as error:
+            raise TypeError(f"The input type of {self._function!r} must be known in its module: {error}") from None
+
+    def call(self, input: Any, task: Task) -> Any:
+        values: dict[str, Any] = {} if self._task is None else {self._task: task}
+        if self._input is not None and (input is not None or not self._has_default(self._input)):
+            values[self._input] = _or_failure(decode, input, self._hint, "input")
+        bound = self._signature.bind_partial()
+        bound.arguments.update(values)
+        bound.apply_defaults()
+        return self._function(*bound.args, **bound.kwargs)
+
+    def _has_default(self, name: str) -> bool:
+        return self._signature.parameters[name].default is not inspect.Parameter.empty
+
+
+def _signature(function: Callable[..., Any]) -> inspect.Signature:
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        # By default it would evaluate hints whose classes are not defined yet.
+        return inspect.signature(function, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def _is_task(parameter: inspect.Parameter) -> bool:
+    hint = parameter.annotation
+    if hint is parameter.empty:
+        return parameter.name == "task"
+    return hint is Task or hint in ("Task", "slct.Task")
+
+
+def _may_be_task(parameter: inspect.Parameter) -> bool:
+    hint = parameter.annotation
+    return hint in (parameter.empty, Task, Any) or not isinstance(hint, type)
+
+
+def _or_failure(convert: Callable[..., Any], *args: Any) -> Any:
+    """Another attempt would meet the same value."""
+    try:
+        return convert(*args)
+    except SlctError as error:
+        raise Failure(error.message, error.code, error.details) from None
+
+
+class Execution:
+    """One call of a function. `ended` has its outcome when it has returned."""
+
+    def __init__(self, activity: Activity, input: Any, task: Task, loop: asyncio.AbstractEventLoop) -> None:
+        self.ended: Future[Outcome] = Future()
+        self.ended.set_running_or_notify_cancel()
+        self._call = functools.partial(activity.call, input, task)
+        self._task = task
+        self._loop = loop
+        self._awaiting: asyncio.Task[None] | None = None
+
+    def run(self, on_return: Callable[[], object] = lambda: None) -> None:
+        """A coroutine goes on in the event loop, also one that a plain decorator has hidden."""
+        try:
+            output = self._call()
+            outcome = None if inspect.iscoroutine(output) else _returned(output)
+        except BaseException as error:
+            outcome = _raised(error, self._task)
+        on_return()
+        if outcome is None:
+            asyncio.run_coroutine_threadsafe(self._await(output), self._loop)
+        else:
+            self.ended.set_result(outcome)
+
+    def interrupt(self) -> None:
+        """Cancels a coroutine. `task.cancelled` must be true by now."""
+        if (awaiting := self._awaiting) is not None and not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(awaiting.cancel)
+
+    async def _await(self, coroutine: Coroutine[Any, Any, Any]) -> None:
+        self._awaiting = asyncio.current_task()
+        try:
+            if self._task.cancelled:
+                coroutine.close()
+                raise asyncio.CancelledError
+            outcome = _returned(await coroutine)
+        except BaseException as error:
+            outcome = _raised(error, self._task)
+        self.ended.set_result(outcome)
+
+
+class Runner:
+    """Its threads are daemons. A ThreadPoolExecutor would keep the process alive for a function that never returns."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._jobs: SimpleQueue[Execution | None] = SimpleQueue()
+        self._idle = threading.Semaphore(0)
+        self._threads = 0
+
+    def start(self, activity: Activity, input: Any, task: Task) -> Execution:
+        execution = Execution(activity, input, task, self._loop)
+        if activity.is_async:
+            self._loop.call_soon_threadsafe(execution.run)
+            return execution
+        if not self._idle.acquire(blocking=False):
+            self._threads += 1
+            threading.Thread(target=self._work, name=f"slct-activity-{self._threads}", daemon=True).start()
+        self._jobs.put(execution)
+        return execution
+
+    def close(self) -> None:
+        for _ in range(self._threads):
+            self._jobs.put(None)
+
+    def _work(self) -> None:
+        while execution := self._jobs.get():
+            execution.run(self._idle.release)
+
+
+def _returned(output: object) -> Outcome:
+    return Outcome("complete", {"Output": _or_failure(encode, output, "result")})
+
+
+def _raised(error: BaseException, task: Task) -> Outcome:
+    code, message = describe(error)
+    if not task.cancelled:
+        trace = None if isinstance(error, Failure) else error
+        log.warning(
+            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=trace
+        )
+    if not isinstance(error, Failure):
+        return failed(code, message)
+    try:
+        return failed(code, message, encode(error.details, "details"), is_final=True)
+    except Exception as problem:
+        return failed(code, f"{message} (its details are left out: {describe(problem)[1]})", is_final=True)

@@ -1,0 +1,147 @@
+"""What the service tells about runs and channels. The fields are those of the HTTP API, in snake case."""
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+from typing import Any, Literal, TypeAlias, TypeVar
+
+from ._errors import Failure, read_error
+from ._request import Namespace
+
+T = TypeVar("T")
+
+Status: TypeAlias = Literal["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"]
+
+
+@dataclass(frozen=True)
+class Problem:
+    """Why a run does not go on."""
+
+    code: str
+    message: str
+    since: datetime
+    op: str | None = None
+    next_at: datetime | None = None
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """An attempt of a step that has failed."""
+
+    attempt: int
+    error: Failure
+    started_at: datetime | None = None
+    ended_at: datetime | None = None
+    worker: str | None = None
+
+
+@dataclass(frozen=True)
+class Record:
+    """One thing that a run has done, or does now. `op` names it for a retry or a fork."""
+
+    op: str
+    kind: str
+    status: str
+    name: str | None = None
+    started_at: datetime | None = None
+    ended_at: datetime | None = None
+    due_at: datetime | None = None
+    queued_ms: int | None = None
+    attempt: int | None = None
+    attempts: Sequence[Attempt] = ()
+    worker: str | None = None
+    child: str | None = None
+    from_: str | None = None
+    output: Any = None
+    error: Failure | None = None
+
+
+@dataclass(frozen=True)
+class RunInfo:
+    """A run at one moment. In a list it has no `input`, `output`, `vars` and `now`."""
+
+    id: str
+    type: str
+    status: Status
+    version: int
+    created_at: datetime
+    updated_at: datetime
+    ended_at: datetime | None = None
+    code_version: str | None = None
+    activity: str | None = None
+    parent: str | None = None
+    fork_of: str | None = None
+    labels: Mapping[str, str] = field(default_factory=dict)
+    priority: int = 0
+    worker: str | None = None
+    input: Any = None
+    output: Any = None
+    error: Failure | None = None
+    vars: Mapping[str, Any] = field(default_factory=dict)
+    now: Sequence[Record] = ()
+    problem: Problem | None = None
+    paused_reason: str | None = None
+    codec: str | None = None
+
+
+@dataclass(frozen=True)
+class Repeated:
+    """A step or a child that a retry runs again, with the `same` or with `new` idempotency keys."""
+
+    id: str
+    op: str
+    kind: str
+    status: str
+    keys: Literal["same", "new"]
+    name: str | None = None
+    child: str | None = None
+
+
+@dataclass(frozen=True)
+class RetryPlan:
+    """What a retry runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut."""
+
+    id: str
+    dry_run: bool
+    again: Sequence[Repeated]
+    maybe_again: Sequence[Repeated]
+    complete: bool
+
+
+@dataclass(frozen=True)
+class ChannelInfo:
+    """A channel: the size of its buffer, and how many values, senders and receivers it has."""
+
+    chan: str
+    buffer: int
+    values: int
+    senders: int
+    receivers: int
+    closed: bool
+
+
+_NAMES = frozenset({"id", "type", "parent", "fork_of", "child", "from_", "chan"})
+_LISTS: dict[str, type] = {"now": Record, "attempts": Attempt, "again": Repeated, "maybe_again": Repeated}
+_EPOCH = datetime.fromtimestamp(0, timezone.utc)
+
+
+def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
+    """Ignores members that `kind` does not have."""
+    members = {name.lower(): value for name, value in wire.items()}
+    names = (one.name for one in dataclasses.fields(kind))  # type: ignore[arg-type]
+    values = {name: members.get(name.replace("_", "")) for name in names}
+    return kind(**{name: _member(name, value, namespace) for name, value in values.items() if value is not None})
+
+
+def _member(name: str, value: Any, namespace: Namespace) -> Any:
+    if name in _NAMES:
+        return namespace.local(value)
+    if name in _LISTS:
+        return [read(_LISTS[name], item, namespace) for item in value]
+    if name == "since" or name.endswith("_at"):
+        latest = datetime.max.replace(tzinfo=timezone.utc) - _EPOCH
+        return _EPOCH + timedelta(milliseconds=min(value, latest // timedelta(milliseconds=1)))
+    if name == "problem":
+        return read(Problem, value, namespace)
+    return read_error(value) if name == "error" else value

@@ -1,0 +1,77 @@
+"""The calls about channels, selects and promises, without their I/O. They are the methods of both clients."""
+
+import math
+from typing import Any, Literal
+
+from . import _cases
+from ._answers import ChannelInfo, read
+from ._cases import Case, Received, Selected, read_result, write_case
+from ._encode import encode
+from ._errors import Failure, SlctError, describe
+from ._request import Call, Duration, Namespace, Request, given, once, seconds
+
+
+def select(namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Case) -> Call[Selected]:
+    """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready."""
+    if not cases or not all(isinstance(case, Case) for case in cases.values()):
+        raise SlctError("bad_request", "select takes cases as keywords: select(job=recv('jobs'), late=after(10))")
+
+    def body(elapsed: float) -> dict[str, Any]:
+        return {"Cases": [write_case(case, namespace, elapsed) for case in cases.values()], "Choice": choice}
+
+    answer = yield Request("POST", "/select", body=body, wait=math.inf)
+    tag = list(cases)[answer.body["Case"]]
+    received = read_result(cases[tag], answer.body)
+    return Selected(tag, received.value, received.ok)
+
+
+def send(
+    namespace: Namespace, chan: str, value: object, *, timeout: Duration | None = None, request_id: str | None = None
+) -> Call[None]:
+    """Waits until a receiver or the buffer takes the value. Raises `not_ready` after `timeout`, and `closed`."""
+    case, path = _cases.send(chan, value), namespace.path("channel", chan, "send")
+    answer = yield Request("POST", path, body={"Data": case.data}, headers=once(request_id), wait=seconds(timeout))
+    read_result(case, answer.body)
+
+
+def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Duration | None = None) -> Call[Received]:
+    """Waits for a value, and converts it to the type `returns`. Raises `not_ready` after `timeout`."""
+    answer = yield Request("POST", namespace.path("channel", chan, "recv"), wait=seconds(timeout))
+    return read_result(_cases.recv(chan, returns), answer.body)
+
+
+def make_channel(namespace: Namespace, chan: str, buffer: int) -> Call[None]:
+    """Gives a channel a buffer for so many values. Raises `exists` if it has another size."""
+    yield Request("PUT", namespace.path("channel", chan), body={"Buffer": buffer, "KeepWaiters": True})
+
+
+def get_channel(namespace: Namespace, chan: str) -> Call[ChannelInfo]:
+    """Raises `not_found` if nobody uses the channel."""
+    answer = yield Request("GET", namespace.path("channel", chan))
+    return read(ChannelInfo, answer.body, namespace)
+
+
+def close_channel(namespace: Namespace, chan: str, value: object = None) -> Call[None]:
+    """Current and later receivers get `value` after the buffer's values. Raises `closed` the second time."""
+    yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=encode(value, "value")))
+
+
+def delete_channel(namespace: Namespace, chan: str) -> Call[None]:
+    """Raises `busy` while the channel has values or waiters."""
+    yield Request("DELETE", namespace.path("channel", chan))
+
+
+def resolve(namespace: Namespace, promise: str, value: object = None) -> Call[None]:
+    """Resolves the promise of a workflow that has this `id`. Raises `closed` if it is settled already."""
+    yield from _settle(namespace, promise, {"value": encode(value, "value")})
+
+
+def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Call[None]:
+    """The workflow that awaits the promise gets a Failure. Raises `closed` if it is settled already."""
+    code, message = describe(Failure(error) if isinstance(error, str) else error)
+    details = encode(error.details, "details") if isinstance(error, Failure) else None
+    yield from _settle(namespace, promise, {"error": given(message=message, code=code, details=details)})
+
+
+def _settle(namespace: Namespace, promise: str, outcome: dict[str, Any]) -> Call[None]:
+    yield Request("POST", namespace.path("channel", promise, "close"), body={"Value": outcome})

@@ -1,0 +1,267 @@
+"""`Client` and `AsyncClient`, and their handles of runs. They only drive the calls of `_runs` and `_channels`."""
+
+import asyncio
+import functools
+import inspect
+import os
+from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+
+from . import _background, _channels, _runs
+from ._errors import SlctError
+from ._request import Answer, Call, Duration, Namespace, seconds
+from ._runs import Started
+from ._settings import Verify, read_settings
+from ._transport import Transport
+
+P = ParamSpec("P")
+T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
+
+OfClient = Callable[Concatenate[Namespace, P], Call[T]]
+OfRun = Callable[Concatenate[Namespace, str, P], Call[T]]
+
+
+class BaseClient:
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        namespace: str | None = None,
+        token: str | None = None,
+        verify: Verify = None,
+        retry_for: Duration = 30,
+    ) -> None:
+        """Makes no request yet.
+
+        Args:
+            endpoints: URLs of the nodes. Default: SLCT_ENDPOINTS, SLCT_CONTEXT, or http://127.0.0.1:8081.
+            namespace: Default: SLCT_NAMESPACE. The empty text is no namespace.
+            token: Default: SLCT_TOKEN.
+            verify: The file of a private certificate authority, or an SSLContext.
+            retry_for: How long a request is tried while no node serves it, on top of the time that it waits.
+        """
+        if seconds(retry_for) == 0:
+            raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
+        settings = read_settings(endpoints, namespace, token, verify, os.environ)
+        self._namespace = Namespace(settings.namespace and f"{settings.namespace}:")
+        self._transport = Transport(settings, seconds(retry_for))
+
+    def __repr__(self) -> str:
+        settings = self._transport.settings
+        return f"{type(self).__name__}({list(settings.endpoints)}, namespace={settings.namespace!r})"
+
+
+def _like(call: Callable[..., Any], bound: int, returns: str | None = None) -> Callable[[F], F]:
+    """Gives a method the docstring and the signature of `call`, without its first `bound` parameters."""
+
+    def decorate(method: F) -> F:
+        signature = inspect.signature(call)
+        this = inspect.Parameter("self", inspect.Parameter.POSITIONAL_ONLY)
+        method.__signature__ = signature.replace(  # type: ignore[attr-defined]
+            parameters=[this, *list(signature.parameters.values())[bound:]],
+            return_annotation=returns or signature.return_annotation.__args__[-1],
+        )
+        return functools.update_wrapper(method, call, ("__name__", "__doc__"))  # type: ignore[return-value]
+
+    return decorate
+
+
+def _blocking(call: OfClient[P, T]) -> Callable[Concatenate["Client", P], T]:
+    @_like(call, 1)
+    def method(client: "Client", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return client._drive(call(client._namespace, *args, **kwargs))
+
+    return method
+
+
+def _blocking_start(call: OfClient[P, Started]) -> Callable[Concatenate["Client", P], "Run"]:
+    @_like(call, 1, "Run")
+    def method(client: "Client", /, *args: P.args, **kwargs: P.kwargs) -> "Run":
+        started = client._drive(call(client._namespace, *args, **kwargs))
+        return Run(client, started.id, started.created)
+
+    return method
+
+
+def _blocking_of_run(call: OfRun[P, T]) -> Callable[Concatenate["Run", P], T]:
+    @_like(call, 2)
+    def method(run: "Run", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return run.client._drive(call(run.client._namespace, run.id, *args, **kwargs))
+
+    return method
+
+
+class Client(BaseClient):
+    """Starts and steers runs, and takes part in channels. Its calls block. Threads can share it."""
+
+    start = _blocking_start(_runs.start)
+    list = _blocking(_runs.list_runs)
+    select = _blocking(_channels.select)
+    send = _blocking(_channels.send)
+    recv = _blocking(_channels.recv)
+    make_channel = _blocking(_channels.make_channel)
+    get_channel = _blocking(_channels.get_channel)
+    close_channel = _blocking(_channels.close_channel)
+    delete_channel = _blocking(_channels.delete_channel)
+    resolve = _blocking(_channels.resolve)
+    reject = _blocking(_channels.reject)
+
+    def run(self, id: str) -> "Run":
+        """The handle of the run with this ID, such as `order/17`. It makes no request."""
+        return Run(self, id)
+
+    def close(self) -> None:
+        """Closes the idle connections."""
+        _background.submit(self._transport.close()).result()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _drive(self, call: Call[T]) -> T:
+        answer: Answer | None = None
+        while True:
+            try:
+                request = next(call) if answer is None else call.send(answer)
+            except StopIteration as end:
+                return end.value  # type: ignore[no-any-return]
+            sent = _background.submit(self._transport.send(request))
+            try:
+                answer = sent.result()
+            finally:
+                # After Ctrl-C a receive must not go on waiting, and take a value.
+                sent.cancel()
+
+
+@dataclass(frozen=True)
+class Run:
+    """The handle of a run. `created` is true if `start` or `fork` has found no run with this ID."""
+
+    client: Client = field(repr=False)
+    id: str
+    created: bool = field(default=False, compare=False)
+
+    get = _blocking_of_run(_runs.get)
+    tell = _blocking_of_run(_runs.tell)
+    timeline = _blocking_of_run(_runs.timeline)
+    cancel = _blocking_of_run(_runs.cancel)
+    terminate = _blocking_of_run(_runs.terminate)
+    retry = _blocking_of_run(_runs.retry)
+
+    @overload
+    def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
+    @overload
+    def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any: ...
+    def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
+        """Waits for the end of the run, and converts its output to the type `returns`.
+
+        Raises Failure if the run has failed, or was cancelled or terminated. Raises `not_ready` after `timeout`, and
+        if a problem such as a bug has paused the run.
+        """
+        return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
+
+    def fork(self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None) -> "Run":
+        """Starts a new run of the same workflow, which has the results before `from_`. `id` is as for `start`."""
+        started = self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
+        return Run(self.client, started.id, started.created)
+
+
+def _async(call: OfClient[P, T]) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, T]]:
+    @_like(call, 1)
+    async def method(client: "AsyncClient", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await client._drive(call(client._namespace, *args, **kwargs))
+
+    return method
+
+
+def _async_start(
+    call: OfClient[P, Started],
+) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, "AsyncRun"]]:
+    @_like(call, 1, "AsyncRun")
+    async def method(client: "AsyncClient", /, *args: P.args, **kwargs: P.kwargs) -> "AsyncRun":
+        started = await client._drive(call(client._namespace, *args, **kwargs))
+        return AsyncRun(client, started.id, started.created)
+
+    return method
+
+
+def _async_of_run(call: OfRun[P, T]) -> Callable[Concatenate["AsyncRun", P], Coroutine[Any, Any, T]]:
+    @_like(call, 2)
+    async def method(run: "AsyncRun", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await run.client._drive(call(run.client._namespace, run.id, *args, **kwargs))
+
+    return method
+
+
+class AsyncClient(BaseClient):
+    """`Client` for asyncio. Event loops can share it."""
+
+    start = _async_start(_runs.start)
+    list = _async(_runs.list_runs)
+    select = _async(_channels.select)
+    send = _async(_channels.send)
+    recv = _async(_channels.recv)
+    make_channel = _async(_channels.make_channel)
+    get_channel = _async(_channels.get_channel)
+    close_channel = _async(_channels.close_channel)
+    delete_channel = _async(_channels.delete_channel)
+    resolve = _async(_channels.resolve)
+    reject = _async(_channels.reject)
+
+    def run(self, id: str) -> "AsyncRun":
+        """The handle of the run with this ID, such as `order/17`. It makes no request."""
+        return AsyncRun(self, id)
+
+    async def aclose(self) -> None:
+        """Closes the idle connections."""
+        await asyncio.wrap_future(_background.submit(self._transport.close()))
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def _drive(self, call: Call[T]) -> T:
+        answer: Answer | None = None
+        while True:
+            try:
+                request = next(call) if answer is None else call.send(answer)
+            except StopIteration as end:
+                return end.value  # type: ignore[no-any-return]
+            answer = await asyncio.wrap_future(_background.submit(self._transport.send(request)))
+
+
+@dataclass(frozen=True)
+class AsyncRun:
+    """`Run` for asyncio."""
+
+    client: AsyncClient = field(repr=False)
+    id: str
+    created: bool = field(default=False, compare=False)
+
+    get = _async_of_run(_runs.get)
+    tell = _async_of_run(_runs.tell)
+    timeline = _async_of_run(_runs.timeline)
+    cancel = _async_of_run(_runs.cancel)
+    terminate = _async_of_run(_runs.terminate)
+    retry = _async_of_run(_runs.retry)
+
+    @overload
+    async def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
+    @overload
+    async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any: ...
+    async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
+        """As `Run.result`."""
+        return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
+
+    async def fork(
+        self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None
+    ) -> "AsyncRun":
+        """As `Run.fork`."""
+        started = await self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
+        return AsyncRun(self.client, started.id, started.created)

@@ -1,0 +1,137 @@
+"""Turns Python values into JSON, and refuses those that would lose something on the way to JavaScript."""
+
+import dataclasses
+import json
+import math
+import numbers
+import re
+import sys
+from collections.abc import Mapping
+from datetime import date, datetime, timezone
+from decimal import Decimal
+from enum import Enum
+from typing import Any
+from uuid import UUID
+
+from ._errors import SlctError
+
+INTEGER_MAX = 2**53 - 1
+# The service takes 64 levels in a request, and a run needs some of them around its values.
+DEPTH_MAX = 56
+
+_SURROGATE = re.compile("[\ud800-\udfff]")
+_ADVICE = (
+    (bytes | bytearray | memoryview, "send base64 text, or a reference to the data"),
+    (set | frozenset, "send a list"),
+    (object, "send a dict, a dataclass or text"),
+)
+
+
+def encode(value: object, path: str) -> Any:
+    """A copy of `value` that has only the types of JSON. Raises `invalid_value`, with `path` as the value's name."""
+    return _encode(value, path, ())
+
+
+def invalid(path: str, problem: str) -> SlctError:
+    return SlctError("invalid_value", f"{path} {problem}", details={"path": path})
+
+
+def member_path(path: str, key: str) -> str:
+    return f"{path}.{key}" if key.isidentifier() else f"{path}[{json.dumps(key)}]"
+
+
+def is_model(kind: object) -> bool:
+    """Whether this is a class of pydantic 2. A program that has one has imported pydantic already."""
+    base = getattr(sys.modules.get("pydantic"), "BaseModel", None)
+    return base is not None and hasattr(kind, "model_dump") and isinstance(kind, type) and issubclass(kind, base)
+
+
+def _encode(value: Any, path: str, parents: tuple[int, ...]) -> Any:
+    if value is None or isinstance(value, bool):
+        return value
+    if isinstance(value, Enum):
+        return _encode(value.value, path, parents)
+    if isinstance(value, str):
+        return _text(value, path)
+    if isinstance(value, numbers.Integral | float | Decimal):
+        return _number(value, path)
+    if isinstance(value, datetime):
+        return _time(value, path)
+    if isinstance(value, date):
+        return value.isoformat()
+    if isinstance(value, UUID):
+        return str(value)
+    return _container(value, path, parents)
+
+
+def _text(value: str, path: str) -> str:
+    if found := _SURROGATE.search(value):
+        raise invalid(path, f"has the lone surrogate U+{ord(found[0]):X} at {found.start()}, which UTF-8 cannot hold")
+    return value
+
+
+def _time(value: datetime, path: str) -> str:
+    offset = value.utcoffset()
+    if offset is None:
+        raise invalid(path, "is a datetime without a time zone: give it a tzinfo")
+    # JavaScript cannot read an offset with seconds, as zones had them long ago.
+    return (value.astimezone(timezone.utc) if offset.total_seconds() % 60 else value).isoformat()
+
+
+def _number(value: numbers.Integral | float | Decimal, path: str) -> int | float | str:
+    # JavaScript writes a float below 1e21 as an integer, with other digits than it has.
+    if isinstance(value, numbers.Integral) or (isinstance(value, float) and INTEGER_MAX < abs(value) < 1e21):
+        if abs(int(value)) > INTEGER_MAX:
+            raise invalid(path, "is an integer beyond ±(2^53-1), which JavaScript would round: send it as text")
+        return int(value)
+    if not (value.is_finite() if isinstance(value, Decimal) else math.isfinite(value)):
+        raise invalid(path, f"is {value}, which JSON cannot hold: send None or text")
+    return str(value) if isinstance(value, Decimal) else float(value)
+
+
+def _container(value: Any, path: str, parents: tuple[int, ...]) -> Any:
+    if id(value) in parents:
+        raise invalid(path, "contains itself")
+    if len(parents) == DEPTH_MAX:
+        raise invalid(path, f"is nested deeper than {DEPTH_MAX} levels")
+    if is_model(type(value)):
+        return _encode(_dump(value, path), path, parents)
+    parents = (*parents, id(value))
+    if isinstance(value, list | tuple):
+        return [_encode(item, f"{path}[{at}]", parents) for at, item in enumerate(value)]
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, Mapping):
+        members = ((_key(key, path), member) for key, member in value.items())
+        return {key: _encode(member, member_path(path, key), parents) for key, member in members}
+    advice = next(advice for kinds, advice in _ADVICE if isinstance(value, kinds))
+    raise invalid(path, f"is of type {type(value).__name__}, which JSON cannot hold: {advice}")
+
+
+def _key(key: object, path: str) -> str:
+    text = key.value if isinstance(key, Enum) else key
+    if not isinstance(text, str):
+        raise invalid(path, f"has a key of type {type(key).__name__}: the keys of JSON are text")
+    return _text(text, f"a key of {path}")
+
+
+def _dump(model: Any, path: str) -> Any:
+    try:
+        _refuse_losses(model.model_dump(by_alias=True), path)
+        return model.model_dump(mode="json", by_alias=True)
+    except ValueError as error:
+        raise invalid(path, f"cannot be written as JSON: {error}") from error
+
+
+def _refuse_losses(value: Any, path: str) -> None:
+    """Pydantic would write null for NaN, and asterisks for a secret."""
+    if isinstance(value, float):
+        _number(value, path)
+    elif hasattr(value, "get_secret_value"):
+        raise invalid(path, "is a secret, which would arrive as asterisks")
+    elif isinstance(value, dict):
+        for key, member in value.items():
+            _refuse_losses(member, member_path(path, str(key)))
+    elif isinstance(value, list | tuple | set | frozenset):
+        for at, item in enumerate(value):
+            _refuse_losses(item, f"{path}[{at}]")

@@ -1,0 +1,183 @@
+"""Holds one task while its function runs: renews the lease, applies the time limits, and reports the outcome."""
+
+import asyncio
+import logging
+import math
+import threading
+import time
+from contextlib import suppress
+from typing import Any
+
+from ._activity import Activity, Execution, Outcome, Runner, failed
+from ._errors import SlctError
+from ._queues import Requests
+from ._task import Task
+from ._transport import Transport
+
+log = logging.getLogger("slct.worker")
+
+# In seconds. The answer to a renewal tells of a cancellation, so renewals are far more frequent than the lease needs.
+RENEW_EVERY = 1.0
+# An outcome is sent until the lease ends, and at least so long.
+REPORT_MIN = 5.0
+# At the end of the grace, a function has so long to notice its cancellation before another worker gets the task.
+CLEANUP_MAX = 1.0
+
+_LOST = frozenset({"lock_error", "not_found", "ended"})
+
+
+class Lease:
+    """Only `_beat` is called from other threads than that of `_background`."""
+
+    def __init__(self, wire: dict[str, Any], requests: Requests, transport: Transport) -> None:
+        self._wire = wire
+        self._requests = requests
+        self._transport = transport
+        self._cancelled = threading.Event()
+        self._task = Task(
+            id=requests.namespace.local(wire["ID"]),
+            activity=wire["Activity"],
+            attempt=wire["Attempt"],
+            idempotency_key=wire["IdempotencyKey"],
+            last_details=wire.get("LastDetails"),
+            headers=wire.get("Headers", {}),
+            _cancelled=self._cancelled,
+            _on_heartbeat=self._beat,
+        )
+        now = time.monotonic()
+        self._lease_end = now + wire["LeaseMs"] / 1000
+        self._timeout_end = now + wire.get("TimeoutMs", math.inf) / 1000
+        self._silence_max = wire.get("HeartbeatMs", math.inf) / 1000
+        # The time and the details of the function's last heartbeat, and of the last one that the service has.
+        self._last_beat: tuple[float, Any] = now, None
+        self._sent_beat = self._last_beat
+        self._loop = asyncio.get_running_loop()
+        self._has_beaten = asyncio.Event()
+        self._is_refused = False
+        # Replaces the outcome of the function.
+        self._verdict: Outcome | None = None
+        self._evicted: asyncio.Future[None] = self._loop.create_future()
+
+    def start(self, runner: Runner, activity: Activity) -> "asyncio.Future[Outcome]":
+        """The future is done when the function has returned, which may be long after `hold`."""
+        log.debug("Attempt %d of %s (%s) begins", self._task.attempt, self._task.activity, self._task.id)
+        self._execution: Execution = runner.start(activity, self._wire.get("Input"), self._task)
+        self._ended = asyncio.wrap_future(self._execution.ended)
+        return self._ended
+
+    async def hold(self) -> bool:
+        """Returns whether the service has stored an outcome."""
+        renewing = asyncio.create_task(self._renew())
+        try:
+            outcome = await self._outcome(renewing)
+        finally:
+            renewing.cancel()
+            if not self._ended.done():
+                self._cancel()
+        return outcome is not None and await self._report(outcome)
+
+    def evict(self) -> None:
+        """Gives the task to another worker, unless its function has returned."""
+        self._evicted.set_result(None)
+
+    def _beat(self, details: Any) -> None:
+        is_first_unsent = self._last_beat is self._sent_beat
+        self._last_beat = time.monotonic(), self._last_beat[1] if details is None else details
+        if is_first_unsent:
+            self._loop.call_soon_threadsafe(self._has_beaten.set)
+
+    def _cancel(self) -> None:
+        if not self._cancelled.is_set():
+            self._cancelled.set()
+            self._execution.interrupt()
+
+    async def _outcome(self, renewing: "asyncio.Task[str]") -> Outcome | None:
+        events: list[asyncio.Future[Any]] = [self._ended, self._evicted, renewing]
+        while not self._ended.done():
+            now, (beat_at, details) = time.monotonic(), self._last_beat
+            silence_end = beat_at + self._silence_max
+            if now >= min(self._timeout_end, silence_end):
+                return self._verdict or self._too_late("step" if now >= self._timeout_end else "heartbeat", details)
+            if renewing.done():
+                log.warning("The lease of %s is lost: %s", self._task.id, renewing.result())
+                return None
+            if self._evicted.done():
+                self._cancel()
+                await asyncio.wait([self._ended], timeout=CLEANUP_MAX)
+                return self._verdict or Outcome("release", {"Begun": True})
+            left = min(self._timeout_end, silence_end, now + self._requests.lease) - now
+            await asyncio.wait(events, timeout=left, return_when=asyncio.FIRST_COMPLETED)
+        return self._verdict or self._ended.result()
+
+    def _too_late(self, kind: str, details: Any) -> Outcome:
+        what, ms = (
+            ("took", self._wire["TimeoutMs"]) if kind == "step" else ("was silent for", self._wire["HeartbeatMs"])
+        )
+        message = f"{self._task.activity} {what} longer than {ms} ms"
+        log.warning("Attempt %d of %s failed: %s", self._task.attempt, self._task.id, message)
+        return failed("timeout", message, {"Kind": kind, "Details": details})
+
+    async def _renew(self) -> str:
+        """Returns why the lease is lost."""
+        every = min(RENEW_EVERY, self._requests.lease / 4, self._silence_max / 4)
+        while True:
+            await asyncio.sleep(every / 2)
+            if self._last_beat is self._sent_beat:
+                # The lease ends with the limit for heartbeats, so one that comes late must not wait for the next turn.
+                self._has_beaten.clear()
+                with suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(self._has_beaten.wait(), every / 2)
+            try:
+                await self._send_heartbeat(self._lease_end - time.monotonic())
+            except SlctError as error:
+                if error.code in _LOST or time.monotonic() >= self._lease_end:
+                    return error.message
+
+    async def _send_heartbeat(self, retry_for: float) -> None:
+        beat = self._last_beat
+        body: dict[str, Any] = {"For": self._requests.lease, "KeepAlive": beat is self._sent_beat}
+        if beat is not self._sent_beat and beat[1] is not None and not self._is_refused:
+            body["Details"] = beat[1]
+        try:
+            answer = await self._transport.send(self._requests.about(self._wire, "heartbeat", body, max(1, retry_for)))
+        except SlctError as error:
+            if error.status in (400, 413) and "Details" in body:
+                self._is_refused = True
+                log.error("The heartbeats of %s go on without details: %s", self._task.id, error)
+            raise
+        self._sent_beat = beat
+        self._lease_end = time.monotonic() + answer.body["LeaseMs"] / 1000
+        if answer.body["Cancelled"] and self._verdict is None:
+            log.info("Task %s is cancelled", self._task.id)
+            self._verdict = failed("cancelled", f"{self._task.activity} was cancelled", is_final=True)
+            self._cancel()
+
+    async def _report(self, outcome: Outcome) -> bool:
+        if outcome.action != "complete" and self._last_beat is not self._sent_beat:
+            # The next attempt continues from the last heartbeat.
+            with suppress(SlctError):
+                await self._send_heartbeat(REPORT_MIN)
+        try:
+            try:
+                await self._send(outcome)
+            except SlctError as error:
+                if error.status not in (400, 413) or outcome.action == "release":
+                    raise
+                log.error("The service refuses the outcome of %s: %s", self._task.id, error)
+                await self._send(_in_place_of(outcome, error))
+        except SlctError as error:
+            log.warning("The outcome of %s is not stored: %s", self._task.id, error)
+            return False
+        return True
+
+    async def _send(self, outcome: Outcome) -> None:
+        retry_for = max(REPORT_MIN, self._lease_end - time.monotonic())
+        await self._transport.send(self._requests.about(self._wire, outcome.action, outcome.body, retry_for))
+
+
+def _in_place_of(refused: Outcome, refusal: SlctError) -> Outcome:
+    if refused.action == "complete":
+        return failed(refusal.code, f"The result cannot be stored: {refusal.message}", is_final=True)
+    error = refused.body["Error"]
+    message = f"{error['Message']} (its details are left out: {refusal.message})"
+    return failed(error["Code"], message, is_final=refused.body["Final"])

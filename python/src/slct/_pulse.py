@@ -1,0 +1,43 @@
+"""Tells the service every second that a worker lives. When the pulses stop, its leases end within 3.5 s.
+
+It has a thread and a connection of its own. While activities compete for the interpreter, a blocking request needs far
+fewer turns than one in an event loop. And the node takes the end of this connection as a sign of a crash.
+"""
+
+import threading
+import time
+
+import httpx
+
+from ._failover import Nodes
+from ._transport import Transport
+
+# In seconds. A frozen node must leave time to reach the next one.
+PULSE_EVERY = 1.0
+PULSE_MAX = 0.8
+
+
+def send_pulses(transport: Transport, worker: str, until: threading.Event) -> None:
+    nodes = Nodes(transport.nodes.in_order)
+    headers = transport.headers() | {"slct-worker": worker}
+    timeout = {"timeout": httpx.Timeout(PULSE_MAX).as_dict()}
+    with httpx.HTTPTransport(verify=transport.settings.tls) as connection:
+        while True:
+            began = time.monotonic()
+            for endpoint in nodes.in_order:
+                if _is_heard(
+                    connection, httpx.Request("POST", f"{endpoint}/pulse", headers=headers, extensions=timeout)
+                ):
+                    break
+                nodes.leave(endpoint)
+            if until.wait(max(0, began + PULSE_EVERY - time.monotonic())):
+                return
+
+
+def _is_heard(connection: httpx.HTTPTransport, request: httpx.Request) -> bool:
+    try:
+        response = connection.handle_request(request)
+        response.read()
+    except (httpx.RequestError, OSError):
+        return False
+    return response.is_success

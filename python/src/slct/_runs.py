@@ -1,0 +1,173 @@
+"""The calls about runs, without their I/O. They are the methods of both clients."""
+
+import uuid
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Literal
+
+from ._answers import Record, RetryPlan, RunInfo, Status, read
+from ._decode import decode
+from ._encode import encode
+from ._errors import Failure, SlctError
+from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
+
+PAGE_MAX = 1000
+
+_ENDED = frozenset({"completed", "failed", "cancelled", "terminated"})
+
+
+@dataclass(frozen=True)
+class Started:
+    id: str
+    created: bool
+
+
+def start(
+    namespace: Namespace,
+    workflow: str,
+    input: object = None,
+    *,
+    id: str | None = None,
+    version: str | int | None = None,
+    activity: str | None = None,
+    start_at: datetime | None = None,
+    timeout: Duration | None = None,
+    labels: Mapping[str, str] | None = None,
+    priority: int | None = None,
+    headers: Mapping[str, str] | None = None,
+) -> Call[Started]:
+    """Starts the run `workflow/id`, with a random `id` by default. With `activity`, `workflow` is its queue.
+
+    A second start with the same ID and input has no effect. With another input it raises `exists`.
+    """
+    check_type(workflow, "workflow")
+    run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
+    options = given(
+        CodeVersion=None if version is None else str(version),
+        Activity=activity,
+        StartAt=instant(start_at),
+        Timeout=milliseconds(timeout),
+        Labels=encode(labels, "labels"),
+        Priority=priority,
+        Headers=encode(headers, "headers"),
+    )
+    answer = yield Request("PUT", namespace.path("run", run_id), body={"Input": encode(input, "input"), **options})
+    return Started(run_id, answer.status == 201 or id is None)
+
+
+def get(namespace: Namespace, id: str) -> Call[RunInfo]:
+    """Reads the run as it is now."""
+    answer = yield Request("GET", namespace.path("run", id))
+    return read(RunInfo, answer.body, namespace)
+
+
+def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None) -> Call[Any]:
+    if isinstance(returns, int | float):
+        raise TypeError(f"result takes the type of the output first. For a time limit, write timeout={returns}")
+    path, left = namespace.path("run", id), seconds(timeout)
+    query: dict[str, Any] = {"until": "ended"}
+    while True:
+        answer = yield Request("GET", path, query, wait=left)
+        run = read(RunInfo, answer.body, namespace)
+        left -= answer.elapsed
+        if run.status in _ENDED:
+            return _output(run, returns)
+        if left <= 0 or (run.status == "paused" and run.problem):
+            reason = run.problem.message if run.problem else run.paused_reason
+            message = f"Run {id} is {run.status}" + (f": {reason}" if reason else "")
+            raise SlctError("not_ready", message, details={"Status": run.status})
+        # A pause would end a wait for the end at once.
+        query = {"after": run.version} if run.status == "paused" else {"until": "ended"}
+
+
+def _output(run: RunInfo, returns: Any) -> Any:
+    if run.codec is not None:
+        raise SlctError("encoded", f"Run {run.id} is {run.status}, but the codec {run.codec} hides its result")
+    if run.status != "completed":
+        raise run.error or Failure(f"Run {run.id} is {run.status}", run.status)
+    return decode(run.output, returns, "result")
+
+
+def tell(
+    namespace: Namespace,
+    id: str,
+    inbox: str,
+    data: object = None,
+    *,
+    headers: Mapping[str, str] | None = None,
+    request_id: str | None = None,
+) -> Call[None]:
+    """Stores a message for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
+    body = {"Inbox": inbox, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
+    yield Request("POST", namespace.path("run", id, "tell"), body=body, headers=once(request_id))
+
+
+def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:
+    """Reads all that the run has done, oldest first."""
+    wires = yield from _pages(namespace.path("run", id, "timeline"), {"values": values}, "Records", None)
+    return [read(Record, wire, namespace) for wire in wires]
+
+
+def cancel(namespace: Namespace, id: str, reason: object = None) -> Call[None]:
+    """Asks the code of the run to stop, so that it can undo its work. Raises `ended`."""
+    yield Request("POST", namespace.path("run", id, "cancel"), body=given(Reason=encode(reason, "reason")))
+
+
+def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[None]:
+    """Ends the run at once, without a worker, and undoes nothing. Raises `ended`."""
+    yield Request("POST", namespace.path("run", id, "terminate"), body=given(Reason=reason))
+
+
+def retry(namespace: Namespace, id: str, *, from_: str | None = None, dry_run: bool = False) -> Call[RetryPlan]:
+    """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`."""
+    answer = yield Request("POST", namespace.path("run", id, "retry"), body=given(From=from_, DryRun=dry_run))
+    return read(RetryPlan, answer.body, namespace)
+
+
+def fork(namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None) -> Call[Started]:
+    body = given(
+        ID=None if key is None else namespace.whole(f"{id.partition('/')[0]}/{key}"),
+        From=from_,
+        CodeVersion=None if version is None else str(version),
+    )
+    answer = yield Request("POST", namespace.path("run", id, "fork"), body=body)
+    return Started(namespace.local(answer.body["ID"]), answer.status == 201)
+
+
+def list_runs(
+    namespace: Namespace,
+    *,
+    type: str | None = None,
+    prefix: str = "",
+    status: Status | Literal["retrying"] | None = None,
+    labels: Mapping[str, str] | None = None,
+    since: datetime | None = None,
+    before: datetime | None = None,
+    order: Literal["id", "oldest", "newest"] | None = None,
+    limit: int | None = None,
+) -> Call[list[RunInfo]]:
+    """Lists the runs that pass all filters, or the first `limit` of them. Times are those of the last change."""
+    query = given(
+        type=None if type is None else namespace.whole(type),
+        prefix=namespace.whole(prefix) if prefix else namespace.prefix or None,
+        status=status,
+        label=[f"{name}={value}" for name, value in encode(labels or {}, "labels").items()],
+        since=instant(since),
+        before=instant(before),
+        order=order,
+        limit=PAGE_MAX if limit is None else min(limit, PAGE_MAX),
+    )
+    wires = yield from _pages("/run", query, "Runs", limit)
+    return [read(RunInfo, wire, namespace) for wire in wires]
+
+
+def _pages(path: str, query: Mapping[str, Any], member: str, limit: int | None) -> Call[list[Any]]:
+    items: list[Any] = []
+    cursor = None
+    while limit is None or len(items) < limit:
+        answer = yield Request("GET", path, {**query, **given(cursor=cursor)})
+        items += answer.body[member]
+        if not (cursor := answer.body["Cursor"]):
+            break
+    return items[:limit]

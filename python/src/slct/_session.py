@@ -1,0 +1,182 @@
+"""A worker from its start to its stop: polls its queues for as many tasks as it has slots. It runs in `_background`.
+
+A poll that does not wait reserves its slots, and the queues take turns at them. A poll that waits at an empty queue
+reserves none, or it would keep them from a busy queue. If it brings a task when no slot is free, the task is released.
+"""
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from ._activity import Activity, Runner
+from ._errors import SlctError
+from ._lease import CLEANUP_MAX, Lease
+from ._queues import POLL_TASKS_MAX, Requests, write_serves
+from ._transport import Transport
+
+log = logging.getLogger("slct.worker")
+
+# In seconds: the pause after a failed poll; at a stop, the time for answers that are on their way, and for releases.
+POLL_PAUSE = 1.0
+LAST_POLLS_MAX = 0.5
+RELEASES_MAX = 2.0
+WARNINGS_MAX = 1000
+ABANDONED_MAX = 10_000
+
+_MISCONFIGURED = (400, 401, 403, 404)
+
+
+class Session:
+    def __init__(
+        self,
+        queues: Mapping[str, Mapping[str, Activity]],
+        requests: Requests,
+        transport: Transport,
+        runner: Runner,
+        concurrency: int,
+    ) -> None:
+        self._queues = queues
+        self._requests = requests
+        self._transport = transport
+        self._runner = runner
+        self._free = concurrency
+        self._freed = asyncio.Event()
+        self._turn = asyncio.Lock()
+        # By lock: the tasks whose outcome the service does not have yet.
+        self._held: dict[str, tuple[Lease, asyncio.Task[None]]] = {}
+        # The locks of tasks that have begun, and were given up without an outcome.
+        self._abandoned: deque[str] = deque(maxlen=ABANDONED_MAX)
+        self._warnings: set[str] = set()
+        self._stopping = asyncio.Event()
+        self._hurrying = asyncio.Event()
+
+    def stop(self, *, at_once: bool) -> None:
+        self._stopping.set()
+        if at_once:
+            self._hurrying.set()
+
+    async def run(self, grace: float) -> None:
+        polls = [asyncio.create_task(self._serve(queue)) for queue in self._queues]
+        await _first(self._stopping.wait(), asyncio.wait(polls, return_when=asyncio.FIRST_COMPLETED))
+        self._stopping.set()
+        log.info("Worker %s stops. Its %d tasks have %g s to end", self._requests.worker, len(self._held), grace)
+        await asyncio.gather(self._end_polls(polls), self._drain(grace))
+        for poll in polls:
+            if poll.done() and not poll.cancelled():
+                poll.result()
+
+    async def _serve(self, queue: str) -> None:
+        serves = write_serves(self._queues[queue])
+        is_empty = has_worked = has_failed = is_in_doubt = False
+        while not self._stopping.is_set():
+            try:
+                if is_in_doubt:
+                    await self._release_unknown(queue)
+                is_empty, is_in_doubt = await self._poll(queue, serves, waits=is_empty)
+            except SlctError as error:
+                if error.status in _MISCONFIGURED and error.code != "bad_answer" and not has_worked:
+                    raise
+                if not has_failed:
+                    log.warning("Cannot poll %s, and keeps trying: %s", queue, error)
+                has_failed = is_in_doubt = True
+                await asyncio.sleep(POLL_PAUSE)
+                continue
+            if has_failed:
+                log.info("Polls %s again", queue)
+            has_worked, has_failed = True, False
+
+    async def _poll(self, queue: str, serves: str, *, waits: bool) -> tuple[bool, bool]:
+        """Returns whether the queue is empty now, and whether the answer of an attempt may be lost."""
+        async with self._turn:
+            while self._free == 0:
+                self._freed.clear()
+                await self._freed.wait()
+            if self._stopping.is_set():
+                return False, False
+            most = min(max(1, self._free // len(self._queues)) if waits else self._free, POLL_TASKS_MAX)
+            reserved = 0 if waits else most
+            self._free -= reserved
+        try:
+            answer = await self._transport.send(self._requests.poll(queue, serves, most, waits=waits))
+        finally:
+            self._give_back(reserved)
+        self._warn(queue, answer.warning)
+        surplus = [task for task in answer.body if not self._begin(queue, task)]
+        await asyncio.gather(*map(self._release, surplus))
+        return len(answer.body) < most, answer.is_repeated
+
+    def _begin(self, queue: str, task: dict[str, Any]) -> bool:
+        if self._free == 0 or self._stopping.is_set():
+            return False
+        self._free -= 1
+        lease = Lease(task, self._requests, self._transport)
+        ended = lease.start(self._runner, self._queues[queue][task["Activity"]])
+        self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(task["Lock"], lease, ended))
+        return True
+
+    async def _hold(self, lock: str, lease: Lease, ended: "asyncio.Future[Any]") -> None:
+        try:
+            if not await lease.hold():
+                self._abandoned.append(lock)
+        finally:
+            del self._held[lock]
+            # A function that ignores its cancellation keeps its slot.
+            ended.add_done_callback(lambda _: self._give_back(1))
+
+    def _give_back(self, slots: int) -> None:
+        self._free += slots
+        self._freed.set()
+
+    def _warn(self, queue: str, warning: str | None) -> None:
+        if warning and warning not in self._warnings and len(self._warnings) < WARNINGS_MAX:
+            self._warnings.add(warning)
+            log.warning("Queue %s: %s", queue, warning)
+
+    async def _release(self, task: dict[str, Any]) -> None:
+        # If it fails, the lease ends by itself.
+        with suppress(SlctError):
+            await self._transport.send(
+                self._requests.about(task, "release", {"Begun": task["Lock"] in self._abandoned})
+            )
+
+    async def _release_unknown(self, queue: str) -> None:
+        """Releases the tasks that were in a lost answer. No poll of this queue may be under way."""
+        cursor = None
+        while True:
+            known = set(self._held)
+            page = (await self._transport.send(self._requests.leases(queue, cursor))).body
+            await asyncio.gather(*(self._release(task) for task in page["Leases"] if task["Lock"] not in known))
+            if not (cursor := page["Cursor"]):
+                return
+
+    async def _end_polls(self, polls: list["asyncio.Task[None]"]) -> None:
+        await asyncio.wait(polls, timeout=LAST_POLLS_MAX)
+        for poll in polls:
+            poll.cancel()
+        await asyncio.wait(polls)
+        releases = asyncio.gather(*map(self._release_unknown, self._queues), return_exceptions=True)
+        await _first(releases, timeout=RELEASES_MAX)
+
+    async def _drain(self, grace: float) -> None:
+        await _first(self._all_reported(), self._hurrying.wait(), timeout=grace)
+        for lease, _ in self._held.values():
+            lease.evict()
+        await _first(self._all_reported(), timeout=CLEANUP_MAX + RELEASES_MAX)
+        for _, holding in self._held.values():
+            holding.cancel()
+
+    async def _all_reported(self) -> None:
+        if self._held:
+            await asyncio.wait([holding for _, holding in self._held.values()])
+
+
+async def _first(*awaitables: Any, timeout: float | None = None) -> None:
+    """Waits for the first of them, and cancels the others."""
+    futures = [asyncio.ensure_future(one) for one in awaitables]
+    await asyncio.wait(futures, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+    for future in futures:
+        future.cancel()
+    await asyncio.gather(*futures, return_exceptions=True)

@@ -1,0 +1,102 @@
+"""Which nodes a client talks to, with which token and in which namespace: arguments first, then variables."""
+
+import json
+import os
+import re
+import ssl
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, TypeAlias
+
+import httpx
+
+from ._errors import SlctError
+
+Verify: TypeAlias = str | os.PathLike[str] | ssl.SSLContext | None
+
+LOCAL_NODE = "http://127.0.0.1:8081"
+
+
+@dataclass(frozen=True)
+class Settings:
+    endpoints: tuple[str, ...]
+    namespace: str
+    token: str = field(repr=False)
+    tls: ssl.SSLContext = field(repr=False)
+
+
+def read_settings(
+    endpoints: str | Sequence[str] | None,
+    namespace: str | None,
+    token: str | None,
+    verify: Verify,
+    env: Mapping[str, str],
+) -> Settings:
+    if endpoints is None:
+        endpoints = env.get("SLCT_ENDPOINTS") or None
+    if endpoints is None and env.get("SLCT_CONTEXT"):
+        endpoints, own_token = _context(env)
+        token = own_token if token is None else token
+    urls = _urls(LOCAL_NODE if endpoints is None else endpoints)
+    namespace = env.get("SLCT_NAMESPACE", "") if namespace is None else namespace
+    if not re.fullmatch(r"[A-Za-z0-9_.-]{0,40}", namespace):
+        raise SlctError(
+            "bad_request", f"A namespace has 1 to 40 letters, digits, dots, dashes or underscores: {namespace!r}"
+        )
+    token = (env.get("SLCT_TOKEN", "") if token is None else token).strip()
+    if not re.fullmatch("[!-~]*", token):
+        raise SlctError("bad_request", "The token has a space, a line break or another invalid character")
+    return Settings(urls, namespace, token, _tls(verify, urls, env))
+
+
+def _urls(given: str | Sequence[str]) -> tuple[str, ...]:
+    names = re.findall(r"[^\s,]+", given) if isinstance(given, str) else given
+    if not names:
+        raise SlctError("bad_request", f"A client needs an endpoint, such as {LOCAL_NODE}")
+    return tuple(dict.fromkeys(_url(name) for name in names))
+
+
+def _url(name: str) -> str:
+    text = (name if "://" in name else f"http://{name}").rstrip("/")
+    try:
+        is_url = re.fullmatch(r"(?i)https?://[^\s,@?#]+", text) and (httpx.URL(text).port or 0) < 65536
+    except httpx.InvalidURL:
+        is_url = False
+    if not is_url:
+        raise SlctError("bad_request", f"{text!r} is no endpoint. An endpoint is a URL such as {LOCAL_NODE}")
+    return text
+
+
+def _context(env: Mapping[str, str]) -> tuple[Sequence[str], str | None]:
+    """The endpoints and the token that `slct context` has stored under the name in SLCT_CONTEXT."""
+    name = env["SLCT_CONTEXT"]
+    file = Path(env.get("XDG_CONFIG_HOME") or Path.home() / ".config", "slct", "contexts.json")
+    try:
+        context: dict[str, Any] = json.loads(file.read_bytes())["contexts"][name]
+        token = Path(context["tokenFile"]).read_text().partition("\n")[0] if "tokenFile" in context else None
+        return context["endpoints"], token
+    except KeyError:
+        raise SlctError("bad_request", f"{file} has no context {name}") from None
+    except (OSError, ValueError) as error:
+        raise SlctError("bad_request", f"The context {name} cannot be read: {error}") from None
+
+
+def _tls(verify: Verify, urls: Sequence[str], env: Mapping[str, str]) -> ssl.SSLContext:
+    if isinstance(verify, ssl.SSLContext):
+        return verify
+    if not isinstance(verify, str | os.PathLike | None):
+        raise SlctError("bad_request", "verify takes the file of a certificate authority, or an ssl.SSLContext")
+    if not any(url.lower().startswith("https:") for url in urls):
+        # Loading the certificates would take longer than many requests.
+        return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    file = verify or env.get("NODE_EXTRA_CA_CERTS")
+    try:
+        context = ssl.create_default_context(cafile=verify) if verify else httpx.create_ssl_context()
+        if file and not verify:
+            context.load_verify_locations(file)
+    except OSError as error:
+        raise SlctError(
+            "bad_request", f"The certificates in {file or 'SSL_CERT_FILE'} cannot be read: {error}"
+        ) from None
+    return context

@@ -1,0 +1,43 @@
+"""What the function of an activity knows about its task."""
+
+import threading
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._encode import encode
+
+
+@dataclass(frozen=True)
+class Task:
+    """One attempt of an activity. `Task()` makes one for a test that calls the function itself."""
+
+    id: str = "test/1"
+    activity: str = "test"
+    attempt: int = 1
+    """Counts from 1."""
+    idempotency_key: str = "test"
+    """The same in all attempts. Pass it to the systems that the activity changes."""
+    last_details: Any = None
+    """The details of the last heartbeat of an earlier attempt."""
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False)
+    _cancelled: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
+    _on_heartbeat: Callable[[Any], object] | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def cancelled(self) -> bool:
+        """The function should end, and its result is ignored.
+
+        The task was cancelled or terminated, a time limit has passed, the lease is lost, or the worker stops.
+        """
+        return self._cancelled.is_set()
+
+    def wait_cancelled(self, timeout: float | None = None) -> bool:
+        """Sleeps for `timeout` seconds, or until the task is cancelled. Returns `cancelled`."""
+        return self._cancelled.wait(timeout)
+
+    def heartbeat(self, details: object = None) -> None:
+        """Says that the work goes on, and with `details` how far it is. It does not block, and can be called often."""
+        wire = encode(details, "details")
+        if self._on_heartbeat is not None:
+            self._on_heartbeat(wire)

@@ -1,0 +1,160 @@
+"""Sends requests as `_failover` decides, and notices a node that is frozen or cut off. It runs in `_background`.
+
+It uses the transports of httpx without its client, which would log every request and follow the proxy variables.
+"""
+
+import asyncio
+import logging
+import math
+import os
+import ssl
+import time
+import uuid
+from collections import defaultdict
+from random import SystemRandom
+from urllib.parse import quote, urlencode
+
+import httpx
+
+from ._errors import SlctError
+from ._failover import Attempt, Failed, Failover, Nodes, Response
+from ._request import Answer, Request, to_bytes
+from ._settings import Settings
+
+log = logging.getLogger("slct")
+
+# While a request waits, its node is asked for its health so often, and has so long to answer. In seconds.
+CHECK_EVERY = 1.0
+CHECK_MAX = 0.75
+# An election takes less.
+WARN_AFTER = 3.0
+# A node closes a connection after 120 s.
+IDLE_MAX = 60.0
+IDLE_CONNECTIONS_MAX = 64
+
+
+class Transport:
+    def __init__(self, settings: Settings, retry_for: float) -> None:
+        self.settings = settings
+        self._random = SystemRandom()
+        self.nodes = Nodes(settings.endpoints)
+        # Each client begins with a random node, which spreads the load.
+        self.nodes.prefer(self._random.choice(settings.endpoints))
+        self._retry_for = retry_for
+        self._has_warned = False
+        # Both are by process ID and endpoint: a child of `fork` must not use the sockets of its parent.
+        self._idle: defaultdict[tuple[int, str], list[httpx.AsyncHTTPTransport]] = defaultdict(list)
+        self._checks: dict[tuple[int, str], tuple[float, asyncio.Task[bool]]] = {}
+
+    async def send(self, request: Request) -> Answer:
+        headers = self.headers() | ({} if request.method == "GET" else {"request-id": uuid.uuid4().hex})
+        failover = Failover(request, self.nodes, self._retry_for, self._random, time.monotonic())
+        failing_since = math.inf
+        while True:
+            attempt = failover.attempt(time.monotonic())
+            outcome = await self._attempt(attempt, _to_httpx(request, attempt, headers))
+            step = failover.judge(outcome, time.monotonic())
+            if isinstance(step, Answer):
+                self._has_warned = False
+                return step
+            failing_since = min(failing_since, time.monotonic()) if step.error else math.inf
+            if step.error:
+                self._log(request, step.error, time.monotonic() - failing_since)
+            await asyncio.sleep(step.seconds)
+
+    def headers(self) -> dict[str, str]:
+        return {"authorization": f"Bearer {self.settings.token}"} if self.settings.token else {}
+
+    async def close(self) -> None:
+        for endpoint in self.settings.endpoints:
+            for connection in self._idle.pop((os.getpid(), endpoint), []):
+                await connection.aclose()
+
+    def _log(self, request: Request, error: SlctError, failing_for: float) -> None:
+        log.debug("%s %s is sent again: %s", request.method, request.path, error)
+        if failing_for >= WARN_AFTER and not self._has_warned:
+            self._has_warned = True
+            log.warning("No node serves requests, which are sent again: %s", error)
+
+    async def _attempt(self, attempt: Attempt, request: httpx.Request) -> Response | Failed:
+        endpoint = attempt.endpoint
+        exchange = asyncio.create_task(self._exchange(endpoint, request))
+        silence = asyncio.create_task(self._until_unfit(endpoint))
+        try:
+            await asyncio.wait([exchange, silence], timeout=attempt.limit, return_when=asyncio.FIRST_COMPLETED)
+            if exchange.done():
+                return exchange.result()
+            if silence.done():
+                return Failed(SlctError("unreachable", f"{endpoint} is frozen, or cut off from the other nodes"))
+            return Failed(SlctError("timeout", f"{endpoint} did not answer in time"))
+        finally:
+            exchange.cancel()
+            silence.cancel()
+
+    async def _exchange(self, endpoint: str, request: httpx.Request) -> Response | Failed:
+        # Each transport has one connection. A shared pool of httpx visits all its connections for every request.
+        idle = self._idle[os.getpid(), endpoint]
+        limits = httpx.Limits(keepalive_expiry=IDLE_MAX)
+        connection = idle.pop() if idle else httpx.AsyncHTTPTransport(verify=self.settings.tls, limits=limits)
+        is_kept = False
+        try:
+            response = await connection.handle_async_request(request)
+            content = await response.aread()
+            if is_kept := len(idle) < IDLE_CONNECTIONS_MAX:
+                idle.append(connection)
+            return Response(response.status_code, response.headers, content)
+        except (httpx.RequestError, OSError) as error:
+            return _unreachable(endpoint, error)
+        finally:
+            if not is_kept:
+                await connection.aclose()
+
+    async def _until_unfit(self, endpoint: str) -> None:
+        """All requests that wait at a node share its checks."""
+        key = os.getpid(), endpoint
+        while True:
+            await asyncio.sleep(CHECK_EVERY)
+            began, check = self._checks.get(key, (0, None))
+            if check is None or (check.done() and time.monotonic() - began >= CHECK_EVERY):
+                check = asyncio.create_task(self._is_fit(endpoint))
+                self._checks[key] = time.monotonic(), check
+            if not await asyncio.shield(check):
+                return
+
+    async def _is_fit(self, endpoint: str) -> bool:
+        """False only if another node is ready. It asks twice: nodes learn of a new leader at different times."""
+        others = [one for one in self.settings.endpoints if one != endpoint]
+        if not others or await self._is_ready(endpoint):
+            return True
+        return not any(await asyncio.gather(*map(self._is_ready, others))) or await self._is_ready(endpoint)
+
+    async def _is_ready(self, endpoint: str) -> bool:
+        try:
+            asked = self._exchange(endpoint, httpx.Request("GET", f"{endpoint}/healthz"))
+            outcome = await asyncio.wait_for(asked, CHECK_MAX)
+        except asyncio.TimeoutError:
+            return False
+        return isinstance(outcome, Response) and outcome.headers.get("slct-ready") != "false"
+
+
+def _to_httpx(request: Request, attempt: Attempt, headers: dict[str, str]) -> httpx.Request:
+    wait = {"wait": f"{attempt.wait:.3f}"} if attempt.wait else {}
+    query = urlencode({**request.query, **wait}, doseq=True, quote_via=quote)
+    body = request.body(attempt.elapsed) if callable(request.body) else request.body
+    return httpx.Request(
+        request.method,
+        f"{attempt.endpoint}{request.path}{query and '?'}{query}",
+        headers={**headers, **request.headers, **({} if body is None else {"content-type": "application/json"})},
+        content=None if body is None else to_bytes(body),
+    )
+
+
+def _unreachable(endpoint: str, error: BaseException) -> Failed:
+    """Keeps only the text of the error, because httpx attaches the request, which has the token."""
+    reason = str(error) or type(error).__name__
+    cause: BaseException | None = error
+    while cause is not None and not isinstance(cause, ssl.SSLCertVerificationError):
+        cause = cause.__cause__ or cause.__context__
+    if cause is not None:
+        reason += ". For a private certificate authority, give its file as `verify`"
+    return Failed(SlctError("unreachable", f"{endpoint} cannot be reached: {reason}"), is_lasting=cause is not None)

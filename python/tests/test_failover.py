@@ -1,0 +1,170 @@
+"""Where and when a request is sent again: first the rules in virtual time, then real nodes."""
+
+import json
+import math
+import time
+from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from random import Random
+
+import httpx
+import pytest
+
+import slct
+from programs import PATIENCE, wait_for
+from slct._cases import write_case
+from slct._failover import Failed, Failover, Nodes, Response
+from slct._request import Answer, Namespace, Request
+
+OK = Response(200, {}, b"{}")
+SILENT = Failed(slct.SlctError("unreachable", "no answer"))
+
+
+def refusal(status, code, **headers):
+    body = {"type": f"/problems/{code}", "code": code, "detail": code, "instance": "/"}
+    return Response(
+        status, {name.replace("_", "-"): value for name, value in headers.items()}, json.dumps(body).encode()
+    )
+
+
+def play(outcomes, wait=0):
+    """Each attempt as `node@second+wait`, and the end. A node holds a request for its wait before `not_ready`."""
+    nodes, now, lines = Nodes("ab"), 0.0, []
+    failover = Failover(Request("POST", "/run/x", wait=wait), nodes, 30, Random(1), now)
+    for outcome in outcomes:
+        attempt = failover.attempt(now)
+        lines.append(f"{attempt.endpoint}@{now:.0f}" + (f"+{attempt.wait:.0f}" if attempt.wait else ""))
+        now += attempt.wait if b"not_ready" in getattr(outcome, "content", b"") else 0
+        try:
+            step = failover.judge(outcome, now)
+        except slct.SlctError as error:
+            return " ".join([*lines, error.code])
+        if isinstance(step, Answer):
+            return " ".join([*lines, f"then {nodes.in_order[0]}"])
+        now += step.seconds
+    raise AssertionError(f"it goes on after {lines}")
+
+
+DATED = {"retry_after": "Sat, 26 Dec 2026 12:00:07 GMT", "date": "Sat, 26 Dec 2026 12:00:00 GMT"}
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "wait", "expected"),
+    [
+        ([OK], 0, "a@0 then a"),
+        ([SILENT, OK], 0, "a@0 b@0 then b"),
+        ([refusal(504, "timeout"), Response(502, {}, b"<html>"), OK], 0, "a@0 b@0 a@0 then a"),
+        ([refusal(409, "exists")], 0, "a@0 exists"),
+        ([refusal(500, "internal")], 0, "a@0 internal"),
+        ([Response(200, {}, b"<html>")], 0, "a@0 bad_answer"),
+        ([SILENT, refusal(429, "overloaded", retry_after="5"), OK], 0, "a@0 b@0 a@5 then a"),
+        ([SILENT, refusal(503, "no_leader", **DATED), OK], 0, "a@0 b@0 a@7 then a"),
+        ([refusal(503, "no_leader", retry_after="20")] * 9, 0, "a@0 b@0 a@20 b@20 no_leader"),
+        ([refusal(404, "not_found", slct_cluster_version="2")], 0, "a@0 not_found"),
+        ([refusal(404, "not_found"), OK], 0, "a@0 b@0 then b"),
+        ([refusal(404, "not_found")] * 9, 0, "a@0 b@0 not_ready"),
+        ([refusal(409, "not_ready")] * 9, 90, "a@0+40 a@40+40 a@80+10 not_ready"),
+        ([refusal(409, "not_ready"), SILENT, OK], math.inf, "a@0+40 a@40+40 b@40+40 then b"),
+    ],
+)
+def test_attempts(outcomes, wait, expected):
+    assert play(outcomes, wait) == expected
+
+
+def test_a_repeated_select_does_not_start_its_timer_again():
+    assert [write_case(slct.after(60), Namespace(""), elapsed)["After"] for elapsed in (0, 40, 80)] == [60000, 20000, 0]
+
+
+@pytest.fixture
+def lossy(cluster):
+    """A proxy that passes each request on, and drops the answer if `drops` says so."""
+
+    class Proxy(BaseHTTPRequestHandler):
+        def forward(self):
+            body = self.rfile.read(int(self.headers.get("content-length", 0)))
+            headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
+            answer = upstream.request(self.command, self.path, headers=headers, content=body)
+            if not server.drops(self.path, answer):
+                self.send_response(answer.status_code)
+                self.end_headers()
+                self.wfile.write(answer.content)
+
+        do_GET = do_PUT = do_POST = forward
+
+        def log_message(self, *_):
+            pass
+
+    with (
+        httpx.Client(base_url=cluster.endpoints[0], timeout=60, trust_env=False) as upstream,
+        ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as server,
+        ThreadPoolExecutor() as threads,
+    ):
+        server.handle_error = lambda *_: None
+        server.endpoint = f"127.0.0.1:{server.server_port}"
+        server.client = slct.Client(server.endpoint, namespace="test")
+        threads.submit(server.serve_forever, 0.02)
+        yield server
+        server.shutdown()
+
+
+def test_a_change_whose_answer_is_lost_takes_effect_once(client, lossy, name):
+    seen = []
+    lossy.drops = lambda path, _: seen.append(path) or len(seen) % 2 == 1
+    run = lossy.client.start("letters", 2)
+    run.tell("letter", "a")
+    run.tell("letter", "b")
+    client.make_channel(name, 2)
+    lossy.client.send(name, 1)
+    lossy.client.send(name, 2)
+    assert [lossy.client.recv(name).value, lossy.client.select(one=slct.recv(name)).value] == [1, 2]
+    assert client.run(run.id).result(timeout=PATIENCE) == ["a", "b"]
+    assert run.created
+    assert len(seen) == 14
+
+
+def test_a_task_in_a_lost_answer_does_not_wait_for_its_lease(lossy, call, serve):
+    def attempt(task):
+        return task.attempt
+
+    lost = []
+    lossy.drops = lambda path, answer: "/poll" in path and answer.json() and not lost and not lost.append(path)
+    serve(attempt, client=lossy.client, lease=3600)
+    assert call("attempt", retry={"attempts": 1}).result(timeout=PATIENCE) == 1
+    assert lost
+
+
+def test_a_worker_outlasts_an_outage_in_which_it_loses_a_lease(lossy, client, call, serve, name, caplog):
+    begun = []
+
+    def attempt(task):
+        begun.append(task)
+        if len(begun) == 1:
+            lossy.drops = lambda *_: True
+            task.wait_cancelled()
+        return task.attempt
+
+    lossy.drops = lambda *_: False
+    run = call("attempt")
+    wait_for(lambda: client.list(type=name))
+    serve(attempt, client=slct.Client(lossy.endpoint, namespace="test", retry_for=0.5), lease=1, concurrency=1)
+    wait_for(lambda: "is lost" in caplog.text and "Cannot poll" in caplog.text)
+    lossy.drops = lambda *_: False
+    assert run.result(timeout=PATIENCE) > begun[0].attempt
+
+
+def test_a_wait_leaves_a_frozen_node(cluster, client, name):
+    first = client._transport.nodes.in_order[0]
+    others = slct.Client([one for one in cluster.endpoints if one != first], namespace="test")
+    run = client.start("letters", 1)
+    with ThreadPoolExecutor() as threads, cluster.frozen(first):
+        began = time.monotonic()
+        result = threads.submit(run.result, timeout=PATIENCE)
+        others.run(run.id).tell("letter", name)
+        assert result.result() == [name]
+        assert time.monotonic() - began < 15
+    wait_for(cluster.leader)
+
+
+def test_without_a_node_a_call_gives_up(cluster):
+    with cluster.frozen(cluster.endpoints[0]), pytest.raises(slct.SlctError, match="did not answer in time"):
+        slct.Client(cluster.endpoints[0], retry_for=0.1).list()

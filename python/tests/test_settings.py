@@ -1,0 +1,98 @@
+"""Variables, tokens and TLS."""
+
+import json
+import logging
+import subprocess
+import traceback
+
+import pytest
+
+import slct
+from programs import PATIENCE, ROOT, running
+from slct._settings import read_settings
+
+SECRET = "slct_" + "s" * 40
+
+
+def read(endpoints=None, namespace=None, token=None, verify=None, **env):
+    settings = read_settings(endpoints, namespace, token, verify, env)
+    return list(settings.endpoints), settings.namespace, settings.token
+
+
+def test_arguments_count_more_than_variables(tmp_path):
+    assert read() == (["http://127.0.0.1:8081"], "", "")
+    env = {"SLCT_ENDPOINTS": "a:1, http://b:2/", "SLCT_NAMESPACE": "shop", "SLCT_TOKEN": "t\n", "SLCT_CONTEXT": "prod"}
+    assert read(**env) == (["http://a:1", "http://b:2"], "shop", "t")
+    assert read(["http://c"], "", "u", **env) == (["http://c"], "", "u")
+    (tmp_path / "slct").mkdir()
+    (tmp_path / "token").write_text("v\nits line for the nodes\n")
+    prod = {"endpoints": ["http://d"], "tokenFile": str(tmp_path / "token")}
+    (tmp_path / "slct/contexts.json").write_text(json.dumps({"contexts": {"prod": prod}}))
+    assert read(SLCT_CONTEXT="prod", XDG_CONFIG_HOME=str(tmp_path)) == (["http://d"], "", "v")
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ({"endpoints": []}, "needs an endpoint"),
+        ({"endpoints": "ftp://a"}, "is no endpoint"),
+        ({"endpoints": "http://a:99999"}, "is no endpoint"),
+        ({"endpoints": f"http://user:{SECRET[5:]}@a"}, "is no endpoint"),
+        ({"namespace": SECRET}, "A namespace has"),
+        ({"token": f"{SECRET}\nmore"}, "The token has"),
+        ({"verify": False}, "verify takes"),
+        ({"endpoints": "https://a", "verify": "/no/such/file"}, "/no/such/file cannot be read"),
+        ({"SLCT_CONTEXT": "prod", "XDG_CONFIG_HOME": "/no/such/folder"}, "context prod cannot be read"),
+    ],
+)
+def test_a_wrong_setting_is_refused_without_its_secret(given, message):
+    with pytest.raises(slct.SlctError, match=message) as caught:
+        read(**given)
+    assert SECRET[5:] not in repr(caught.value)
+
+
+@pytest.fixture(scope="module")
+def guarded(tmp_path_factory):
+    """A node with HTTPS, and a token for the namespace `shop`."""
+    folder, main = tmp_path_factory.mktemp("guarded"), ROOT / "dist/src/main.js"
+    key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key.pem"
+    request = f"openssl req -x509 {key} -out cert.pem -days 2 -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
+    subprocess.run(request.split(), cwd=folder, check=True, capture_output=True)
+    made = subprocess.check_output(["node", main, "token", "new", "shop", "--write", "shop:"], text=True)
+    token, line = made.splitlines()[:2]
+    (folder / "tokens").write_text(line)
+    flags = (
+        "--id n1 --cluster-id tls --data-dir data --port 0 --tls-cert cert.pem --tls-key key.pem --tokens-file tokens"
+    )
+    with running("node", main, *flags.split(), "--callback-slots", "0", cwd=folder, stderr=subprocess.PIPE) as node:
+        api = next(event["api"] for event in map(json.loads, node.stderr) if event.get("event") == "serving")
+        yield {"endpoints": api, "namespace": "shop", "token": token, "verify": folder / "cert.pem"}
+
+
+def test_a_worker_with_a_token_and_a_private_authority(guarded, caplog):
+    caplog.set_level(logging.DEBUG)
+    client = slct.Client(**guarded)
+    worker = slct.Worker(client)
+    worker.activity("ocr", "stop")(lambda: worker.stop() or "done")
+    run = client.start("ocr", activity="stop")
+    worker.run()
+    assert run.result(timeout=PATIENCE) == "done"
+    assert guarded["token"] not in f"{caplog.text} {client} {run} {client._transport.settings}"
+
+
+@pytest.mark.parametrize(
+    ("wrong", "code"),
+    [({"token": SECRET}, "unauthorized"), ({"namespace": "bank"}, "forbidden"), ({"verify": None}, "unreachable")],
+)
+def test_a_call_without_the_right_or_the_authority_fails_at_once(guarded, wrong, code):
+    with pytest.raises(slct.SlctError) as caught:
+        slct.Client(**guarded | wrong, retry_for=3600).start("order")
+    assert caught.value.code == code
+    assert "slct_" not in "".join(traceback.format_exception(caught.value))
+
+
+def test_a_worker_with_a_wrong_token_ends(guarded):
+    worker = slct.Worker(slct.Client(**guarded | {"token": SECRET}))
+    worker.activity("ocr", "scan")(lambda: None)
+    with pytest.raises(slct.SlctError, match="unauthorized"):
+        worker.run()

@@ -1,0 +1,243 @@
+"""Python activities that TypeScript workflows call."""
+
+import asyncio
+import functools
+import itertools
+import threading
+from dataclasses import dataclass
+
+import pytest
+
+import slct
+from programs import PATIENCE, wait_for
+
+ONCE = {"attempts": 1}
+TWICE = {"attempts": 2, "first": 1}
+
+
+@dataclass
+class Page:
+    number: int
+
+
+def failure_of(run):
+    with pytest.raises(slct.Failure) as caught:
+        run.result(timeout=PATIENCE)
+    return caught.value
+
+
+def test_a_function_gets_what_it_asks_for(call, serve):
+    def both(page: Page, context):
+        return [page.number, context.attempt]
+
+    async def only_input(page: Page, /):
+        return page
+
+    def only_task(context: slct.Task):
+        return context.activity
+
+    def default(size=5, *, task):
+        return size
+
+    def nothing():
+        pass
+
+    async def hidden():
+        return "awaited"
+
+    serve(both, only_input, only_task, default, nothing, functools.wraps(hidden)(lambda: hidden()))
+    page = {"number": 7}
+    runs = [call(one, page) for one in ("both", "only_input", "only_task", "nothing", "hidden")] + [call("default")]
+    assert [run.result(timeout=PATIENCE) for run in runs] == [[7, 1], page, "only_task", None, "awaited", 5]
+
+
+def test_a_wrong_activity_is_refused(client):
+    def two(first: int, second: int): ...
+    def unknown(page: "Missing"): ...  # noqa: F821
+
+    worker = slct.Worker(client)
+    with pytest.raises(RuntimeError, match="no activities"):
+        worker.run()
+    with pytest.raises(TypeError, match="two inputs"):
+        worker.activity("q")(two)
+    with pytest.raises(slct.SlctError, match="name of a queue"):
+        worker.activity(two)
+    worker.activity("q")(unknown)
+    with pytest.raises(slct.SlctError, match="a name of its own"):
+        worker.activity("q")(unknown)
+    with pytest.raises(TypeError, match="Missing"):
+        worker.run()
+
+
+def test_an_exception_is_retried_by_the_policy_of_the_caller(call, serve, caplog):
+    seen = []
+
+    def flaky(task):
+        seen.append((task.attempt, task.idempotency_key, task.last_details))
+        task.heartbeat({"page": task.attempt})
+        raise ValueError(f"bad \ud800 {task.attempt}")
+
+    serve(flaky)
+    failure = failure_of(call("flaky", retry=TWICE))
+    assert (failure.code, failure.message) == ("ValueError", "bad \\ud800 2")
+    assert seen == [(1, seen[0][1], None), (2, seen[0][1], {"page": 1})]
+    assert caplog.records[0].exc_info[0] is ValueError
+    assert failure_of(call("flaky", retry={"never": ["ValueError"]})).message.endswith("1")
+
+
+def test_what_no_retry_can_mend_fails_at_once(call, serve):
+    def final():
+        raise slct.Failure("no such page", code="missing", details={"page": 3})
+
+    def large_details():
+        raise slct.Failure("no such page", code="missing", details="x" * 5_000_000)
+
+    def typed(page: Page): ...
+
+    def binary():
+        return {"scan": b"x"}
+
+    def large():
+        return "x" * 30_000_000
+
+    async def exits():
+        raise SystemExit(3)
+
+    serve(final, large_details, typed, binary, large, exits)
+    expected = {
+        call("final"): ("missing", "no such page"),
+        call("large_details"): ("missing", "no such page (its details are left out"),
+        call("typed", {"number": "7"}): ("invalid_value", "input.number must be an integer"),
+        call("binary"): ("invalid_value", "result.scan is of type bytes"),
+        call("large"): ("too_large", "The result cannot be stored"),
+        call("exits", retry=ONCE): ("SystemExit", "3"),
+    }
+    for run, (code, message) in expected.items():
+        failure = failure_of(run)
+        assert (failure.code, failure.message[: len(message)]) == (code, message)
+    assert failure_of(next(iter(expected))).details == {"page": 3}
+
+
+@pytest.mark.parametrize("concurrency", [1, 4])
+def test_queues_share_the_slots(client, serve, name, concurrency):
+    queues = [f"{name}-{n}" for n in range(3)]
+    together, slots = threading.Barrier(concurrency), threading.Semaphore(concurrency)
+
+    def meet(task):
+        assert slots.acquire(blocking=False)
+        together.wait(PATIENCE)
+        slots.release()
+        return task.attempt
+
+    serve(meet, queues=queues, concurrency=concurrency)
+    # First one queue needs all slots, and then all compete for them.
+    for used in (queues[:1] * 8, queues * 4):
+        for run in [client.start(queue, activity="meet") for queue in used]:
+            assert run.result(timeout=PATIENCE) == 1
+
+
+def test_a_worker_takes_no_task_that_it_cannot_begin(client, serve, name):
+    begun = threading.Semaphore(0)
+
+    def block(task):
+        begun.release()
+        task.wait_cancelled()
+
+    runs = [client.start(name, activity="block") for _ in range(5)]
+    serve(block, concurrency=2)
+    assert begun.acquire(timeout=PATIENCE) and begun.acquire(timeout=PATIENCE)
+    assert sorted(run.get().status for run in runs) == ["pending"] * 3 + ["running"] * 2
+
+
+def test_a_lease_outlasts_a_function_that_blocks_the_event_loop(call, serve):
+    async def block(task):
+        task.wait_cancelled(2.5)
+        return task.attempt
+
+    serve(block, lease=2)
+    assert call("block", retry=ONCE).result(timeout=PATIENCE) == 1
+
+
+def test_time_limits(call, serve):
+    cancelled = []
+
+    def beats(task):
+        for n in range(10):
+            task.heartbeat(n)
+            task.wait_cancelled(0.25)
+        return task.attempt
+
+    def hangs(task):
+        task.heartbeat("half way")
+        cancelled.append(task.wait_cancelled(PATIENCE))
+
+    serve(beats, hangs)
+    alive = call("beats", heartbeat="2s", retry=ONCE)
+    late = {"step": call("hangs", timeout="2s", retry=ONCE), "heartbeat": call("hangs", heartbeat="2s", retry=ONCE)}
+    for kind, run in late.items():
+        failure = failure_of(run)
+        assert (failure.code, failure.details) == ("timeout", {"Kind": kind, "Details": "half way"})
+    assert alive.result(timeout=PATIENCE) == 1
+    wait_for(lambda: cancelled == [True, True])
+
+
+def test_cancellation_and_termination_reach_the_function(client, serve, name):
+    begun, ended = [], []
+
+    def blocking(task):
+        begun.append(task.id)
+        if task.wait_cancelled(PATIENCE):
+            ended.append(task.id)
+        return "half of it"
+
+    async def awaiting(task):
+        begun.append(task.id)
+        try:
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:
+            ended.append(task.id)
+            raise
+
+    serve(blocking, awaiting)
+    ways = itertools.product(["blocking", "awaiting"], [("cancel", "cancelled"), ("terminate", "terminated")])
+    runs = {client.start(name, activity=activity): end for activity, end in ways}
+    wait_for(lambda: len(begun) == 4)
+    for run, (action, _) in runs.items():
+        getattr(run, action)()
+    wait_for(lambda: len(ended) == 4, 10)
+    assert [failure_of(run).code for run in runs] == [code for _, code in runs.values()]
+
+
+def test_a_task_with_a_limit_is_left_with_a_warning(client, call, serve, name, caplog):
+    def limited(): ...
+
+    run = call("limited", concurrency=1)
+    wait_for(lambda: client.list(type=name, status="pending"))
+    serve(limited)
+    wait_for(lambda: "TypeScript" in caplog.text)
+    run.terminate()
+
+
+def test_a_worker_runs_in_the_event_loop_of_the_program(cluster, name):
+    async def main():
+        client, loop = slct.AsyncClient(cluster.endpoints, namespace="test"), asyncio.get_running_loop()
+        worker, begun, stopped = slct.Worker(client), asyncio.Event(), asyncio.Event()
+
+        @worker.activity(name, "a, 100%")
+        async def here():
+            begun.set()
+            await stopped.wait()
+            return asyncio.get_running_loop() is loop
+
+        with pytest.raises(RuntimeError, match="run_async"):
+            worker.run()
+        serving = asyncio.create_task(worker.run_async())
+        run = await client.start(name, activity="a, 100%")
+        await asyncio.wait_for(begun.wait(), PATIENCE)
+        serving.cancel()
+        stopped.set()
+        with pytest.raises(asyncio.CancelledError):
+            await serving
+        assert await run.result(timeout=0) is True
+
+    asyncio.run(main())

@@ -1,0 +1,54 @@
+/**
+ * The TypeScript side of the tests in python/tests: a worker in the namespace `test`. Its arguments are the endpoints.
+ */
+import { activity, Failure, process as durable, worker, type ActivityOptions, type Json } from "slct/sdk";
+
+interface Call {
+  readonly queue: string;
+  readonly name: string;
+  readonly input: Json;
+  readonly options?: ActivityOptions<Json>;
+}
+
+const once = { retry: { attempts: 1 } };
+
+const processes = [
+  durable("call", { version: 1 }, (p, { queue, name, input, options }: Call) =>
+    p.call(activity<Json, Json>(queue, name, options), input),
+  ),
+  durable("echo", { version: 1 }, (p, input: Json) => p.step("echo", () => input)),
+  durable("date", { version: 1 }, async (p, { queue, ms }: { queue: string; ms: number }) => {
+    const text = await p.call(activity<{ at: Date }, string>(queue, "later"), { at: new Date(ms) });
+    return new Date(text).getTime();
+  }),
+  durable("letters", { version: 1 }, async (p, count: number) => {
+    const letters: Json[] = [];
+    while (letters.length < count) letters.push(await p.inbox<Json>("letter"));
+    return letters;
+  }),
+  durable("large", { version: 1 }, async (p, count: number) => {
+    for (let n = 0; n < count; n++) await p.step("step", () => String(n).repeat(400_000));
+  }),
+  durable("second-try", { version: 1 }, async (p) => {
+    const first = await p.step("first", () => Math.random());
+    await p.step("second", () => failOnce(p.info.id), once);
+    return first;
+  }),
+  durable("promise", { version: 1 }, async (p) => {
+    const promise = p.promise<Json>();
+    await p.send(`${p.info.id}.promise`, promise.id);
+    return await promise;
+  }),
+  durable("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
+];
+
+const failed = new Set<string>();
+
+function failOnce(id: string): void {
+  if (failed.has(id)) return;
+  failed.add(id);
+  throw new Failure("not yet", { code: "early", details: { n: 1 } });
+}
+
+const endpoints = process.argv.slice(2);
+await worker({ processes, endpoints, namespace: "test", stopOn: ["SIGTERM"], grace: 0 }).stopped;
