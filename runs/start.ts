@@ -15,6 +15,8 @@ import { encode, seeRun, statePath } from "./states.js";
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;
   readonly Timeout?: number | undefined;
+  /** Its repetition counts as the request that has created the run. */
+  readonly requestId?: string | undefined;
 }
 
 /** @throws `bad_id`; `exists` if the run exists with another input */
@@ -27,7 +29,7 @@ export async function startRun(
   const request = fingerprint(canonical(Input));
   const data = { ...dataOf(service, checkId(service, id), start), request };
   const run = { id, data, labels, priority, ...(StartAt !== undefined && { startAt: StartAt }) };
-  const isCreated = await create(service, id, firstState(run, await encode(service, data), Callback));
+  const isCreated = await create(service, id, firstState(run, await encode(service, data), Callback), start.requestId);
   if (!isCreated) {
     const { run: known, done } = await seeRun(service, id).catch((error: unknown) => {
       throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
@@ -49,9 +51,9 @@ export function checkId(service: Service, id: string): string {
 }
 
 /** @returns false if the state exists */
-export async function create(service: Service, id: string, body: object): Promise<boolean> {
+export async function create(service: Service, id: string, body: object, requestId?: string): Promise<boolean> {
   try {
-    await service.request({ method: "PUT", path: statePath(id), body });
+    await service.request({ method: "PUT", path: statePath(id), body, requestId });
     return true;
   } catch (error) {
     const { code, details } = error as { code?: string; details?: { reason?: string } };

@@ -38,10 +38,12 @@ const leaseMinMs = 1000;
 
 // ---------------------------------------------------------------------------------------------------------------- poll
 
-/** It goes on waiting while all that it gets is ended here, or is for other workers. */
+/** It goes on waiting while all that it gets is ended here, or is for other workers. A warning ends the wait. */
 export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]> {
   const { queue, serves, waitMs, max, leaseMs } = poll;
   const endMs = service.nowMs() + waitMs;
+  const warnings = new Set<string>();
+  const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
   for (let round = 0; round < roundsMax; round++) {
     const wait = Math.max(0, endMs - service.nowMs()) / 1000;
     const query = { prefix: prefixOf(queue), serves: writeServes(serves), wait, max, lease: leaseMs / 1000 };
@@ -50,9 +52,10 @@ export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]
     const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
     const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
     // Another request may end the task at the same time.
-    const taken = states.map((state) => take(service, state, poll, offers).catch(unless("lock_error", "not_found")));
+    const taken = states.map((state) => take(service, state, own, offers).catch(unless("lock_error", "not_found")));
     const tasks = (await Promise.all(taken)).filter((task) => task !== undefined);
-    if (tasks.length > 0) return tasks;
+    for (const warning of warnings) poll.warn(warning);
+    if (tasks.length + warnings.size > 0) return tasks;
   }
   return [];
 }

@@ -68,8 +68,11 @@ function changeOf(exchange: Exchange): { readonly id: string; readonly requestId
 }
 
 export const putRun: RunHandler = async (exchange, service) => {
-  const { id } = changeOf(exchange);
-  const { isCreated, run } = await startRun(service, id, startOf(await bodyOf(exchange, "StartBody")));
+  const { id, requestId } = changeOf(exchange);
+  const { isCreated, run } = await startRun(service, id, {
+    ...startOf(await bodyOf(exchange, "StartBody")),
+    requestId,
+  });
   return answer(exchange, run, { status: isCreated ? 201 : 200, isChanged: isCreated });
 };
 

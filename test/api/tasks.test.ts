@@ -208,7 +208,7 @@ test.for(["the caller", "a worker"])("a task is left alone, with a warning, if %
     await cluster.untilQuiescent().then(() => cluster.complete(worker.stop()));
   }
   const result = await call(who === "the caller" ? limited : {});
-  const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan");
+  const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan&wait=30");
   expect([body, headers.get("slct-warning")]).toEqual([
     [],
     expect.stringContaining("scan has a concurrency or rate limit"),
