@@ -18,7 +18,8 @@ import { get, getChannel, lockState, looksMax, patchState, seeRun, statePath, un
 export interface Poll {
   /** With its namespace. */
   readonly queue: string;
-  readonly serves: readonly string[];
+  /** Undefined: all activities of the queue. */
+  readonly serves: readonly string[] | undefined;
   readonly worker: string;
   readonly waitMs: number;
   readonly max: number;
@@ -46,7 +47,7 @@ export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]
   const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
   for (let round = 0; round < roundsMax; round++) {
     const wait = Math.max(0, endMs - service.nowMs()) / 1000;
-    const query = { prefix: prefixOf(queue), serves: writeServes(serves), wait, max, lease: leaseMs / 1000 };
+    const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), wait, max, lease: leaseMs / 1000 };
     const states = await get<HandOut[]>(service, "/state/poll", query);
     if (states.length === 0) break;
     const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
@@ -73,7 +74,9 @@ async function take(
   const nowMs = Math.floor(service.nowMs());
   const task = run && rules.taskIn(state, run, nowMs);
   if (codec !== undefined) poll.warn("encoded: a task with a codec needs a worker that has the codec");
-  if (task === undefined || !poll.serves.includes(task.input.activity)) return void (await giveBack(service, state));
+  // A workflow can have the name of a queue, and an input like that of a task.
+  if (task === undefined || !(poll.serves?.includes(task.input.activity) ?? task.data.task))
+    return void (await giveBack(service, state));
   const { activity, input = null } = task.input;
   if ((rules.isLimited(task) || offers.has(limited(activity))) && !rules.interruptionOf(task)) {
     poll.warn(`limited: ${encodeURIComponent(activity)} has a concurrency or rate limit and needs a TypeScript worker`);

@@ -22,8 +22,7 @@ export const pollQueue: RunHandler = async (exchange, service) => {
   const queue = params["queue"] ?? "";
   if (!isProcessName(splitId(queue).id))
     throw new SlctError("bad_id", "The name of a queue has letters, digits, dots, dashes and underscores.");
-  const serves =
-    servesOf(query) ?? refuse("serves is needed: the activities of this worker, with commas between them.");
+  const serves = servesOf(query);
   const limits = { waitMs: waitMsOf(exchange), max: wholeOf(query, "max", ranges.max), leaseMs: msOf(query, "lease") };
   const tasks = await pollTasks(service, {
     queue,

@@ -113,14 +113,11 @@ export const parameters = {
     description: "The name of a queue, with its namespace.",
     schema: text,
   },
-  activities: {
-    ...query(
-      "serves",
-      { ...text, maxLength: servesLengthMax },
-      "The activities of the worker, with commas between them.",
-    ),
-    required: true,
-  },
+  activities: query(
+    "serves",
+    { ...text, maxLength: servesLengthMax },
+    "The activities of the worker, with commas between them; default all.",
+  ),
   older: query("older", ranged("number", ranges.older), "Seconds. Shorter waits are no findings."),
   consistency: query("consistency", { enum: ["linearizable", "stale"] }, "stale reads what this node has."),
   RequestId: header(

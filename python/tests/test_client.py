@@ -205,7 +205,7 @@ def late():
     print(slct.Client("{cluster.endpoints[0].replace("127.0.0.1", "localhost")}").list(type="none"))
 threading.Thread(target=late).start()
 """
-    assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "python/src", text=True) == "[]\n"
+    assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "python", text=True) == "[]\n"
 
 
 @pytest.mark.parametrize("error", [slct.SlctError("ended", "text", 409, {"a": 1}), slct.Failure("text", "code", [1])])

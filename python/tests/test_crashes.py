@@ -14,7 +14,7 @@ from programs import PATIENCE, ROOT, running, wait_for
 @pytest.fixture
 def spawn(cluster, name, tmp_path):
     """Starts served.py for the queue `name`. All that it prints goes to the file `spawn.output`."""
-    env = {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "SLCT_NAMESPACE": "test", "PYTHONPATH": f"{ROOT}/python/src"}
+    env = {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "SLCT_NAMESPACE": "test", "PYTHONPATH": f"{ROOT}/python"}
 
     def spawn(grace=0):
         command = sys.executable, "-u", Path(__file__).with_name("served.py"), name, str(grace)

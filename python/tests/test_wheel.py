@@ -28,7 +28,8 @@ def run(*command, **options):
 def python(tmp_path_factory):
     """The interpreter of an environment with the wheel. It borrows the httpx of the tests."""
     folder, pip = tmp_path_factory.mktemp("fresh"), (sys.executable, "-m", "pip", "--disable-pip-version-check")
-    run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "--wheel-dir", folder, ROOT / "python")
+    source = shutil.copytree(ROOT / "python", folder / "source")
+    run(*pip, "wheel", "--no-index", "--no-deps", "--no-build-isolation", "--wheel-dir", folder, source)
     venv.create(folder / "env", symlinks=True)
     site = next(folder.glob("env/lib/python*/site-packages"))
     (site / "httpx.pth").write_text(str(Path(httpx.__file__).parents[1]))

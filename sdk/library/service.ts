@@ -34,7 +34,7 @@ export interface ServiceDefinition<H> {
  */
 export function service<H extends { readonly [name: string]: ServiceHandler }>(
   name: string,
-  options: Pick<ProcessOptions<null>, "version">,
+  options: Pick<ProcessOptions<null>, "version" | "keep">,
   handlers: H,
 ): ServiceDefinition<H> {
   checkProcessName(name);

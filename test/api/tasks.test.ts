@@ -39,7 +39,7 @@ const busy = { Error: { Message: "the scanner is busy", Code: "busy" } };
 
 test("a task is completed once, and its timeline has the attempt", async () => {
   const result = await call();
-  const task = await take();
+  const task = await take("");
   expect(task).toMatchObject({
     ID: "shop:ocr/1",
     Input: { page: 1 },
@@ -222,12 +222,10 @@ test.for(["the caller", "a worker"])("a task is left alone, with a warning, if %
 
 test("a poll leaves encoded tasks and workflows alone, and refuses what is no queue", async () => {
   await cluster.newClient({ codec: encrypted(new Uint8Array(32)) }).start(scanWith(), null);
-  await cluster.client.start("ocr", { page: 1 });
-  const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan&max=5");
+  await cluster.client.start({ name: "ocr", version: "1" }, { activity: "scan" });
+  const { body, headers } = await change("GET /queue/shop:ocr/poll?max=5");
   expect([body, headers.get("slct-warning")]).toEqual([[], expect.stringContaining("codec")]);
   expect((await cluster.client.countStates({ type: "ocr" })).Counts.pending).toBe(2);
-  const codes = ["shop:ocr/poll", "shop:a%2Fb/poll?serves=x", "other:ocr/poll?serves=x"].map((rest) =>
-    ask(`GET /queue/${rest}`),
-  );
-  expect((await Promise.all(codes)).map(({ body }) => body.code)).toEqual(["bad_request", "bad_id", "forbidden"]);
+  const codes = ["shop:a%2Fb/poll?serves=x", "other:ocr/poll?serves=x"].map((rest) => ask(`GET /queue/${rest}`));
+  expect((await Promise.all(codes)).map(({ body }) => body.code)).toEqual(["bad_id", "forbidden"]);
 });

@@ -207,8 +207,25 @@ test("with a codec a node shows the waits, and a client with that codec everythi
   expect(await recordsOf("main/1", client)).toContainEqual(expect.objectContaining({ Name: "secret", Output: "4111" }));
 });
 
+const old = (await import(new URL("../released/0.2.0/build/sdk.js", import.meta.url).href)) as typeof sdk;
+
+test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes it when one is chosen", async () => {
+  const seed = "0123456789abcdef0123456789abcdef";
+  const Data = { slct: 4, process: "main", version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
+  const code = async (p: ProcessContext, total: number) => [total, await p.inbox("go")];
+  const { id } = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
+  expect((await cluster.client.getState(id)).Data).toEqual(Data);
+  startWorker({ processes: [old.process("main", { version: 7 }, code)] }, old.worker);
+  await pass(10_000);
+  expect((await cluster.client.getRun(id)).Problem?.Message).toContain("too old to choose one");
+  const today = startWorker({ processes: [process("main", { version: 7 }, code)] });
+  await cluster.complete(cluster.client.getRun(id, { until: "waiting", wait: "1h" }));
+  await cluster.complete(today.stop());
+  await cluster.client.tell(id, "go", true);
+  expect(await cluster.complete(cluster.client.result(id))).toEqual([30, true]);
+});
+
 test("runs of 0.2.0 show what they have", async () => {
-  const old = (await import(new URL("../released/0.2.0/build/sdk.js", import.meta.url).href)) as typeof sdk;
   const main = old.process("main", { version: 1 }, async (p) => [await p.step("pack", () => 1), await p.recv("go")]);
   startWorker({ processes: [main] }, old.worker);
   const startMs = cluster.time.now();
