@@ -48,3 +48,10 @@ export function died(is: string, attempt: number): WrittenError {
 export function lostEntry({ op, is }: { readonly op: string; readonly is: string }): JournalEntry {
   return { op, is, error: { ...died(is, 1), maybeDone: true } };
 }
+
+/** The most failed attempts that a step keeps: the first, and the last ones. */
+const triesMax = 5;
+
+export function withTry<T>(tries: readonly T[] = [], next: T): readonly T[] {
+  return [...tries, next].filter((_, at, { length }) => at === 0 || at > length - triesMax);
+}

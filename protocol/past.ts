@@ -2,7 +2,8 @@
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
 import { errorOf } from "./rollback.js";
-import { shortError, type Past, type PastEntry } from "./run.js";
+import type { Past, PastEntry } from "./run.js";
+import { shortError } from "./shorten.js";
 
 const entriesMax = 20;
 /** Characters of the entries as JSON. */

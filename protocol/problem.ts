@@ -3,7 +3,9 @@
  */
 import type { StateOut } from "./answers.js";
 import { typeOf } from "./names.js";
-import { bugReason, isOutOfAttempts, layouts, retrySelect, shortened, taskOf, type StoredData } from "./run.js";
+import { layouts, retrySelect, taskOf, type StoredData } from "./run.js";
+import { shortened } from "./shorten.js";
+import { bugReason, isOutOfAttempts, type PauseCode } from "./pauses.js";
 import type { RunProblemOut, WorkerOut } from "./runs.js";
 import { isServed, limited, upTo } from "./serves.js";
 
@@ -16,8 +18,6 @@ export interface Symptoms {
   readonly workers?: readonly WorkerOut[] | undefined;
 }
 
-type PauseCode = "code_changed" | "bug" | "too_large";
-
 /** Characters of an error in a message. */
 const errorLengthMax = 300;
 /** Versions that a message names. */
@@ -26,11 +26,6 @@ const namedMax = 10;
 /** To be called for runs that have not ended. */
 export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
   return symptoms.state.Status === "paused" ? pauseOf(symptoms) : (lackOf(symptoms) ?? retryOf(symptoms));
-}
-
-/** The reason with which a worker pauses a run. That of a bug stays as it is, because released clients look for it. */
-export function pauseReason(code: PauseCode, message: string): string {
-  return message.startsWith(bugReason) ? message : `${code}: ${message}`;
 }
 
 /** Workers up to 0.2 write no code. */

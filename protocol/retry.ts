@@ -6,15 +6,8 @@ import { nearest } from "./near.js";
 import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
 import { rollBack } from "./rollback.js";
-import {
-  layouts,
-  repairSelect,
-  shortError,
-  startSelect,
-  type JournalEntry,
-  type RunningData,
-  type WrittenError,
-} from "./run.js";
+import { layouts, repairSelect, startSelect, type JournalEntry, type RunningData, type WrittenError } from "./run.js";
+import { shortError } from "./shorten.js";
 import type { AgainOut } from "./runs.js";
 import { interruption, startNow } from "./start.js";
 import type { Seen } from "./summary.js";

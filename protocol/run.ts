@@ -2,7 +2,7 @@
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
  * workers of different versions read each other's.
  */
-import type { Json, ResultOut, StateOut } from "./answers.js";
+import type { Json, ResultOut } from "./answers.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data
 
@@ -17,7 +17,7 @@ export type ProcessData = StoredData | DoneData;
  */
 export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4 } as const;
 
-export interface RunningData extends StoredInput, Sightings {
+export interface RunningData extends StoredInput, RunNotes {
   readonly slct: (typeof layouts)[keyof typeof layouts];
   readonly process: string;
   readonly version: string;
@@ -88,7 +88,7 @@ export interface Retried {
 }
 
 /** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
-export interface Sightings {
+export interface RunNotes {
   /** The run keeps no timeline. */
   readonly keep?: "result";
   /** The ID of the run that has started this one. */
@@ -101,7 +101,7 @@ export interface Sightings {
 }
 
 /** When the code reached each open select, by ID. */
-export function sinceOf({ waits = {} }: Sightings): Map<string, number> {
+export function sinceOf({ waits = {} }: RunNotes): Map<string, number> {
   return new Map(Object.entries(waits).flatMap(([t, ops]) => ops.map((op) => [op, Number(t)])));
 }
 
@@ -255,28 +255,6 @@ export interface Notes {
 /** An attempt that has failed, with its error in short. */
 export interface Try extends Pick<Notes, "t" | "ms" | "w" | "n"> {
   readonly error: WrittenError;
-}
-
-/** The most failed attempts that a step keeps: the first, and the last ones. */
-export const triesMax = 5;
-
-export function withTry<T>(tries: readonly T[] = [], next: T): readonly T[] {
-  return [...tries, next].filter((_, at, { length }) => at === 0 || at > length - triesMax);
-}
-
-/** Characters of a message in {@link shortError}. */
-const shortLengthMax = 200;
-
-export function shortError({ message, code }: WrittenError): WrittenError {
-  return {
-    message: shortened(message, shortLengthMax),
-    ...(code !== undefined && { code: shortened(code, shortLengthMax) }),
-  };
-}
-
-/** The beginning of a text, without half of a character at its end. */
-export function shortened(text: string, lengthMax: number): string {
-  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).replace(/[\ud800-\udbff]$/, "")}…`;
 }
 
 /** How an operation has ended. */
@@ -487,51 +465,3 @@ export interface Holder {
 export type LeaseDetails = { readonly [op: string]: Json } & {
   readonly begun?: readonly (Begun & { readonly turn: number })[];
 };
-
-// -------------------------------------------------------------------------------------------------------------- labels
-
-/** The label by which filters find what the status of a state does not tell. */
-export const markLabel = "slct";
-export const markValues = ["retrying", "cancelled", "terminated"] as const;
-export type Mark = (typeof markValues)[number];
-
-export type Labels = { readonly [name: string]: string };
-
-/** Of one state. */
-export const labelsMax = 16;
-
-/** The labels of the user. */
-export function withoutMark(labels: Labels = {}): Labels {
-  const { [markLabel]: mark, ...others } = labels;
-  return markValues.includes(mark as Mark) ? others : labels;
-}
-
-/** Undefined if the labels stay as they are: they have the mark already, or no room for it. */
-export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | undefined {
-  const own = withoutMark(labels);
-  if (labels[markLabel] === mark || markLabel in own || Object.keys(own).length >= labelsMax) return undefined;
-  return mark === undefined ? own : { ...own, [markLabel]: mark };
-}
-
-// -------------------------------------------------------------------------------------------------------------- pauses
-
-/** A run has this reason for the moment in which it is terminated. */
-export const terminatingReason = "it is being terminated";
-
-/** The data of a terminated run is never encoded. */
-export function isTerminated({ PausedReason, Data }: Pick<StateOut, "PausedReason" | "Data">): boolean {
-  return PausedReason === terminatingReason || (isDoneData(Data) && Data.end === "terminated");
-}
-
-/** The reason of a pause begins with this when the code of the process threw an error that is no Failure. */
-export const bugReason = "its code threw ";
-
-/** The service has paused the state: its attempts are used up, or its callback has failed for too long. */
-export function isOutOfAttempts(pausedReason: string | undefined): boolean {
-  return pausedReason === "attempts" || pausedReason === "callback";
-}
-
-/** The state is paused, and no person has asked for that. */
-export function gaveUp(pausedReason = ""): boolean {
-  return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason);
-}

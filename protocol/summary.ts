@@ -4,7 +4,9 @@
 import type { StateOut } from "./answers.js";
 import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
 import { problemOf } from "./problem.js";
-import { isEnvelope, isProcessData, layouts, markLabel, runOf, shortError, taskOf, withoutMark } from "./run.js";
+import { isEnvelope, isProcessData, layouts, runOf, taskOf } from "./run.js";
+import { shortError } from "./shorten.js";
+import { markLabel, withoutMark } from "./labels.js";
 import type { DoneData, StepRetry, StoredData, WrittenError } from "./run.js";
 import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "./runs.js";
 

@@ -5,22 +5,12 @@
  * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
  */
 import type { Json, ResultOut, StateOut } from "./answers.js";
-import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "./attempts.js";
+import { died, hasAttemptLeft, lostEntry, pauseMs, withTry, type Backoff } from "./attempts.js";
 import { parseDuration } from "./duration.js";
 import { labelOf } from "./operation.js";
 import type { SelectBody } from "./requests.js";
-import {
-  cancelSelect,
-  layouts,
-  marks,
-  readRetrySelect,
-  retrySelect,
-  shortError,
-  startSelect,
-  taskOp,
-  taskVersion,
-  withTry,
-} from "./run.js";
+import { cancelSelect, layouts, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
+import { shortError } from "./shorten.js";
 import type {
   Completion,
   DoneData,

@@ -5,17 +5,8 @@ import type { Json, SelectOut } from "./answers.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
-import {
-  letterOf,
-  marks,
-  readRetrySelect,
-  retrySelect,
-  shortened,
-  sinceOf,
-  startSelect,
-  taskOf,
-  taskOp,
-} from "./run.js";
+import { letterOf, marks, readRetrySelect, retrySelect, sinceOf, startSelect, taskOf, taskOp } from "./run.js";
+import { shortened } from "./shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
@@ -47,17 +38,14 @@ const cutLength = 1024;
 export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
   const { state, run } = seen;
   const { entries, isFirst, isLast, unread = [] } = page;
-  const past = (isLast && run?.past?.entries) || [];
   // Every run that fails has the mark, also if it has nothing to undo.
   const isIdleUndo = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
-  const own = [
-    ...past.flatMap((entry) =>
-      recordsOf(entry, seen).map((one): Draft => ("left" in entry ? one : { ...one, Output: undefined, Past: true })),
-    ),
+  const present = [
     ...entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen))),
     ...(isLast ? [...retryOf(seen), ...openOf(seen, page)] : []),
   ];
+  const own = [...pastOf(seen, isLast ? present : undefined), ...present];
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(seen, entries)] : []),
@@ -139,6 +127,16 @@ function endOf(seen: Seen): Draft[] {
   if (status === "pending" || status === "running" || status === "waiting" || status === "paused") return [];
   const { Output, Error } = valuesOf(seen);
   return [{ Op: "end", Kind: "end", Status: status, ...instant(state.UpdatedAt), Output, Error }];
+}
+
+/** A retry asks again for the waits that the failure has interrupted. @param present undefined on an earlier page */
+function pastOf(seen: Seen, present: readonly Draft[] | undefined): Draft[] {
+  if (present === undefined) return [];
+  const latest = new Map(seen.run?.past?.entries.map((entry) => [entry.op, entry]));
+  for (const { Op } of present) latest.delete(Op);
+  return [...latest.values()].flatMap((entry) =>
+    recordsOf(entry, seen).map((one): Draft => ("left" in entry ? one : { ...one, Output: undefined, Past: true })),
+  );
 }
 
 function retryOf({ run, space }: Seen): Draft[] {

@@ -4,7 +4,9 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { cancelSelect, layouts, terminatingReason, withMark, type DoneData } from "../protocol/run.js";
+import { cancelSelect, layouts, type DoneData } from "../protocol/run.js";
+import { terminatingReason } from "../protocol/pauses.js";
+import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";

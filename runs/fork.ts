@@ -4,7 +4,8 @@
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { planFork } from "../protocol/fork.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
-import { layouts, storedData, withoutMark, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { layouts, storedData, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { withoutMark } from "../protocol/labels.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";

@@ -6,7 +6,7 @@
  */
 import type { StatesOut } from "../protocol/answers.js";
 import { prefixOf } from "../protocol/names.js";
-import { markLabel, markValues, type Mark } from "../protocol/run.js";
+import { markLabel, markValues, type Mark } from "../protocol/labels.js";
 import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
 import { isEnd, summaryOf, type Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";

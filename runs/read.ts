@@ -2,7 +2,8 @@
  * Reads one run, and waits for it.
  */
 import { prefixOf, typeOf } from "../protocol/names.js";
-import { terminatingReason, type Holder } from "../protocol/run.js";
+import type { Holder } from "../protocol/run.js";
+import { terminatingReason } from "../protocol/pauses.js";
 import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
 import { nowOf } from "../protocol/timeline.js";

@@ -3,7 +3,7 @@
  */
 import type { Callback, State } from "../../select/types.js";
 import type { CallbackBody } from "../../protocol/requests.js";
-import { isOutOfAttempts } from "../../protocol/run.js";
+import { isOutOfAttempts } from "../../protocol/pauses.js";
 import type { BodyOf } from "../bodies.js";
 import { bodyOf, freshen, json, targetOf } from "../exchange.js";
 import type { Api, Exchange, Reply } from "../exchange.js";

@@ -3,7 +3,7 @@
  */
 import { isProcessName, splitId } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
-import { shortened } from "../../protocol/run.js";
+import { shortened } from "../../protocol/shorten.js";
 import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
 import type { Service } from "../../runs/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";

@@ -7,9 +7,8 @@ import type { Traits } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
 import type { ContentBody } from "../../protocol/requests.js";
 import { namePrefix, refuse } from "./values.js";
+import { labelsMax } from "../../protocol/labels.js";
 
-/** Each label adds rows to the search index of every node. */
-const labelsMax = 16;
 const nameBytesMax = 64;
 const valueBytesMax = 256;
 const decoder = new TextDecoder();

@@ -3,7 +3,7 @@
  * select/inspect/ decides what each record is.
  */
 import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
-import { markLabel } from "../../protocol/run.js";
+import { markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
 import { awaitsRetry, lacksOf, retryingOf } from "../../select/inspect/problems.js";

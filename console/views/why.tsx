@@ -1,6 +1,6 @@
 /** Why a state does not go on, and what helps. */
 import type { StateOut } from "../../protocol/answers.js";
-import { gaveUp, isOutOfAttempts } from "../../protocol/run.js";
+import { gaveUp, isOutOfAttempts } from "../../protocol/pauses.js";
 import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";

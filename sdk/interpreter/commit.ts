@@ -5,14 +5,15 @@ import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { storedHeaders } from "../values/start.js";
-import { storedData, type JournalChange, type Mark } from "../../protocol/run.js";
+import { storedData, type JournalChange } from "../../protocol/run.js";
+import type { Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { keepsDates } from "./earlier.js";
 import { newSelects } from "./operations.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
 import { atMostOnce, unfinished } from "./steps.js";
 import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
-import { sightingsOf } from "./notes.js";
+import { runNotes } from "./notes.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
@@ -123,7 +124,7 @@ function runningData(run: Run, outgoing: Outgoing): RunningData {
     ...(retries.size > 0 && { retries: Object.fromEntries(retries) }),
     ...(ended.size > 0 && { ended: [...ended.values()] }),
     ...(received.length > 0 && { received }),
-    ...sightingsOf(run, unfinished(run), isOver(run)),
+    ...runNotes(run, unfinished(run), isOver(run)),
   };
 }
 

@@ -5,8 +5,10 @@
  * `keep: "result"` each function here gives nothing.
  */
 import { storedPast, withPast } from "../../protocol/past.js";
-import { begunMax, shortError, taskOf, withTry } from "../../protocol/run.js";
-import type { Begun, Notes, PastEntry, Sightings, StepRetry, WrittenError } from "../../protocol/run.js";
+import { begunMax, taskOf } from "../../protocol/run.js";
+import { withTry } from "../../protocol/attempts.js";
+import { shortError } from "../../protocol/shorten.js";
+import type { Begun, Notes, PastEntry, RunNotes, StepRetry, WrittenError } from "../../protocol/run.js";
 import type { Effect, Open, OpenStep, Run } from "./run.js";
 
 /** When an attempt began, and how long it took. */
@@ -124,7 +126,7 @@ export function forgetClosed({ since, open }: Run): void {
 }
 
 /** The members of `Data` for the timeline. */
-export function sightingsOf(run: Run, steps: readonly OpenStep[], isOver: boolean): Sightings {
+export function runNotes(run: Run, steps: readonly OpenStep[], isOver: boolean): RunNotes {
   const { parent } = run.data;
   const family = parent !== undefined && { parent };
   if (isOff(run)) return { keep: "result", ...family };

@@ -3,7 +3,8 @@
  * retry repeats exactly those. A bug pauses the process, so that it continues from its journal when the code is mended.
  */
 import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
-import { bugReason, type WrittenError } from "../../protocol/run.js";
+import type { WrittenError } from "../../protocol/run.js";
+import { bugReason } from "../../protocol/pauses.js";
 import { placeOf, userFrames } from "./guard.js";
 
 /** The most lines of a stack that are shown. */

@@ -23,8 +23,9 @@
  * only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/answers.js";
-import { pauseReason } from "../../protocol/problem.js";
-import { begunMax, isTerminated } from "../../protocol/run.js";
+import { pauseReason } from "../../protocol/pauses.js";
+import { begunMax } from "../../protocol/run.js";
+import { isTerminated } from "../../protocol/pauses.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";

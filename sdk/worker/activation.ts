@@ -6,7 +6,8 @@
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, storedData, withMark, type Labels, type Stored } from "../../protocol/run.js";
+import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
+import { withMark, type Labels } from "../../protocol/labels.js";
 import { commitOf, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";

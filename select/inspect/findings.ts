@@ -5,7 +5,7 @@ import { isEnded } from "../draft.js";
 import type { Steps } from "../txn.js";
 import type { Chan, State } from "../types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
-import { gaveUp } from "../../protocol/run.js";
+import { gaveUp } from "../../protocol/pauses.js";
 import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";

@@ -75,7 +75,10 @@ const stories: Record<string, Story> = {
   },
   "a retry keeps the failure that it has removed": {
     code: (p) =>
-      p.step("charge", () => (cluster.time.now() % 1000 < 100 ? Promise.reject(new Failure("declined")) : "paid")),
+      Promise.all([
+        p.sleep("1s"),
+        p.step("charge", () => (cluster.time.now() % 1000 < 100 ? Promise.reject(new Failure("declined")) : "paid")),
+      ]),
     act: (_, id) => pass(500).then(() => cluster.client.retry(id)),
   },
 };

@@ -11,7 +11,9 @@ const sdkPages = readdirSync(new URL("docs/sdk", root)).map((name) => `docs/sdk/
 const pages = ["README.md", "docs/upgrades.md", ...sdkPages];
 const tutorial = "docs/sdk/getting-started.md";
 const sources = ["examples", "test/sdk/examples"].flatMap((folder) =>
-  readdirSync(new URL(folder, root)).map((name) => `${folder}/${name}`),
+  readdirSync(new URL(folder, root), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts"))
+    .map((name) => `${folder}/${name}`),
 );
 
 test("each block of code is part of an example", () => {

@@ -1,0 +1,26 @@
+/**
+ * The label that the SDK adds to those of a run. The search index knows only the statuses of states, and their labels.
+ */
+
+/** The label by which filters find what the status of a state does not tell. */
+export const markLabel = "slct";
+export const markValues = ["retrying", "cancelled", "terminated"] as const;
+export type Mark = (typeof markValues)[number];
+
+export type Labels = { readonly [name: string]: string };
+
+/** Of one state. Each label adds rows to the search index of every node. */
+export const labelsMax = 16;
+
+/** The labels of the user. */
+export function withoutMark(labels: Labels = {}): Labels {
+  const { [markLabel]: mark, ...others } = labels;
+  return markValues.includes(mark as Mark) ? others : labels;
+}
+
+/** Undefined if the labels stay as they are: they have the mark already, or no room for it. */
+export function withMark(labels: Labels = {}, mark: Mark | undefined): Labels | undefined {
+  const own = withoutMark(labels);
+  if (labels[markLabel] === mark || markLabel in own || Object.keys(own).length >= labelsMax) return undefined;
+  return mark === undefined ? own : { ...own, [markLabel]: mark };
+}
