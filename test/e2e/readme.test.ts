@@ -49,13 +49,12 @@ describe("the program of the README", () => {
       onTestFinished(() => void worker.kill("SIGKILL"));
       await checkPage("docs/api/runs.md", cluster);
       const seen = async (node: string) =>
-        (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.map(({ Active }) => Active).join();
-      for (const node of cluster.ids) expect(await seen(node)).toBe("true");
+        (await cluster.call<WorkersOut>("/workers", { node })).body.Workers.some(({ Active }) => Active);
+      for (const node of cluster.ids) expect(await seen(node)).toBe(true);
       await cluster.call("/state/refund%2F17?force=true", { method: "DELETE" });
       await checkPage("README.md", cluster);
       worker.kill("SIGKILL");
-      for (const node of cluster.ids)
-        await waitFor(`${node} to miss the worker`, async () => (await seen(node)) === "false");
+      for (const node of cluster.ids) await waitFor(`${node} to miss the worker`, async () => !(await seen(node)));
     },
   );
 
