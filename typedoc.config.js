@@ -23,6 +23,7 @@ export default {
     "sdk/library/schedules/scheduler.ts:Handlers",
     "protocol/inspection.ts:Status",
     "protocol/run.ts:Path",
+    "protocol/runs.ts:runStatuses",
   ],
   out: "dist/reference",
 };

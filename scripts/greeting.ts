@@ -13,23 +13,17 @@ Run a workflow with a step, a signal and a timer:
 
   node dist/examples/hello.js
 
-Or with curl. A run that waits for a payment, for at most an hour:
+See what it did, at ${first}/console or with: npx slct run ls
 
-  curl -X PUT ${first}/state/order-17 -H 'content-type: application/json' -d '{
-    "Data": {"amount": 42}, "Selects": [{"ID": "1", "Cases": [
-      {"Op": "recv", "Chan": "payments"}, {"Op": "time", "After": "1h"}]}]}'
+Or with curl. Keep only the worker running, in another terminal:
 
-Send it one, through another node:
+  node dist/examples/hello.js --worker
 
-  curl -X POST ${second}/channel/payments/send -H 'content-type: application/json' -d '{"Data": "paid"}'
+Start a run, signal it through another node, and wait for its result:
 
-Poll for the run that was woken, with its result and its Lock:
-
-  curl '${third}/state/poll?prefix=order&wait=10'
-
-Commit its next state with that Lock. Without further selects it is done:
-
-  curl -X PUT ${first}/state/order-17 -H 'content-type: application/json' -d '{"Lock": "…", "Data": {"paid": true}}'
+  curl -X PUT ${first}/run/refund%2F17 -H content-type:application/json -d '{"Input": 30}'
+  curl ${second}/run/refund%2F17/tell -H content-type:application/json -d '{"Inbox": "approve", "Data": "finance"}'
+  curl '${third}/run/refund%2F17?until=ended&wait=30'
 
 A guided tour, with a kill -9 of the leader: npm run tour
 `;
