@@ -10,7 +10,8 @@ import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";
-import { channelPath, get, getChannel, lockState, patchState, seeRun, seeState, statePath, unless } from "./states.js";
+import { get, getChannel, lockState, patchState, seeRun, seeState, unless } from "./states.js";
+import { channelPath, statePath } from "../protocol/paths.js";
 import { withJournal, withRun } from "./states.js";
 
 /**

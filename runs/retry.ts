@@ -9,7 +9,8 @@ import { journalChange, storedData, type DoneData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { channelPath, checkReadable, encode, holdMs, lockState, patchState, statePath, unless } from "./states.js";
+import { checkReadable, encode, holdMs, lockState, patchState, unless } from "./states.js";
+import { channelPath, statePath } from "../protocol/paths.js";
 import { withJournal, withRun } from "./states.js";
 
 export interface RetryOptions {

@@ -10,7 +10,8 @@ import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf } from 
 import { inputOf } from "../protocol/summary.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
-import { encode, seeRun, statePath } from "./states.js";
+import { encode, seeRun } from "./states.js";
+import { statePath } from "../protocol/paths.js";
 
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;

@@ -15,16 +15,12 @@ import {
 import type { WorkerOut } from "../protocol/runs.js";
 import { see, type Seen } from "../protocol/summary.js";
 import type { Request, Service } from "./service.js";
+import { channelPath, pageMax, statePath } from "../protocol/paths.js";
 
-/** The most items that the service gives in one page. */
-export const pageMax = 1000;
 /** How long a change may hold a run. */
 export const holdMs = 10_000;
 /** How often a change begins again because somebody else has changed the run. */
 export const looksMax = 10;
-
-export const statePath = (id: string, rest = ""): string => `/state/${encodeURIComponent(id)}${rest}`;
-export const channelPath = (chan: string, rest = ""): string => `/channel/${encodeURIComponent(chan)}${rest}`;
 
 /** For `catch`: errors with these codes give undefined. A node and a client have different classes of errors. */
 export function unless(...codes: readonly ErrorCode[]): (error: unknown) => undefined {

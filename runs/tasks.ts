@@ -14,7 +14,8 @@ import { see } from "../protocol/summary.js";
 import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
-import { get, getChannel, lockState, looksMax, patchState, seeRun, statePath, unless } from "./states.js";
+import { get, getChannel, lockState, looksMax, patchState, seeRun, unless } from "./states.js";
+import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
   /** With its namespace. */

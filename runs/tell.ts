@@ -8,7 +8,8 @@ import type { CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";
 import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { channelPath, encode, get, noRun, statePath, unless } from "./states.js";
+import { encode, get, noRun, unless } from "./states.js";
+import { channelPath, statePath } from "../protocol/paths.js";
 
 export interface Message {
   readonly inbox: string;

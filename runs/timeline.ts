@@ -10,7 +10,8 @@ import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { surveyOf } from "./read.js";
 import type { Service } from "./service.js";
-import { channelPath, checkReadable, decode, get, journalPage, pageMax, seeRun, statePath } from "./states.js";
+import { checkReadable, decode, get, journalPage, seeRun } from "./states.js";
+import { channelPath, pageMax, statePath } from "../protocol/paths.js";
 
 export interface TimelineQuery {
   readonly cursor?: string | undefined;

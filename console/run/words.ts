@@ -13,7 +13,7 @@ export const inboxesOf = (id: string, waits: readonly RecordOut[]) =>
     );
 
 /** The run whose result this channel carries. */
-export function awaitedRun(chan: string): string | undefined {
+function awaitedRun(chan: string): string | undefined {
   const owner = ownerOf(chan);
   return owner !== undefined && chan === resultChannel(owner) ? owner : undefined;
 }

@@ -2,7 +2,7 @@
 import type { RecordOut } from "../../protocol/runs.js";
 import { extentOf, piecesOf, type Piece } from "./pieces.js";
 
-/** What is known of the timeline of a run. `note` says what is missing. `isQueued`: it waits for a worker now. */
+/** The part of a timeline that the page has read. `note` explains a missing part. `isQueued`: it waits for a worker now. */
 export type Part = { readonly records: readonly RecordOut[]; readonly note?: string; readonly isQueued?: boolean };
 
 export type Row = { readonly key: string; readonly run: string; readonly depth: number; readonly pieces: Piece[] } & (

@@ -7,7 +7,8 @@ import { nameOf, type ChannelLike, type EndOf } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";
 import { toJson } from "../values/json.js";
 import { isSlctError, SlctError, unless } from "../values/errors.js";
-import { inLegs, pageMax, pages } from "./request.js";
+import { inLegs, pages } from "./request.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 
 /** Options of a send or receive. */

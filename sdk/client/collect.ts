@@ -7,7 +7,7 @@
 import type { Access } from "./access.js";
 import { unless } from "../values/errors.js";
 import { ownerOf, prefixOf } from "../../protocol/names.js";
-import { pageMax } from "./request.js";
+import { pageMax } from "../../protocol/paths.js";
 import type * as web from "../values/web.js";
 
 /** Options of `client.collect`. */

@@ -144,9 +144,6 @@ export async function inLegs<T>(
   }
 }
 
-/** The most items that the service gives in one page. */
-export const pageMax = 1000;
-
 /** All pages of a list, or of a request that changes one page at a time. */
 export async function* pages<Options extends Page, Answer extends { readonly Cursor: string | null }>(
   ask: (options: Options) => Promise<Answer>,

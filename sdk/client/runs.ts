@@ -22,15 +22,8 @@ import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
 import type { Started } from "./processes.js";
-import {
-  inLegs,
-  pageMax,
-  pages,
-  type CallOptions,
-  type MutationOptions,
-  type Page,
-  type ReadOptions,
-} from "./request.js";
+import { inLegs, pages, type CallOptions, type MutationOptions, type Page, type ReadOptions } from "./request.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 

@@ -10,7 +10,8 @@ import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
-import { inLegs, legOf, pageMax, pages, seconds } from "./request.js";
+import { inLegs, legOf, pages, seconds } from "./request.js";
+import { pageMax, statePath } from "../../protocol/paths.js";
 import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from "./request.js";
 
 /** A state as one call reads it. */
@@ -116,10 +117,6 @@ export function stateCalls(requester: Requester): StateCalls {
     ...leases(requester),
     ...inspectionCalls(requester),
   };
-}
-
-export function statePath(id: string): string {
-  return `/state/${encodeURIComponent(id)}`;
 }
 
 function stateWrites(requester: Requester) {

@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { SelectOut, StateOut } from "../../sdk/client.js";
-import { statePath } from "../../sdk/client/states.js";
+import { statePath } from "../../protocol/paths.js";
 import { onSignal } from "../signals.js";
 import { isPassing, Unfinished, UsageError } from "./errors.js";
 import { readText } from "./input.js";

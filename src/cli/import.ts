@@ -2,7 +2,7 @@
  * `slct state import`: creates a state for each line of the input, in batches. It skips states that exist, so it can be repeated.
  */
 import { isSlctError } from "../../sdk/client.js";
-import { statePath } from "../../sdk/client/states.js";
+import { statePath } from "../../protocol/paths.js";
 import { Unfinished, UsageError } from "./errors.js";
 import { inputLines } from "./input.js";
 import { valueOf, writeJson } from "./json.js";

@@ -2,7 +2,8 @@
  * Lists of the API, page by page, and commands that do the same for many.
  */
 import { isSlctError } from "../../sdk/client.js";
-import { pageMax, pages } from "../../sdk/client/request.js";
+import { pages } from "../../sdk/client/request.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { Call } from "../../sdk/client/transport.js";
 import { exitCodeOf, messageOf } from "./errors.js";
 import { inputLines } from "./input.js";

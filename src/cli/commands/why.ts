@@ -3,7 +3,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../../sdk/client/request.js";
-import { statePath } from "../../../sdk/client/states.js";
+import { statePath } from "../../../protocol/paths.js";
 import type * as out from "../../../protocol/inspection.js";
 import { seconds, whole } from "../arguments.js";
 import { since } from "../describe.js";

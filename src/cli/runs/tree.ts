@@ -3,7 +3,8 @@
  */
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
 import { isSlctError, type Client } from "../../../sdk/client.js";
-import { pageMax, pages, type Page } from "../../../sdk/client/request.js";
+import { pages, type Page } from "../../../sdk/client/request.js";
+import { pageMax } from "../../../protocol/paths.js";
 
 export interface Timeline extends Pick<TimelineOut, "ID" | "Records" | "Totals" | "Missing"> {
   /** False: it has earlier records. */
