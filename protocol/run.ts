@@ -13,9 +13,9 @@ export type ProcessData = StoredData | DoneData;
  * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
  * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
  * release 0.1.0 know only the first, and leave such a process to others. `unpinned`: the first worker chooses its `version`.
- * SDKs up to 0.2 leave it to others.
+ * `queued`: it waits for a limit. SDKs up to 0.2 leave these two to others.
  */
-export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4 } as const;
+export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4, queued: 5 } as const;
 
 export interface RunningData extends StoredInput, RunNotes {
   readonly slct: (typeof layouts)[keyof typeof layouts];
@@ -69,6 +69,32 @@ export interface RunningData extends StoredInput, RunNotes {
    * says of called processes that had failed whether they go on.
    */
   readonly gaps?: { readonly at: number; readonly children: { readonly [id: string]: boolean } };
+  /** It is there until the run starts. A task whose attempts count for a rate keeps it. */
+  readonly admission?: Admission | undefined;
+}
+
+/** How far a run has come through its limits. limits.ts has the formats of the gates. */
+export interface Admission {
+  /** The gates that it has passed, in their order. */
+  readonly passes: readonly Pass[];
+  /** The gate at which it waits. Absent: it has started. */
+  readonly at?: Pass;
+  /** How often it could not start in time after it had passed a rate. */
+  readonly late?: number;
+  /** Attempts whose workers died before it had to wait again, and the details of their lease. */
+  readonly lost?: number;
+  readonly details?: Json | undefined;
+}
+
+export interface Pass {
+  readonly gate: string;
+  /** As in its ticket. */
+  readonly pass: string;
+  /** The gate answers this ticket, however it takes it. */
+  readonly isAnswered?: true;
+  /** At a rate: how long the run has for its start, and until when once it has passed. */
+  readonly withinMs?: number;
+  readonly until?: number;
 }
 
 /** The last retry of a run, or the fork that has made it. */

@@ -10,6 +10,7 @@ import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
+import { limitCalls, type LimitCalls } from "./client/limits.js";
 import { runCalls, type RunCalls } from "./client/runs.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
 import { withTarget } from "./client/target.js";
@@ -55,6 +56,8 @@ export type {
 } from "./client/states.js";
 export type { ProcessRef } from "./values/reference.js";
 export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
+export type { LimitValues } from "./client/limits.js";
+export type { LimitKind, LimitOut } from "../protocol/limits.js";
 export type { TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
@@ -180,7 +183,8 @@ const clientKinds: KindsOf<ClientOptions> = {
  * Every call of the service. A call that changes something carries a `Request-Id`, so a retry does not do it twice.
  * @throws SlctError from every call: the code of the service's answer, or `unreachable` or `bad_answer`
  */
-export interface Client extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, RunCalls {
+export interface Client
+  extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, RunCalls, LimitCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
   readonly namespace: string | undefined;
@@ -207,6 +211,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...operationCalls(requester),
     ...processCalls(access, Boolean(given.token)),
     ...runCalls(access),
+    ...limitCalls(access),
   };
   return withTarget<Client>(transport.target, {
     get index() {

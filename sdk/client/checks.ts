@@ -10,6 +10,7 @@ import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } 
 import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type KindsOf } from "../values/options.js";
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
+import type { LimitValues } from "./limits.js";
 import type { RetryRunOptions } from "./retries.js";
 import type {
   ChangeRunsOptions,
@@ -125,6 +126,8 @@ const checks: Readonly<Record<string, Check>> = {
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
   listQueues: { at: 0, kinds: { prefix: anyText, ...read } },
+  listLimits: { at: 0, kinds: read },
+  setLimit: { at: 2, kinds: call, first: limitOf },
   resumeStates: { at: 1, kinds: call, first: pausedOf },
   deleteChannels: { at: 1, kinds: call, first: prefixOf },
   deleteState: { at: 1, kinds: deletion, narrowing: "ifVersion" },
@@ -230,6 +233,17 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
   const own = problemsOf({ action }, { action: required(oneOf("cancel", "terminate", "retry")) });
   refuseAny(where, [...own, ...problemsOf(which, kinds), ...problemsOf(options, change)]);
   return action;
+}
+
+/** A `key` that is misspelt or not set would change the limit for all keys. */
+function limitOf(where: string, name: unknown, _: unknown, values: unknown): unknown {
+  const value = kind("a number, a text or null", (one) => one === null || typeof one === "number" || text.fits(one));
+  const kinds: KindsOf<LimitValues> = {
+    ...{ concurrency: value, rate: value, keyed: flag },
+    ...withValues({ key: anyText }, Object(values) as object),
+  };
+  refuseAny(where, [...problemsOf({ name }, { name: required(text) }), ...problemsOf(values ?? null, kinds)]);
+  return name;
 }
 
 const somePaused = { prefix: text, uri: text, error: text, reason: text };

@@ -1,0 +1,217 @@
+/**
+ * The names and stored formats of limits. Workers of different releases read each other's, and so do nodes and clients.
+ *
+ * A limit has a rule, and a gate for each key in use. A run waits in a send to the gate, and holds a permit after it has passed.
+ * The design: docs/decisions/039-admission.md.
+ */
+import { parseDuration } from "./duration.js";
+import { longFingerprint } from "./fingerprint.js";
+import { partOf } from "./names.js";
+
+export const limitKinds = ["concurrency", "rate"] as const;
+export type LimitKind = (typeof limitKinds)[number];
+
+// -------------------------------------------------------------------------------------------------------------- values
+
+/** So much at once, or so much in each `periodMs`. Null: there is no limit. */
+export interface Bound {
+  readonly count: number | null;
+  readonly periodMs?: number;
+}
+
+export const countMax = 1e12;
+
+/** Reads `5`, `2/s`, `100/15m` or `none`. @returns undefined if it is no value of this kind of limit */
+export function parseBound(kind: LimitKind, value: number | string): Bound | undefined {
+  if (value === Infinity || value === "none") return { count: null };
+  const [, amount = NaN, period = ""] = /^\s*(\d+)\s*\/\s*(.+)$/.exec(String(value)) ?? [];
+  const count = kind === "rate" ? Number(amount) : String(value).trim() === "" ? NaN : Number(value);
+  if (!Number.isInteger(count) || count < 0 || count > countMax) return undefined;
+  if (kind === "concurrency") return { count };
+  const periodMs = Math.ceil(parseDuration(/^\d/.test(period) ? period : `1${period}`) ?? 0);
+  return periodMs > 0 && periodMs <= countMax ? { count, periodMs } : undefined;
+}
+
+const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 });
+
+/** Reverse of {@link parseBound}. */
+export function boundText({ count, periodMs }: Bound): string {
+  if (count === null || periodMs === undefined) return String(count ?? "none");
+  const [unit, ms] = units.find(([, ms]) => periodMs % ms === 0) ?? ["ms", 1];
+  return `${count}/${periodMs === ms ? "" : periodMs / ms}${unit}`;
+}
+
+// --------------------------------------------------------------------------------------------------------------- names
+
+/** The type of all states that belong to limits. */
+export const limitType = "slct.limit";
+
+/** What tells limits apart. */
+export interface LimitName {
+  readonly kind: LimitKind;
+  /** The workflow or `queue:activity`, or the name that definitions share. In IDs, a long one is a fingerprint. */
+  readonly name: string;
+  readonly isShared: boolean;
+  readonly isKeyed: boolean;
+}
+
+export const rulePrefix = `${limitType}/~rule/`;
+export const permitPrefix = `${limitType}/~permit/`;
+
+/** The ID of the state with the rule. It also identifies the limit. */
+export function ruleId({ kind, name, isShared, isKeyed }: LimitName): string {
+  return `${rulePrefix}${kind}/${isShared ? "~" : ""}${partOf(name)}${isKeyed ? "/keys" : ""}`;
+}
+
+/** The channel that is closed with the rule when it changes for the `number`th time. */
+export function ruleChannel(rule: string, number: number): string {
+  return `${rule}/~${number}`;
+}
+
+const noKey = "all";
+
+/** A key as a part of a name. */
+export function keyPart(key: string): string {
+  return key === noKey ? longFingerprint(key) : partOf(key);
+}
+
+/** Release 0.2.0 has the same IDs, so both releases count at the same gate. */
+export function gateId({ kind, name, isShared }: LimitName, key: string | undefined): string {
+  const own = key === undefined ? (isShared ? [] : [noKey]) : [keyPart(key)];
+  return [limitType, kind, `${isShared && key !== undefined ? "~" : ""}${partOf(name)}`, ...own].join("/");
+}
+
+/** Reverse of {@link gateId}, for an ID without its namespace. Undefined if it is no gate. */
+export function readGateId(id: string): (LimitName & { readonly key: string | undefined }) | undefined {
+  const [type, kind, name = "", key] = id.split("/");
+  if (type !== limitType || (kind !== "concurrency" && kind !== "rate")) return undefined;
+  if (key === undefined) return { kind, name, isShared: true, isKeyed: false, key };
+  const [isShared, isKeyed] = [name.startsWith("~"), key !== noKey];
+  return { kind, name: name.slice(isShared ? 1 : 0), isShared, isKeyed, key: isKeyed ? key : undefined };
+}
+
+/**
+ * The channels of a gate.
+ * - `priority`: runs tell at which priorities they wait.
+ * - `next`: a blocked gate takes one waiting run from here, and so learns that it has a backlog.
+ * - `full`: a gate without room takes the runs that do not wait.
+ * - `in`: the messages {@link Notice}.
+ * - `check`, `replace`: its permits wait here, the oldest first.
+ */
+export function gateChannel(gate: string, name: "priority" | "next" | "full" | "in" | "check" | "replace"): string {
+  return `${gate}/~${name}`;
+}
+
+export function queueChannel(gate: string, priority: number): string {
+  return `${gate}/~queue/${priority}`;
+}
+
+/** Reverse of {@link queueChannel}. */
+export function readQueueChannel(chan: unknown): { readonly gate: string; readonly priority: number } | undefined {
+  const [, gate, priority] = /^(.+)\/~queue\/(-?\d+)$/s.exec(String(chan)) ?? [];
+  return gate === undefined ? undefined : { gate, priority: Number(priority) };
+}
+
+/** The channel that the gate closes with the {@link Answer} for a ticket. */
+export function answerChannel(pass: string): string {
+  return `${pass}/answer`;
+}
+
+// ---------------------------------------------------------------------------------------------------------------- rule
+
+/** `Data` of the state of a rule, and the value of its channels. */
+export interface Rule extends LimitName {
+  readonly format: 1;
+  /** Counts its changes, from 1. */
+  readonly number: number;
+  /** What the newest worker has in its definition. */
+  readonly declared: Bound;
+  /** What an operator has set for all keys, and for single ones. */
+  readonly set?: Bound | undefined;
+  readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;
+}
+
+/** Keys of one limit that have a value of their own. Each change of the rule sends them to all its gates. */
+export const keysMax = 100;
+
+/** @param key as a part of a name */
+export function boundOf({ declared, set, keys = [] }: Rule, key: string | undefined): Bound {
+  return keys.find(([one]) => keyPart(one) === key)?.[1] ?? set ?? declared;
+}
+
+// ---------------------------------------------------------------------------------------------------------------- gate
+
+/** What a run sends to a gate. Release 0.2.0 writes and reads only the bound, `id` and `permit`. */
+export interface Ticket extends Bound {
+  readonly id: string;
+  /** A channel that is closed as long as the run exists. */
+  readonly permit: string;
+  /** A channel that the run closes: with `true` when it has started, and without a value to give the permit back. */
+  readonly pass?: string;
+  readonly priority?: number;
+  /** Default 1. */
+  readonly weight?: number;
+  readonly full?: "drop" | "replace";
+  /** At a rate: how long after it has passed the run may start. */
+  readonly withinMs?: number;
+}
+
+/** For a run that the gate has taken from its queue without letting it pass at once. */
+export type Answer = "passed" | "dropped" | "replaced";
+
+export type Notice =
+  /** A permit has ended. `startedAt`: its run counts for a rate. */
+  | { readonly freed: number; readonly startedAt?: number; readonly wasReplaced?: true }
+  /** No run is to pass for so long. */
+  | { readonly holdMs: number };
+
+/** `Data` of a gate. In release 0.2.0 a gate was a run, with `slct` in place of `gate`. */
+export interface Gate {
+  readonly gate: 2;
+  /** Makes the data of each put-back different. */
+  readonly turn: number;
+  /** The number of the rule that `bound` is from. 0: there is no rule, and the last ticket counts. */
+  readonly rule: number;
+  readonly bound: Bound;
+  /** The weight of its permits. At a rate these are the runs that have passed and not started. */
+  readonly used: number;
+  /** At a rate: the weights that have started, by time, the oldest first. */
+  readonly starts?: readonly (readonly [atMs: number, weight: number])[] | undefined;
+  /** Runs that have left the queue and wait for an answer, in their order. */
+  readonly heads?: readonly Ticket[] | undefined;
+  /** Priorities other than 0 at which runs may wait. */
+  readonly priorities?: readonly number[] | undefined;
+  readonly heldUntil?: number | undefined;
+  /** Permits whose runs were cancelled for a new one, and have not ended. */
+  readonly replaced?: number | undefined;
+  /** When a permit last began or ended, and when it last looked for deleted runs. */
+  readonly movedAt: number;
+  readonly checkedAt: number;
+  /** The time of its last turn, and how many turns in a row had work at once. */
+  readonly at: number;
+  readonly streak?: number | undefined;
+  /** Runs may wait that it cannot see, or it has dropped one. */
+  readonly mustCheck?: "always" | "once" | undefined;
+  /** It has seen a ticket with a weight. */
+  readonly isWeighed?: true | undefined;
+}
+
+export function isGate(data: unknown): data is Gate {
+  return (data as Partial<Gate> | null | undefined)?.gate === 2;
+}
+
+// --------------------------------------------------------------------------------------------------------------- answers
+
+/** A limit that workers have declared. Values are written as `5`, `100/15m` or `none`. */
+export interface LimitOut {
+  readonly Name: string;
+  readonly Kind: LimitKind;
+  /** It counts for each key. */
+  readonly Keyed: boolean;
+  /** The value that applies. */
+  readonly Value: string;
+  /** That of the definition. It differs after `setLimit`. */
+  readonly Declared: string;
+  /** Keys that have a value of their own. */
+  readonly Keys: readonly { readonly Key: string; readonly Value: string }[];
+}
