@@ -12,6 +12,7 @@ export default {
     "sdk/eslint.ts",
   ],
   readme: "none",
+  excludeInternal: true,
   skipErrorChecking: true,
   treatValidationWarningsAsErrors: true,
   blockTags: [...OptionDefaults.blockTags, "@ts-ignore"],

@@ -97,8 +97,12 @@ export function readGateId(id: string): (LimitName & { readonly key: string | un
  * - `full`: a gate without room takes the runs that do not wait.
  * - `in`: the messages {@link Notice}.
  * - `check`, `replace`: its permits wait here, the oldest first.
+ * - `answer`: nothing comes here. Its heads wait at it too, so that their states name the gate.
  */
-export function gateChannel(gate: string, name: "priority" | "next" | "full" | "in" | "check" | "replace"): string {
+export function gateChannel(
+  gate: string,
+  name: "priority" | "next" | "full" | "in" | "check" | "replace" | "answer",
+): string {
   return `${gate}/~${name}`;
 }
 
@@ -131,6 +135,12 @@ export interface Rule extends LimitName {
   readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;
 }
 
+export interface DeclaredRule {
+  readonly rule: Rule;
+  /** No worker had declared the limit before. */
+  readonly isNew: boolean;
+}
+
 /** Keys of one limit that have a value of their own. Each change of the rule sends them to all its gates. */
 export const keysMax = 100;
 
@@ -156,8 +166,8 @@ export interface Ticket extends Bound {
   readonly withinMs?: number;
 }
 
-/** For a run that the gate has taken from its queue without letting it pass at once. */
-export type Answer = "passed" | "dropped" | "replaced";
+/** For a run that the gate has taken from its queue without letting it pass at once. A number: it has passed at that time. */
+export type Answer = number | "dropped" | "replaced";
 
 export type Notice =
   /** A permit has ended. `startedAt`: its run counts for a rate. */
@@ -187,6 +197,8 @@ export interface Gate {
   /** When a permit last began or ended, and when it last looked for deleted runs. */
   readonly movedAt: number;
   readonly checkedAt: number;
+  /** The longest of the recent times in which nothing moved. */
+  readonly gapMs?: number | undefined;
   /** The time of its last turn, and how many turns in a row had work at once. */
   readonly at: number;
   readonly streak?: number | undefined;

@@ -79,6 +79,8 @@ export interface Admission {
   readonly passes: readonly Pass[];
   /** The gate at which it waits. Absent: it has started. */
   readonly at?: Pass;
+  /** It has started before, and waits for another attempt. */
+  readonly isAttempt?: true;
   /** How often it could not start in time after it had passed a rate. */
   readonly late?: number;
   /** Attempts whose workers died before it had to wait again, and the details of their lease. */
@@ -90,8 +92,6 @@ export interface Pass {
   readonly gate: string;
   /** As in its ticket. */
   readonly pass: string;
-  /** The gate answers this ticket, however it takes it. */
-  readonly isAnswered?: true;
   /** At a rate: how long the run has for its start, and until when once it has passed. */
   readonly withinMs?: number;
   readonly until?: number;

@@ -76,8 +76,9 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
 }
 
 /** Whether the task has a concurrency or rate limit, by its caller's word or because it has waited at one. */
-export function isLimited({ input, state }: Task): boolean {
-  return input.limited === true || state.Selects.some(({ ID, Cases }) => ID === startSelect && Cases[0]?.Op === 2);
+export function isLimited({ input, state, data }: Task): boolean {
+  const hasWaited = state.Selects.some(({ ID, Cases }) => ID === startSelect && (Cases[0]?.Op ?? 4) < 3);
+  return input.limited === true || data.admission !== undefined || hasWaited;
 }
 
 /** The cancellation of the task, or the end of its time. */

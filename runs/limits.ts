@@ -3,7 +3,7 @@
  */
 import type { StateOut, StatesOut } from "../protocol/answers.js";
 import { boundText, keysMax, parseBound, ruleChannel, ruleId, rulePrefix } from "../protocol/limits.js";
-import type { Bound, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
 import { nearest } from "../protocol/near.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { Service } from "./service.js";
@@ -34,10 +34,28 @@ export function limitOut({ name, kind, isKeyed, declared, set, keys = [] }: Rule
 }
 
 /**
- * Stores the value of a definition. A new value replaces what an operator has set for all keys.
+ * Stores the limits of a worker. Limits that its definitions had and no longer have are lifted.
+ * @param owners its workflows and activities
  * @throws `busy`
  */
-export async function declare(service: Service, limit: LimitName, declared: Bound, known?: Rule): Promise<Rule> {
+export async function declareLimits(
+  service: Service,
+  limits: readonly (LimitName & { readonly bound: Bound })[],
+  owners: readonly string[],
+): Promise<DeclaredRule[]> {
+  const known = new Map((await listRules(service)).map((rule) => [ruleId(rule), rule]));
+  const earlier = [...known.values()].filter(
+    ({ isShared, name }) => !isShared && owners.includes(name.replace(/#\d+$/, "")),
+  );
+  const all = [...earlier.map((rule) => ({ ...rule, bound: { count: null } })), ...limits];
+  const declared = [...new Map(all.map((limit) => [ruleId(limit), limit]))].map(async ([id, limit]) => {
+    return { rule: await declare(service, limit, limit.bound, known.get(id)), isNew: !known.has(id) };
+  });
+  return Promise.all(declared);
+}
+
+/** A new value replaces what an operator has set for all keys. */
+async function declare(service: Service, limit: LimitName, declared: Bound, known?: Rule): Promise<Rule> {
   const changed = (rule: Rule) => boundText(rule.declared) !== boundText(declared);
   if (known && !changed(known)) return known;
   const { kind, name, isShared, isKeyed } = limit;

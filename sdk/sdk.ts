@@ -44,7 +44,8 @@ export type {
   Timer,
 } from "./process/context.js";
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
-export type { Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
+export type { Bound, LimitKind, LimitName } from "../protocol/limits.js";
+export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";
 export { act, end, goto, machine, wait } from "./library/machine.js";
 export type {

@@ -2,7 +2,7 @@
  * Calls that show and change limits. They use only the routes for states and channels, so they work with nodes of 0.2.0 too.
  */
 import type { LimitOut } from "../../protocol/limits.js";
-import { limitOut, listRules, setLimit } from "../../runs/limits.js";
+import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
 import { serviceOf, type Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 
@@ -35,6 +35,11 @@ export function limitCalls(access: Access) {
     setLimit(name: string, values: LimitValues, options: CallOptions = {}): Promise<LimitOut[]> {
       const { concurrency, rate, key, keyed: isKeyed } = values;
       return setLimit(serviceOf(access, options), name, { values: { concurrency, rate }, key, isKeyed });
+    },
+
+    /** @internal A worker calls it when it starts. */
+    declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
+      return declareLimits(serviceOf(access, options), limits, owners);
     },
   };
 }

@@ -101,7 +101,7 @@ function headOf({ origin, data: { request } }: Run) {
 function runningData(run: Run, outgoing: Outgoing): RunningData {
   const { journal, loops, retries, ended } = run;
   const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, retried } = run.data;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried, admission } = run.data;
   const isExtended = () => (timeoutMs ?? retried) !== undefined || journal.entries.some((entry) => "keyed" in entry);
   return {
     slct: journal.isApart ? layouts.apart : isExtended() ? layouts.extended : layouts.whole,
@@ -116,6 +116,7 @@ function runningData(run: Run, outgoing: Outgoing): RunningData {
     ...(run.hasRefusedValue && { refusedValue: true }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
+    ...(admission && !isOver(run) && { admission }),
     ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,

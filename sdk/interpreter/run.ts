@@ -314,7 +314,7 @@ export function hasFailed(run: Run): boolean {
   return "error" in (outcomeOf(run) ?? {}) && !isCancelled(run);
 }
 
-/** Whether the SDK has written its code: it is a queue, an object, a message or a gate. */
+/** Whether the SDK has written its code: it is a queue, an object or a message. */
 export function isPlumbing({ mustEnd, eager }: Definition): boolean {
   return mustEnd ?? eager ?? false;
 }

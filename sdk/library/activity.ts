@@ -109,9 +109,9 @@ export function activity<Input = null, Output = void>(
   const limits = storedLimits(options);
   const { within = Infinity, priority } = options;
   const limit = limitMs(within) < Infinity && { within };
-  const order = { limits: limitsOf(`${queue}:${name}`, options), ...(priority !== undefined && { priority }) };
+  const order = { limits: limitsOf(`${queue}:${name}`, options, true), ...(priority !== undefined && { priority }) };
   const traits = {
-    ...(isLimited(options) && { limited: true }),
+    ...(isLimited(order.limits) && { limited: true }),
     ...(options.keep === "result" && { keep: options.keep }),
   };
   const wrap = (input: Input): Json => ({ activity: name, input: input as Json, ...limits, ...traits });
@@ -167,18 +167,22 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
     task: true,
     mustEnd: true,
     accepts: schemaOfTasks(known),
-    ...([...known.values()].some((one) => one.activity.limits) && {
-      limits: (task: Json) => {
-        const { activity: name, input } = task as unknown as Task;
-        return known.get(name)?.activity.limits?.(input) ?? [];
-      },
-    }),
+    limits: limitsOfTasks(known),
     keepOf: (task) => known.get((task as unknown as Task | null)?.activity ?? "")?.activity.options.keep,
     lacks: (task) => {
       const { activity: name } = task as unknown as Task;
       return known.has(name) ? undefined : unknownActivity(queue, name);
     },
   }));
+}
+
+function limitsOfTasks(known: ReadonlyMap<string, Implementation>): LimitsOf | undefined {
+  const declared = [...known.values()].flatMap(({ activity }) => activity.limits?.declared ?? []);
+  const of = (task: Json) => {
+    const { activity: name, input } = task as unknown as Task;
+    return known.get(name)?.activity.limits?.(input) ?? [];
+  };
+  return declared.length > 0 ? Object.assign(of, { declared }) : undefined;
 }
 
 /** For tasks from outside: applies the schema of the activity to the input in them. */

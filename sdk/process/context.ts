@@ -120,6 +120,11 @@ export interface StepContext {
   /** As {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
   retryAt(time: number | string | Date): void;
   /**
+   * As {@link retryAfter}, and no other run passes the limits of this one for that time: at most a day.
+   * @param limit the name of the only limit to hold
+   */
+  holdQueue(pause: Duration, limit?: string): void;
+  /**
    * Appends a value to a stream of the process, for `client.subscribe`. Resolves when it is stored, or the worker has lost the
    * process. Values that are not awaited are stored together, at the latest with the result of the step.
    * @throws SlctError `too_large` if too much is not stored yet

@@ -3,7 +3,7 @@
  */
 import { runKinds } from "../values/start.js";
 import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
-import { isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
+import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
 import type { Kind, KindsOf } from "../values/options.js";
 import type { RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
 
@@ -13,17 +13,21 @@ const schema = kind("a Standard Schema", (value) => "~standard" in Object(value)
 
 /** limits.ts throws for a number or a rate that is out of range. */
 function limitOf(limit: Kind): Kind {
-  const members = { key: either(callable, text), limit: required(limit) };
-  return { ...either(limit, kind("`{ key, limit }`", isRecord)), members };
+  const members = {
+    ...{ key: either(callable, text), limit: required(limit), name: text },
+    ...{ weight: callable, full: oneOf("wait", "drop", "replace"), attempts: flag },
+  };
+  const one = either(limit, kind("`{ key, limit }`", isRecord));
+  return { ...one, fits: (value) => [value].flat().every(one.fits), members };
 }
 
-export const limitKinds = {
+export const limitOptionKinds = {
   concurrency: limitOf(kind("a number", (value) => typeof value === "number" || text.fits(value))),
   rate: limitOf(kind(`a text such as "2/s"`, (value) => value === Infinity || text.fits(value))),
 };
 
 export const objectKinds = { version, migrate: callable };
-export const processKinds = { ...objectKinds, ...limitKinds, timeout: timeLimit, priority: whole, keep };
+export const processKinds = { ...objectKinds, ...limitOptionKinds, timeout: timeLimit, priority: whole, keep };
 
 const policyKinds: KindsOf<RetryPolicy> = {
   attempts: count,
@@ -37,7 +41,7 @@ export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), time
 
 export const activityKinds = {
   ...stepKinds,
-  ...limitKinds,
+  ...limitOptionKinds,
   ...{ priority: whole, within: timeLimit, accepts: schema, result: schema, keep },
 };
 

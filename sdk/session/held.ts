@@ -185,7 +185,7 @@ export class Held implements Asker {
         for (const select of event.selects) this.#delivered.add(select);
         return this.#watch.told(event.selects);
       case "store":
-        return void (phase.is === "working" && this.#store(event.patch, event.keepsLock));
+        return void (phase.is === "working" && this.#store(event));
       case "closed":
         this.#enter({ is: "gone" });
         return phase.is === "stored" && phase.next ? this.#holdings.arrive(phase.next, "store") : undefined;
@@ -245,10 +245,10 @@ export class Held implements Asker {
 
   // ---- storing
 
-  #store(patch: Patch, keepsLock: boolean): void {
+  #store({ patch, keepsLock, isIdle }: Extract<RunEvent, { kind: "store" }>): void {
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
-    const waitMs = keepsLock || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
+    const waitMs = keepsLock || isIdle || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
     const store = { patch, keepsLock, key: core.next(), waitMs, request: undefined, sentMs: 0, relocks: 0 };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The answer of a put-back has the results that arrive in the meantime.
@@ -273,7 +273,7 @@ export class Held implements Asker {
     store.request = undefined;
     if ("answer" in outcome) {
       const answer = outcome.answer as PutAnswerOut | StateOut;
-      this.#tell({ kind: "stored" });
+      this.#tell({ kind: "stored", ...(answer.Status === "waiting" && { waitsAt: answer.Version }) });
       if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
       this.#data = store.patch.Data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));

@@ -44,24 +44,27 @@ export class Polls {
   readonly #core: Core;
   readonly #contact: Contact;
   readonly #arrivals: Arrivals;
-  readonly #all: readonly Poll[];
+  readonly #all: Poll[] = [];
   /** Those without a request, in the order of their turns. */
-  readonly #idle: Set<Poll>;
+  readonly #idle = new Set<Poll>();
   #reserved = 0;
 
   constructor(core: Core, contact: Contact, arrivals: Arrivals) {
     this.#core = core;
     this.#contact = contact;
     this.#arrivals = arrivals;
-    this.#all = core.settings.names.map((name) => {
-      const poll: Poll = {
-        ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
-        ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },
-        answered: (_, call, outcome) => this.#answered(poll, call, outcome),
-      };
-      return poll;
-    });
-    this.#idle = new Set(this.#all);
+    for (const name of core.settings.names) this.add(name);
+  }
+
+  add(name: string): void {
+    if (this.#all.some((poll) => poll.name === name)) return;
+    const poll: Poll = {
+      ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
+      ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },
+      answered: (_, call, outcome) => this.#answered(poll, call, outcome),
+    };
+    this.#all.push(poll);
+    this.#idle.add(poll);
   }
 
   get freeSlots(): number {

@@ -39,8 +39,8 @@ export type RunEvent =
   | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
   /** The code has got these results, which came after the hand-out. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
-  /** The answer is `stored` or `refused`. */
-  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean }
+  /** The answer is `stored` or `refused`. `isIdle`: no result is expected soon. */
+  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly isIdle?: boolean }
   | { readonly kind: "closed" }
   /** `rescue` records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
   | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | null | undefined };
@@ -57,6 +57,8 @@ export type Outcome = { readonly answer: unknown } | { readonly error: unknown }
 
 export type Event =
   | { readonly kind: "start" | "time" | "stop" }
+  /** It polls for this name too. */
+  | { readonly kind: "serve"; readonly name: string }
   /** The service has called with a run. The session stops when it has let that go. */
   | { readonly kind: "called"; readonly state: StateOut }
   | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
@@ -87,7 +89,9 @@ interface Locked {
 /** What the code of a run is told. */
 export type RunEffect =
   | { readonly kind: "open"; readonly state: StateOut }
-  | { readonly kind: "startSteps" | "stored" }
+  | { readonly kind: "startSteps" }
+  /** `waitsAt`: the version of the state, if it waits after this change. */
+  | { readonly kind: "stored"; readonly waitsAt?: number }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
   /** Its steps are aborted. The answer is `threw`. */

@@ -14,7 +14,7 @@ export interface Kind {
   readonly showsText?: true;
   /** Other options count as absent if they are undefined. */
   readonly isRequired?: true;
-  /** For a value that is an object of options itself. */
+  /** For a value that is an object of options itself, or a list of them. */
   readonly members?: Kinds;
 }
 
@@ -105,7 +105,9 @@ export function problemsOf(options: unknown, kinds: Kinds, path = ""): Problem[]
     const [value, one] = [options[name], kinds[name] as Kind];
     if (value === undefined && !one.isRequired) continue;
     if (!one.fits(value)) problems.push(wrong(path + name, value, one));
-    else if (one.members && isRecord(value)) problems.push(...problemsOf(value, one.members, `${path}${name}.`));
+    else if (one.members)
+      for (const item of [value].flat().filter(isRecord))
+        problems.push(...problemsOf(item, one.members, `${path}${name}.`));
   }
   return problems;
 }

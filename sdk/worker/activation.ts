@@ -5,6 +5,7 @@
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
 import { withMark, type Labels } from "../../protocol/labels.js";
@@ -13,16 +14,16 @@ import { mustStore, step, takeReady, type Ready } from "../interpreter/interpret
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type OpenStep } from "../interpreter/run.js";
 import type { DueStep } from "../interpreter/steps.js";
-import { gate } from "../library/gate.js";
 import { Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { decode, encode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { admission, removeIfIdle } from "./admission.js";
+import { admission, serveLimit, type Admitted } from "./admission.js";
 import { runAttempt } from "./attempt.js";
 import type { Holder } from "./holder.js";
 import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
+import { Notices } from "./notices.js";
 import { endedAgain, mended, open } from "./opening.js";
 import { explained, warnOfSize, batchesOf, patchOf } from "./patch.js";
 import type { Runtime } from "./runtime.js";
@@ -33,6 +34,7 @@ import { begunOf } from "../interpreter/notes.js";
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
+  if (state.ID.startsWith(prefixOf(limitType))) return serveLimit(state, holder, runtime);
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
@@ -41,11 +43,12 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
   if (data.gaps) return holder.store(await mended(state, data, holder, runtime));
-  const admitted = await admission(state, data, runtime);
-  if ("putBack" in admitted) return holder.store(admitted.putBack);
+  const admitted = await admission(state, data, holder, runtime);
+  if (admitted === undefined) return;
   const life = `${state.CreatedAt} ${data.seed}`;
-  const runner = runtime.take(state.ID, life, data.turn) ?? (await open(state, admitted.data, holder, runtime));
-  return new Activation(state, new Outbox(data), runner, holder, runtime).run(life);
+  const runner =
+    runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
+  return new Activation(admitted, runner, holder, runtime).run(life);
 }
 
 interface Running {
@@ -58,6 +61,7 @@ class Activation {
   readonly #holder: Holder;
   readonly #runtime: Runtime;
   readonly #outbox: Outbox;
+  readonly #notices: Notices;
   /** After a refusal another one takes its place. */
   #runner: Runner;
   /** Running steps by operation, the oldest first. */
@@ -71,10 +75,11 @@ class Activation {
   /** As they are stored. */
   #labels: Labels | undefined;
 
-  constructor(state: StateOut, outbox: Outbox, runner: Runner, holder: Holder, runtime: Runtime) {
-    this.#state = state;
-    this.#labels = state.Labels;
-    this.#outbox = outbox;
+  constructor(admitted: Admitted, runner: Runner, holder: Holder, runtime: Runtime) {
+    this.#state = admitted.state;
+    this.#labels = admitted.state.Labels;
+    this.#outbox = new Outbox(admitted.data);
+    this.#notices = new Notices(admitted, runtime);
     this.#runner = runner;
     this.#holder = holder;
     this.#runtime = runtime;
@@ -88,7 +93,7 @@ class Activation {
         this.#holder.signal.throwIfAborted();
         for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
         // A step that publishes all the time must not keep other steps and events waiting.
-        const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#outbox.size > 0);
+        const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
         if (ready.kind === "broken") throw ready.error;
         if (ready.kind === "work") await this.#work(ready.start);
@@ -102,6 +107,10 @@ class Activation {
       this.#abortSteps();
       this.#outbox.release();
     }
+  }
+
+  get #hasOutput(): boolean {
+    return this.#outbox.size + this.#notices.size > 0;
   }
 
   #abortSteps(): void {
@@ -133,7 +142,7 @@ class Activation {
       else this.#begin(due);
     }
     if (isOver(runner.run) || mustStore(runner.run)) return;
-    const event = await this.#holder.next(() => this.#outbox.size > 0);
+    const event = await this.#holder.next(() => this.#hasOutput);
     if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
@@ -173,9 +182,14 @@ class Activation {
       this.#holder.wake();
       return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
     };
+    const hold = (ms: number, limit: string | undefined) => {
+      this.#notices.hold(this.#runner.run.data, ms, limit);
+      this.#holder.wake();
+    };
     const common = {
       attempt,
       publish,
+      hold,
       runner: this.#runner,
       controller,
       runtime: this.#runtime,
@@ -214,16 +228,15 @@ class Activation {
       return false;
     }
     const Labels = await this.#labelsFor(commit);
-    const whole = {
-      id: this.#state.ID,
-      patch: { ...(await patchOf(commit, this.#state, this.#runtime.codecs)), ...(Labels && { Labels }) },
-      commit,
-    };
+    const own = { ...(await patchOf(commit, this.#state, this.#runtime.codecs)), ...(Labels && { Labels }) };
+    const noticed = this.#notices.addTo(own);
+    const whole = { id: this.#state.ID, patch: noticed.patch, commit };
     warnOfSize(whole, this.#runtime);
     for (let patch: Patch | undefined = whole.patch; patch;) {
       try {
         await this.#holder.store(patch, keepsLock);
         this.#labels = Labels ?? this.#labels;
+        noticed.stored();
         return true;
       } catch (error) {
         const refusal = await this.#refusalIn(explained(error, whole), patch);
@@ -293,9 +306,6 @@ class Activation {
         { subject, hasInbox: instance.hasInbox, received: run.takeover.received },
         client,
       );
-    // A gate that stays does no harm.
-    if (client && subject.process === gate.name && run.vars["idle"] === true)
-      await removeIfIdle(client, this.#state.ID).catch(() => undefined);
   }
 
   /** Decodes values that a codec has written, for example results of processes. */

@@ -1,74 +1,81 @@
 /**
- * Sends a process through the gates of its limits before its code runs, and deletes gates that nobody uses.
- *
- * The select that starts the process is replaced by a send to the next gate. So the journal knows nothing of limits, and they
- * can change without a new version.
+ * Stores what sdk/limits/ decides: for a run before its code begins, for a gate, and for a permit.
  */
-import type { Json, StateOut } from "../../protocol/answers.js";
-import type { Client } from "../client.js";
-import { encode } from "../values/codec.js";
-import { inputOf } from "../values/json.js";
-import { permitChannel } from "../../protocol/names.js";
-import { processId } from "../values/reference.js";
-import { layouts, prioritySelect, startSelect, type StoredData } from "../../protocol/run.js";
-import { newData, newStates } from "../values/start.js";
+import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import { isGate, permitPrefix, readGateId } from "../../protocol/limits.js";
+import { isProcessData, type StoredData } from "../../protocol/run.js";
+import { admit, wakeOf, type Decision } from "../limits/admission.js";
+import { firstTurn } from "../limits/earlier.js";
+import { gateTurn } from "../limits/gate.js";
+import { permitTurn, type Permit } from "../limits/permit.js";
+import type { Demand } from "../process/limits.js";
 import { bugOf } from "../process/thrown.js";
-import { secret } from "../process/effects.js";
-import { gate, priorityChannel, queueChannel, type Ticket } from "../library/gate.js";
 import type { Patch } from "../session/types.js";
-import type { Runtime } from "./runtime.js";
+import { decode, encode } from "../values/codec.js";
+import { isSlctError, SlctError } from "../values/errors.js";
+import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
+import type { Holder } from "./holder.js";
+import type { Runtime } from "./runtime.js";
 
-/** A process that has to wait is put back. The code of another may run, with its input as the limits have seen it. */
-export type Admission = { readonly putBack: Patch } | { readonly data: StoredData };
+export type Admitted = Extract<Decision, { readonly state: StateOut }>;
 
-export async function admission(state: StateOut, stored: StoredData, runtime: Runtime): Promise<Admission> {
-  const { ID: id, Results, Selects, Callback, Priority = 0 } = state;
-  const [start, ...others] = Results.filter(({ Select }) => Select !== prioritySelect);
-  if (start === undefined && Results.length > 0) return { putBack: {} };
-  if (start?.Select !== startSelect || others.length > 0 || !runtime.hasLimits) return { data: stored };
-  const data = await runtime.registry.acceptForLimits(stored);
-  if (data === undefined) return { data: stored };
-  const limits = limitsFor(data, runtime);
-  for (const warning of limits.flatMap(carriedBy)) runtime.warn(warning);
-  const isRated = String(start.Chan).startsWith(`${gate.name}/rate/`);
-  const next = start.Op === 2 ? limits.find(({ periodMs }) => periodMs !== undefined && !isRated) : limits[0];
-  if (next === undefined) return { data };
-  const { key, ...rule } = next;
-  const [to, permit] = [processId(gate.name, key), permitChannel(id, data)];
-  const send = (ID: string, Chan: string, Data: Ticket | number) => ({ ID, Cases: [{ Op: 2 as const, Chan, Data }] });
-  // A gate with too many priorities may not have heard this one. Then the select is still in use.
-  const isTelling = Selects.some(({ ID, Result }) => ID === prioritySelect && Result === undefined);
-  const priority = isTelling ? 0 : Priority;
-  const spawn = { id: to, data: newData(gate, secret(data.seed, "gate", key), null) };
-  // A worker of release 0.1.0 would pause the process when it gets the result of the select for the priority.
-  const slct = priority !== 0 && data.slct === layouts.whole ? layouts.extended : data.slct;
-  const putBack = {
-    // With the same data and the same select, a worker would take the next hand-out for this one.
-    Data: await encode(runtime.codecs, { ...data, slct, turn: data.turn + 1 }),
-    Add: [
-      ...(priority === 0 ? [] : [send(prioritySelect, priorityChannel(to), priority)]),
-      send(startSelect, queueChannel(to, priority), { ...rule, id, permit }),
-    ],
-    ...(rule.periodMs === undefined && { Close: [permit], Own: [permit] }),
-    Spawn: await newStates(spawn, runtime.codecs, Callback),
-  };
-  return { putBack };
+/** @returns undefined if the run waits. Otherwise its code may run, with the input as the limits have seen it */
+export async function admission(state: StateOut, stored: StoredData, holder: Holder, runtime: Runtime) {
+  const isDue = runtime.rules.hasLimits && wakeOf(state, stored) !== undefined;
+  // The code fails a run with a wrong input.
+  const accepted = isDue ? await runtime.registry.acceptForLimits(stored) : undefined;
+  const demands = accepted ? demandsOf(accepted, runtime) : [];
+  const decision = admit({ state, data: accepted ?? stored, demands, ruleOf: (limit) => runtime.rules.of(limit) });
+  if (!("patch" in decision)) return decision;
+  const { patch, data } = decision;
+  await store(holder, data ? { ...patch, Data: await encode(runtime.codecs, data) } : patch);
+  return undefined;
 }
 
-/** @throws SlctError `bug` if the function for a key throws; `unknown_process` */
-function limitsFor(stored: StoredData, { registry }: Runtime) {
+/** @throws SlctError `bug` if the function for a key or a weight throws; `unknown_process` */
+export function demandsOf(stored: StoredData, { registry, warn }: Runtime): readonly Demand[] {
   const { process, data } = registry.find({ journal: [], ...stored });
   try {
-    return process.limits?.(inputOf(data) as Json) ?? [];
+    const demands = process.limits?.(inputOf(data) as Json) ?? [];
+    for (const warning of demands.flatMap(carriedBy)) warn(warning);
+    return demands;
   } catch (error) {
     throw bugOf(error);
   }
 }
 
-/** A run that arrives meanwhile changes the version of the gate. One that arrives later creates the gate again. */
-export async function removeIfIdle(client: Client, id: string): Promise<void> {
-  const { Status, Vars, Version } = await client.getState(id, { journal: false });
-  if (Status === "waiting" && Vars?.["idle"] === true)
-    await client.deleteState(id, { force: true, ifVersion: Version });
+/** A channel that is closed already stays as it is. */
+async function store(holder: Holder, patch: Patch): Promise<void> {
+  try {
+    await holder.store(patch);
+  } catch (error) {
+    if (!isSlctError(error, "closed")) throw error;
+    const Close = patch.Close?.filter((one) => typeof one === "string" || one.Chan !== error.details["Chan"]);
+    if (Close?.length === patch.Close?.length) throw error;
+    return store(holder, { ...patch, Close });
+  }
+}
+
+/** One turn of a gate or a permit. Both are deleted when they are not needed. */
+export async function serveLimit(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
+  const { ID: id, Results: results, UpdatedAt: nowMs, Lock: lock = "", Callback } = state;
+  const { client } = holder;
+  if (id.startsWith(permitPrefix)) {
+    const patch = permitTurn(state.Data as unknown as Permit, results[0] as ResultOut);
+    return void (await (patch || !client ? holder.store(patch ?? {}) : client.deleteState(id, { lock })));
+  }
+  const data: unknown = await decode(runtime.codecs, state.Data);
+  const setting = { id, results, nowMs, isKept: client === undefined };
+  const isEarlier = isProcessData(data) && !("result" in data);
+  const turn =
+    readGateId(id) && (isGate(data) ? gateTurn(data, setting) : isEarlier && firstTurn(state, data, setting));
+  if (!turn) throw new SlctError("unknown_process", `state ${id} is not that of a limit`);
+  const { patch, rule, isIdle } = turn;
+  if (rule) runtime.rules.learn(rule);
+  const Spawn = Callback && patch.Spawn?.map((permit) => ({ ...permit, Callback }));
+  if (!isIdle || patch.Close) return store(holder, Spawn ? { ...patch, Spawn } : patch);
+  const ifVersion = await holder.park(patch);
+  // A run that arrives meanwhile changes the version. One that arrives later creates the gate again.
+  if (ifVersion !== undefined) await client?.deleteState(id, { force: true, ifVersion }).catch(() => undefined);
 }

@@ -38,6 +38,7 @@ export interface Attempt {
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
   readonly publish: (stream: string, value: Stored) => Promise<void>;
+  readonly hold: (ms: number, limit: string | undefined) => void;
 }
 
 /** Never rejects. */
@@ -91,6 +92,10 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       if (Number.isNaN(At)) throw new Failure(`no time: ${String(time)}`, { code: "bad_time" });
       next = { At };
     };
+    const holdQueue: StepContext["holdQueue"] = (pause, limit) => {
+      retryAfter(pause);
+      given.hold(durationMs(pause), limit);
+    };
     const publish: StepContext["publish"] = (stream, value) => {
       const stored = store(value, "what is published", "not_durable");
       checkPlain(stored.value, "what is published");
@@ -100,6 +105,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       idempotencyKey: idempotencyKey(runner.run.data, step.op),
       retryAfter,
       retryAt,
+      holdQueue,
       publish,
       headers: { ...runner.run.headers },
     };

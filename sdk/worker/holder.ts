@@ -21,7 +21,7 @@ export class Holder {
   readonly #controller = new AbortController();
   readonly #arrivals: Arrival[] = [];
   /** The code waits for one thing at a time. */
-  #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
+  #reply: { readonly resolve: (version?: number) => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
   constructor(state: StateOut, client: Client | undefined, send: Holder["send"]) {
@@ -36,12 +36,17 @@ export class Holder {
   }
 
   /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
-  store(patch: Patch, keepsLock = false): Promise<void> {
-    return this.#ask({ kind: "store", patch, keepsLock });
+  async store(patch: Patch, keepsLock = false): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLock });
+  }
+
+  /** Puts back a state that expects no result soon. @returns its version, if it waits. @throws as {@link store} */
+  park(patch: Patch): Promise<number | undefined> {
+    return this.#ask({ kind: "store", patch, keepsLock: false, isIdle: true });
   }
 
   /** Resolves when these steps may begin. @throws the reason of `signal` */
-  start(steps: readonly Step[]): Promise<void> {
+  start(steps: readonly Step[]): Promise<unknown> {
     return this.#ask({ kind: "due", steps });
   }
 
@@ -64,8 +69,9 @@ export class Holder {
   take(effect: Exclude<RunEffect, { kind: "open" | "forget" }>): void {
     switch (effect.kind) {
       case "startSteps":
-      case "stored":
         return this.#reply?.resolve();
+      case "stored":
+        return this.#reply?.resolve(effect.waitsAt);
       case "refused":
         return this.#reply?.reject(effect.error);
       case "results":
@@ -77,7 +83,7 @@ export class Holder {
     }
   }
 
-  #ask(event: RunEvent): Promise<void> {
+  #ask(event: RunEvent): Promise<number | undefined> {
     return new Promise((resolve, reject) => {
       this.signal.throwIfAborted();
       this.#reply = { resolve, reject };

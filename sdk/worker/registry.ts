@@ -46,7 +46,7 @@ export class Registry {
       ...this.#versionsOf(name).flatMap(({ version, migrate }) => (migrate ? [version, upTo(version)] : version)),
       ...activities
         .filter(({ queue }) => queue === name)
-        .map(({ activity, options }) => (isLimited(options) ? limited(activity) : activity)),
+        .map(({ activity, limits }) => (isLimited(limits) ? limited(activity) : activity)),
     ];
     return new Map(this.names.map((name) => [name, servesOf(name)]));
   }

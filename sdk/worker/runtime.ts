@@ -7,7 +7,6 @@ import type { SlctError } from "../values/errors.js";
 import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Runner } from "../process/runner.js";
-import { gate } from "../library/gate.js";
 import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
@@ -15,6 +14,7 @@ import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
+import { Rules } from "./rules.js";
 import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
@@ -54,7 +54,7 @@ interface Kept {
 export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
-  readonly hasLimits: boolean;
+  readonly rules: Rules;
   readonly surroundings: Pick<
     Settings,
     "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "nowMs" | "worker"
@@ -74,13 +74,12 @@ export class Runtime {
   constructor(options: RuntimeOptions, worker?: string) {
     const { processes = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
-    const all = [...processes, ...queuesOf(activities)];
-    this.hasLimits = all.some(({ limits }) => limits !== undefined);
-    this.registry = new Registry(this.hasLimits ? [...all, gate] : all);
+    this.registry = new Registry([...processes, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
+    this.rules = new Rules(processes, activities, this.warn);
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
     this.surroundings = {
       guard: watch,

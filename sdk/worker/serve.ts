@@ -5,6 +5,7 @@
  * endpoints, the new state is the answer. Steps are then stored only with the answer.
  */
 import type { StateOut } from "../../protocol/answers.js";
+import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
@@ -44,6 +45,7 @@ const serveKinds: KindsOf<ServeOptions> = {
 };
 
 const defaultWithin = "8s";
+const declareMsMax = 1000;
 /** Each call has a session of its own: on edge platforms, timers and requests end with the call that began them. */
 const settings: Settings = {
   ...{ names: [], concurrency: 1, hasOwnName: false, probeEveryMs: Infinity },
@@ -70,6 +72,12 @@ export function serve(options: ServeOptions): Handler {
   const runtime = new Runtime(options, options.name);
   const verify = unsigned ? undefined : verifier(secrets);
 
+  let isDeclared = client === undefined || !runtime.rules.hasLimits;
+  /** Within a call, because nothing outlives that on edge platforms. The next call repeats it if it fails. */
+  const declare = async (client: Client) => {
+    isDeclared = await runtime.rules.declare(client, { timeoutMs: declareMsMax }).then(Boolean, () => false);
+  };
+
   return async (request) => {
     if (request.method !== "POST") return new Response(null, { status: 405, headers: { allow: "POST" } });
     try {
@@ -80,6 +88,7 @@ export function serve(options: ServeOptions): Handler {
       if (!space.has(String(called.ID))) return new Response("a state of another namespace", { status: 400 });
       const state = space.local(called);
       if (client === undefined) return await answer(state, runtime, space);
+      if (!isDeclared) await declare(client);
       const withinMs = durationMs(respondWithin);
       const driver = new Driver(settings, runtime, serviceOf(client, settings.leaseMs), client);
       driver.step({ kind: "called", state });

@@ -1,12 +1,14 @@
 /**
  * A worker: a session that polls, with its driver, its name and its pulse.
  */
+import { limitType } from "../../protocol/limits.js";
 import { clientOf, uniqueName } from "./connection.js";
 import { Driver } from "./driver.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
 import { startPulse } from "./pulse.js";
 import { serviceOf } from "./requests.js";
+import { startDeclaring } from "./rules.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */
@@ -35,22 +37,25 @@ export function worker(options: WorkerOptions): Worker {
   const pulse = hasPulse ? startPulse(client, name, runtime.warn) : undefined;
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
   const service = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });
-  const own = { names: runtime.registry.names, hasOwnName: pulse !== undefined };
+  const names = [...runtime.registry.names, ...(runtime.rules.hasLimits ? [limitType] : [])];
+  const own = { names, hasOwnName: pulse !== undefined };
   const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client);
+  // Runs may still wait at a limit that its definitions no longer have.
+  const declaring = startDeclaring(runtime, client, () => driver.step({ kind: "serve", name: limitType }));
   const started: Worker & Measured = {
     slots: settings.concurrency,
     get running() {
       return driver.running;
     },
-    stop: () => (driver.step({ kind: "stop" }), started.stopped),
+    stop: () => (declaring.stop(), driver.step({ kind: "stop" }), started.stopped),
     stopped: driver.stopped.then(() => {
       pulse?.stop();
       runtime.reports.end(started);
     }),
   };
   runtime.reports.begin(started);
-  // The first request leaves when the caller has the worker, and when the service would notice a crash.
-  void Promise.resolve(pulse?.begun).then(() => driver.step({ kind: "start" }));
+  // The first request leaves when the caller has the worker, when the service would notice a crash, and has its limits.
+  void Promise.all([pulse?.begun, declaring.begun]).then(() => driver.step({ kind: "start" }));
   const { process } = globalThis as { process?: { once?: (signal: string, run: () => void) => void } };
   for (const signal of options.stopOn ?? []) process?.once?.(signal, () => void started.stop());
   return started;

@@ -73,7 +73,8 @@ export const matrix: readonly Row[] = [
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
-  { from: sdk("worker"), may: [sdk("worker", "session", "interpreter"), ...library] },
+  { from: sdk("limits"), may: [sdk("limits")], mayTypes: [/^sdk\/process\/limits\.ts$/] },
+  { from: sdk("worker"), may: [sdk("worker", "session", "interpreter", "limits"), ...library] },
   { from: /^sdk\/otel\.ts$/, may: [within("sdk"), /^@opentelemetry\/api$/] },
   { from: /^sdk\/[^/]+$/, may: [within("sdk")] },
   // It runs in a browser, and is bundled with its libraries.

@@ -30,7 +30,9 @@ test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
   const long = "租户 /\n".repeat(50);
   expect(await results(await startAll(jobWith(limits), ["a", "a", "a", long, long]))).toEqual(expected);
   await cluster.advance("1h");
-  expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toEqual([]);
+  expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toMatchObject(
+    Object.keys(limits).map((kind) => ({ ID: expect.stringContaining(`/~rule/${kind}/`) as unknown })),
+  );
 });
 
 test("each priority has its turn", async () => {

@@ -1,0 +1,61 @@
+/**
+ * What a running run has to tell its gates: that it has started, and that a step holds the queue. It goes with the next commit.
+ */
+import type { StateOut } from "../../protocol/answers.js";
+import type { CloseItem, SpawnBody } from "../../protocol/requests.js";
+import type { StoredData } from "../../protocol/run.js";
+import { newGate } from "../limits/gate.js";
+import { newNotice } from "../limits/permit.js";
+import type { Patch } from "../session/types.js";
+import { demandsOf, type Admitted } from "./admission.js";
+import type { Runtime } from "./runtime.js";
+
+/** The longest time for which a step can hold a queue. Nothing ends a hold early. */
+const holdMsMax = 24 * 3_600_000;
+
+export class Notices {
+  readonly #state: StateOut;
+  readonly #runtime: Runtime;
+  #closes: readonly CloseItem[];
+  /** By gate. */
+  readonly #holds = new Map<string, readonly SpawnBody[]>();
+  #holdsMade = 0;
+
+  constructor({ state, closes }: Admitted, runtime: Runtime) {
+    this.#state = state;
+    this.#runtime = runtime;
+    this.#closes = closes;
+  }
+
+  get size(): number {
+    return this.#closes.length + this.#holds.size;
+  }
+
+  /** @param name of a limit. Default: all limits of the run */
+  hold(data: StoredData, ms: number, name: string | undefined): void {
+    const { ID, Version, UpdatedAt, Callback } = this.#state;
+    const { rules, warn } = this.#runtime;
+    const demands = demandsOf(data, this.#runtime).filter(({ limit }) => limit.name === (name ?? limit.name));
+    if (demands.length === 0)
+      warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
+    for (const { gate, limit } of demands) {
+      const unique = `${ID} ${data.seed} ${Version} ${this.#holdsMade++}`;
+      const notice = newNotice(gate, { holdMs: Math.min(Math.max(0, Math.ceil(ms)), holdMsMax) }, unique);
+      const states = [notice, newGate(gate, limit.bound, rules.of(limit), UpdatedAt)];
+      this.#holds.set(gate, Callback ? states.map((one) => ({ ...one, Callback })) : states);
+    }
+  }
+
+  /** Adds them to a patch. A start is told before the end. @returns also what to call when it is stored */
+  addTo(patch: Patch): { readonly patch: Patch; readonly stored: () => void } {
+    const [closes, holds] = [this.#closes, [...this.#holds]];
+    const stored = () => {
+      this.#closes = [];
+      for (const [gate, states] of holds) if (this.#holds.get(gate) === states) this.#holds.delete(gate);
+    };
+    const Own = [...closes.map(({ Chan }) => Chan), ...(patch.Own ?? [])];
+    const closing = closes.length > 0 && { Close: [...closes, ...(patch.Close ?? [])], Own };
+    const holding = holds.length > 0 && { Spawn: [...holds.flatMap(([, states]) => states), ...(patch.Spawn ?? [])] };
+    return { patch: closing || holding ? { ...patch, ...closing, ...holding } : patch, stored };
+  }
+}
