@@ -34,6 +34,11 @@ slct run retry order/17 --dry-run
 slct run retry --type order --from charge
 slct run fork order/17 --from charge --id 17b
 slct workers --prefix order && slct queues --watch
+slct limit ls --watch
+slct limit set export 10 && slct limit set mail:send 5/s
+slct limit set export --concurrency 0 --key acme
+slct limit set export --rate none
+slct limit reset export && slct limit reset export --key acme
 slct start order '{"total":30}' --id 17 && slct result order/17
 slct tell order/17 approve '{"yes":true}'
 slct terminate order/17

@@ -9,6 +9,7 @@ import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
+import { addLimits } from "./commands/limits.js";
 import { addNodes, addTokens } from "./commands/nodes.js";
 import { addRuns, addShortForms, addVars } from "./commands/runs.js";
 import { addChannels, addStates } from "./commands/states.js";
@@ -21,7 +22,7 @@ import { formats } from "./output.js";
 import { interrupt } from "./shell.js";
 
 const groups = {
-  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addVars],
+  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addLimits, addVars],
   "Short forms of slct run:": [addShortForms],
   "Use channels:": [addValues],
   "Inspect and repair:": [addStates, addChannels, addInspections, addEvents],

@@ -1,0 +1,97 @@
+/**
+ * `slct limit`: lists the limits that workers have declared, and changes them while runs wait.
+ */
+import { Option, type Command } from "@commander-js/extra-typings";
+import { limitKinds, type LimitKind, type LimitOut } from "../../../protocol/limits.js";
+import type { LimitValues } from "../../../sdk/client/limits.js";
+import { key } from "../arguments.js";
+import { UsageError } from "../errors.js";
+import type { Columns } from "../output.js";
+import { act, show, type Shell } from "../shell.js";
+
+type Choice = Pick<LimitValues, "key" | "keyed">;
+type Values = { readonly [Kind in LimitKind]?: string | null };
+
+export function addLimits(program: Command): void {
+  const limit = program.command("limit").description("list and change limits of concurrency and rate");
+  const changing = <Usage extends string>(usage: Usage, text: string) =>
+    limit
+      .command(usage)
+      .description(`${text}. The name is a workflow, queue:activity, or that of a shared limit`)
+      .option("--key <key>", "only for this key, such as one tenant", key)
+      .addOption(new Option("--keyed", "the limit for each key, if there is also one for all").conflicts("key"));
+  limit
+    .command("ls")
+    .description("list the limits that workers have declared, with their values")
+    .option("-w, --watch", "show changes")
+    .action(act((shell, { watch }) => show(shell, watch, () => readLimits(shell))));
+  changing("set <name> [value]", "change a limit at once, also for runs that wait")
+    .option("--concurrency <n>", "so many at once; 0 lets none start, and none lifts the limit")
+    .option("--rate <rate>", "so many starts, such as 5/s or 100/15m; or none")
+    .action(
+      act(async (shell, name, value, options) => {
+        await change(shell, name, { ...options, ...(await bareValue(shell, name, value, options)) });
+      }),
+    );
+  changing("reset <name>", "give a limit the value of its definition again")
+    .option("--concurrency", "only its concurrency")
+    .option("--rate", "only its rate")
+    .action(
+      act(async (shell, name, { concurrency, rate, ...choice }) => {
+        const given = limitKinds.filter((kind) => ({ concurrency, rate })[kind]);
+        const kinds = given.length > 0 ? given : await kindsOf(shell, name, choice);
+        await change(shell, name, { ...forKinds(kinds, null), ...choice });
+      }),
+    );
+}
+
+const forKinds = (kinds: readonly LimitKind[], value: string | null): Values =>
+  Object.fromEntries(kinds.map((kind) => [kind, value]));
+
+/** A bare value tells its kind by its form, and `none` is for all kinds. */
+async function bareValue(shell: Shell, name: string, value: string | undefined, given: LimitValues): Promise<Values> {
+  const hasFlags = limitKinds.some((kind) => given[kind] !== undefined);
+  if (hasFlags === (value !== undefined))
+    throw new UsageError(
+      hasFlags ? "give a value or the flags --concurrency and --rate, not both" : "the value is missing",
+      `Write ${shell.suggest("limit set", name, "10")}, or a rate such as 5/s`,
+    );
+  if (value === undefined) return {};
+  if (value === "none") return forKinds(await kindsOf(shell, name, given), value);
+  return forKinds([value.includes("/") ? "rate" : "concurrency"], value);
+}
+
+/** Without a match it gives one kind, so that the change is refused with its reason. */
+async function kindsOf({ client, signal }: Shell, name: string, { key, keyed }: Choice): Promise<LimitKind[]> {
+  const named = (await client.listLimits({ signal })).filter(({ Name }) => Name === name);
+  const meant = named.filter(({ Keyed, Declared }) => Declared !== "none" && (Keyed || !(keyed || key)));
+  return meant.length > 0 ? meant.map(({ Kind }) => Kind) : [named[0]?.Kind ?? "concurrency"];
+}
+
+async function change(shell: Shell, name: string, values: LimitValues): Promise<void> {
+  await shell.out.write(limitsText(shell, await shell.client.setLimit(name, values, { signal: shell.signal })));
+}
+
+async function readLimits(shell: Shell): Promise<string> {
+  const limits = await shell.client.listLimits({ signal: shell.signal });
+  const text = limitsText(
+    shell,
+    limits.toSorted((a, b) => a.Name.localeCompare(b.Name, "en")),
+  );
+  return text || (shell.out.format === "table" ? "None. For the limits of a namespace, add --namespace NAME.\n" : "");
+}
+
+function limitsText({ out }: Shell, limits: readonly LimitOut[]): string {
+  if (out.format === "json") return out.list(limits, {}, ({ Name }) => Name);
+  if (out.format === "name") return out.list([...new Set(limits.map(({ Name }) => Name))], {}, String);
+  const rows = limits.flatMap((limit) => [limit, ...limit.Keys.map((own) => ({ ...limit, ...own }))]);
+  return out.list(rows, columns, ({ Name }) => Name);
+}
+
+const columns: Columns<LimitOut & { readonly Key?: string }> = {
+  NAME: ({ Name }) => Name,
+  KIND: ({ Kind }) => Kind,
+  FOR: ({ Keyed, Key }) => (Key !== undefined ? `key ${Key}` : Keyed ? "each key" : "all"),
+  VALUE: ({ Value }) => Value,
+  DECLARED: ({ Declared }) => Declared,
+};
