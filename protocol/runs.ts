@@ -3,6 +3,7 @@
  * namespace. The schemas: api/openapi/runs.ts.
  */
 import type { Json } from "./answers.js";
+import type { LimitKind } from "./limits.js";
 import type { CallbackBody } from "./requests.js";
 
 export const runStatuses = [
@@ -52,6 +53,33 @@ export interface RunProblemOut {
   readonly NextAt?: number;
 }
 
+/** The limit that a run waits for. A list, and a token that may not read `slct.limit/`, get only its name, kind and key. */
+export interface LimitWaitOut {
+  /** The workflow, `queue:activity`, or the name of a shared limit. */
+  readonly Name: string;
+  readonly Kind: LimitKind;
+  /** A long or unusual key is a fingerprint, which `setLimit` takes too. */
+  readonly Key?: string;
+  /** One sentence for people. */
+  readonly Message: string;
+  /** The value that applies, such as `5` or `100/15m`, and that of the definition. Workers of 0.2.0 declare none. */
+  readonly Value?: string;
+  readonly Declared?: string;
+  /** Of a concurrency: the weight of the runs that hold it. */
+  readonly InUse?: number;
+  /** From 1. Deep in a long queue it is absent, and more than `Ahead` runs are ahead. */
+  readonly Place?: number;
+  readonly Ahead?: number;
+  /** The length of the queue, with all priorities. */
+  readonly Waiting?: number;
+  /** A step has asked that no run passes until then. */
+  readonly HeldUntil?: number;
+  /** Since then the limit needs a worker to let runs pass. */
+  readonly UnservedSince?: number;
+  /** Up to ten of the runs that hold it. */
+  readonly Holders?: readonly { readonly ID: string }[];
+}
+
 /** A run in a list. */
 export interface RunSummaryOut {
   readonly ID: string;
@@ -74,6 +102,7 @@ export interface RunSummaryOut {
   /** In a list, only the beginning of `Message`, and `Code`. */
   readonly Error?: ErrorOut;
   readonly Problem?: RunProblemOut;
+  readonly Limit?: LimitWaitOut;
   readonly PausedReason?: string;
   /** The codec that hides the data of this run from the nodes. */
   readonly Codec?: string;
@@ -173,6 +202,8 @@ export interface RecordOut {
   readonly Iteration?: number;
   /** The problem of the run is here. */
   readonly Problem?: RunProblemOut["Code"];
+  /** Of the start, or of the next attempt of a task, while it waits for a limit. */
+  readonly Limit?: LimitWaitOut;
 }
 
 /** An attempt of a step that has failed. */

@@ -8,7 +8,7 @@ import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type D
 import { letterOf, marks, readRetrySelect, retrySelect, sinceOf, startSelect, taskOf, taskOp } from "./run.js";
 import { shortened } from "./shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
-import type { ErrorOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
+import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
 import { errorOut, inputOf, isEnd, valuesOf, type Seen } from "./summary.js";
 import { storedPast, withPast } from "./past.js";
 
@@ -29,6 +29,8 @@ export interface Page {
   readonly values: (typeof valueModes)[number];
   readonly holder?: Holder | undefined;
   readonly problem?: RunProblemOut | undefined;
+  /** The limit that the run waits for, and the select in which it does. */
+  readonly limit?: { readonly select: string; readonly out: LimitWaitOut } | undefined;
   readonly unread?: readonly Unread[];
 }
 
@@ -70,7 +72,7 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
 }
 
 /** The open steps and waits of a run. It needs no page of the journal. */
-export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem">): RecordOut[] {
+export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem" | "limit">): RecordOut[] {
   const page = { ...more, entries: seen.run?.journal ?? [], values: "cut" as const };
   const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
   const start = seen.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(seen, page.entries)] : [];
@@ -272,7 +274,8 @@ function inOrder(drafts: readonly Draft[]): Draft[] {
   return timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft)).map(({ draft }) => draft);
 }
 
-function finished(draft: Draft, { space }: Seen, { values, problem }: Pick<Page, "values" | "problem">): RecordOut {
+function finished(draft: Draft, { space }: Seen, page: Pick<Page, "values" | "problem" | "limit">): RecordOut {
+  const { values, problem, limit } = page;
   const { Op, Kind, Name, Status, From, Output, Error, ...others } = draft;
   // A call has the operation of its start, and its wait is the next one.
   const isMarked =
@@ -284,6 +287,7 @@ function finished(draft: Draft, { space }: Seen, { values, problem }: Pick<Page,
     ...(values === "none" ? { Cut: undefined } : values === "full" ? { Output } : cutValue(Output)),
     Error: Error && (values === "full" ? Error : cutError(Error)),
     Problem: isMarked ? problem?.Code : undefined,
+    Limit: limit && Op === (readRetrySelect(limit.select)?.op ?? limit.select) ? limit.out : undefined,
   };
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as unknown as RecordOut;
 }

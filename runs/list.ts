@@ -4,11 +4,13 @@
  * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
  * of each state decides.
  */
-import type { StatesOut } from "../protocol/answers.js";
-import { prefixOf } from "../protocol/names.js";
+import type { StatesOut, Status } from "../protocol/answers.js";
+import { limitType } from "../protocol/limits.js";
+import { namespaceOf, prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
 import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
 import { isEnd, summaryOf, type Seen } from "../protocol/summary.js";
+import { nameLimit } from "./place.js";
 import type { Service } from "./service.js";
 import { get, seeState, workersOf } from "./states.js";
 
@@ -38,7 +40,10 @@ export async function listRuns(service: Service, query: RunQuery): Promise<RunsO
   const workers = isDue
     ? await workersOf(service, query.type ? prefixOf(query.type) : (query.prefix ?? ""))
     : undefined;
-  const Runs = runs.map((seen) => summaryOf(seen, workers));
+  const Runs = runs.map((seen) => {
+    const Limit = nameLimit(service, seen);
+    return { ...summaryOf(seen, workers), ...(Limit && { Limit }) };
+  });
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
 }
 
@@ -71,11 +76,11 @@ function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
   return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
 }
 
-/** The index counts states, also those that are no runs. */
+/** The index counts states, also those that are no runs. Those of limits are taken off, in the namespace of the query. */
 async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
-  const count = async (mark?: Mark) => {
+  const count = async (mark?: Mark, prefix = query.prefix) => {
     const asked = {
-      ...statesOf({ ...query, status: mark }),
+      ...statesOf({ ...query, prefix, status: mark }),
       status: undefined,
       cursor: undefined,
       limit: 1,
@@ -84,7 +89,13 @@ async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOu
     return (await get<StatesOut>(service, "/state", asked)) as Required<StatesOut>;
   };
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated")]);
-  const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
+  const { prefix = "", type } = query;
+  const isWhole = type === undefined && prefix === namespaceOf(prefix);
+  const limits = isWhole ? (await count(undefined, prefix + prefixOf(limitType))).Counts : undefined;
+  const states = { ...all[0].Counts };
+  for (const status of Object.keys(states) as Status[])
+    states[status] = Math.max(0, states[status] - (limits?.[status] ?? 0));
+  const [{ done, ...others }, marked] = [states, all[1].Counts];
   const [cancelled, terminated] = [all[2].Counts.done, all[3].Counts.done];
   const retrying = marked.waiting + marked.pending + marked.running + marked.paused;
   const Counts = { ...others, completed: Math.max(0, done - cancelled - terminated), cancelled, terminated, retrying };

@@ -6,7 +6,8 @@ import type { Holder } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
-import { nowOf } from "../protocol/timeline.js";
+import { nowOf, type Page } from "../protocol/timeline.js";
+import { readLimit } from "./place.js";
 import type { Service } from "./service.js";
 import { seeRun, workersOf } from "./states.js";
 
@@ -21,8 +22,8 @@ export interface Wait {
 /** After the wait it gives the run as it is. @throws `not_found` */
 export async function readRun(service: Service, id: string, wait: Wait = {}): Promise<RunOut> {
   const seen = await awaited(service, id, wait);
-  const { summary, holder } = await surveyOf(service, seen);
-  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, problem: summary.Problem });
+  const { summary, holder, limit } = await surveyOf(service, seen);
+  const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   return { ...summary, ...valuesOf(seen), ...(holder?.worker !== undefined && { Worker: holder.worker }), Now };
 }
 
@@ -30,12 +31,13 @@ export async function readRun(service: Service, id: string, wait: Wait = {}): Pr
 export async function surveyOf(
   service: Service,
   seen: Seen,
-): Promise<{ summary: RunSummaryOut; holder: Holder | undefined }> {
+): Promise<{ summary: RunSummaryOut; holder: Holder | undefined; limit: Page["limit"] }> {
   const { status, state } = seen;
   const isDue = status === "pending" || status === "running";
   const workers = isDue ? await workersOf(service, prefixOf(typeOf(state.ID))) : undefined;
   const holder = status === "running" || status === "paused" ? await service.holder?.(state.ID) : undefined;
-  return { summary: summaryOf(seen, workers), holder };
+  const limit = await readLimit(service, seen);
+  return { summary: { ...summaryOf(seen, workers), ...(limit && { Limit: limit.out }) }, holder, limit };
 }
 
 export function isReached(

@@ -34,9 +34,9 @@ export async function readTimeline(service: Service, id: string, query: Timeline
   checkReadable(service, seen);
   const { from, entries, length } = await entriesOf(service, seen, query);
   const [isFirst, isLast] = [from === 0, from + entries.length >= length];
-  const { summary, holder } = await surveyOf(service, seen);
+  const { summary, ...known } = await surveyOf(service, seen);
   const unread = isLast ? await unreadOf(service, id) : [];
-  const timeline = timelineOf(seen, { entries, isFirst, isLast, values, holder, problem: summary.Problem, unread });
+  const timeline = timelineOf(seen, { entries, isFirst, isLast, values, ...known, problem: summary.Problem, unread });
   const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
   return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
 }

@@ -82,6 +82,7 @@ export type {
   RecordOut,
   RetryOut,
   RunOut,
+  LimitWaitOut,
   RunProblemOut,
   RunsChangedOut,
   RunsOut,

@@ -2,8 +2,9 @@
  * Schemas of the answers of docs/api/runs.md. Their types: protocol/runs.ts.
  */
 import type { Json } from "../../protocol/answers.js";
+import { limitKinds } from "../../protocol/limits.js";
 import { problemCodes, recordKinds, recordStatuses, runStatuses } from "../../protocol/runs.js";
-import type { ErrorOut, RecordOut } from "../../protocol/runs.js";
+import type { ErrorOut, LimitWaitOut, RecordOut } from "../../protocol/runs.js";
 import { ref } from "../bodies.js";
 import { cursor, list, maybe, ms, text, whole, yes } from "../contract.js";
 import { Type, type Schema, type Static } from "../schema.js";
@@ -13,10 +14,30 @@ const byName = <T extends Schema>(value: T) =>
   Type.Unsafe<{ readonly [name: string]: Static<T> }>({ type: "object", additionalProperties: value });
 const about = (description: string) => maybe(Type.String({ description }));
 const error = ref<ErrorOut>("RunError");
+const limit = maybe(ref<LimitWaitOut>("RunLimit"));
 const records = list(ref<RecordOut>("RunRecord"));
 export const problemCode = Type.Enum(problemCodes, { type: "string" });
 
 const RunError = Type.Object({ Message: text, Code: maybe(text), Details: json("Any JSON."), Cause: maybe(error) });
+
+const RunLimit = Type.Object(
+  {
+    Name: text,
+    Kind: Type.Enum(limitKinds, { type: "string" }),
+    Key: maybe(text),
+    Message: text,
+    Value: about("The value that applies, such as 5 or 100/15m."),
+    Declared: about("The value of the definition."),
+    InUse: maybe(whole),
+    Place: maybe(Type.Integer({ description: "From 1. If it is absent, more than Ahead runs are ahead." })),
+    Ahead: maybe(whole),
+    Waiting: maybe(whole),
+    HeldUntil: maybe(ms),
+    UnservedSince: maybe(ms),
+    Holders: maybe(list(Type.Object({ ID: text }))),
+  },
+  { description: "The limit that the run waits for. A list has only its name, kind and key." },
+);
 
 const RunSummary = Type.Object({
   ID: text,
@@ -38,6 +59,7 @@ const RunSummary = Type.Object({
       { description: "Why the run does not go on." },
     ),
   ),
+  Limit: limit,
   PausedReason: maybe(text),
   Codec: about("The codec that hides the data of this run from the nodes."),
 });
@@ -95,6 +117,7 @@ const RunRecord = Type.Object({
   Past: maybe(Type.Unsafe<true>({ const: true, description: "It belongs to an iteration that has ended." })),
   Iteration: maybe(whole),
   Problem: maybe(problemCode),
+  Limit: limit,
 });
 
 const { Op, Kind, Name, Status, Child } = RunRecord.properties;
@@ -103,6 +126,7 @@ const again = list(Type.Object({ ID: text, Op, Kind, Name, Status, Child, Keys: 
 export const runSchemas = {
   Run,
   RunError,
+  RunLimit,
   RunRecord,
   Runs: Type.Object({ Runs: list(RunSummary), Cursor: cursor, Counts: maybe(Counts), Complete: maybe(yes) }),
   Timeline: Type.Object({

@@ -17,7 +17,7 @@ export interface Followed {
 
 const recordsMax = { run: 100, child: 50 };
 export const unfoldedMax = 20;
-/** Children, running steps and workers change while the version of the run stays. */
+/** Children, running steps, workers and the place at a limit change while the version of the run stays. */
 const waitMs = { busy: 1500, calm: 10_000 };
 
 export const hasEnded = ({ Status }: RunSummaryOut) => !["pending", "running", "waiting", "paused"].includes(Status);
@@ -27,7 +27,8 @@ export const recordsOf = (timeline: TimelineOut | SlctError | undefined) =>
 export function useRun(id: string, place: Place, unfolded: readonly string[]) {
   async function load(get: Get, last?: Followed): Promise<Followed> {
     const mayChange = (child: string) => !recordsOf(last?.timelines.get(child)).some(({ Kind }) => Kind === "end");
-    const isBusy = last?.run.Status === "running" || last?.run.Status === "pending" || unfolded.some(mayChange);
+    const { Status, Limit } = last?.run ?? {};
+    const isBusy = Status === "running" || Status === "pending" || Limit !== undefined || unfolded.some(mayChange);
     const run = await get<RunOut>(runPath(id), { after: last?.run.Version }, last && waitMs[isBusy ? "busy" : "calm"]);
     const isSame = JSON.stringify(run) === JSON.stringify(last?.run);
     async function read(one: string): Promise<readonly [string, TimelineOut | SlctError]> {

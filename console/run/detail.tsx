@@ -25,7 +25,7 @@ const historyMax = 100;
 const errorDetailsMax = 500;
 
 export function Detail({ run, of, place, record }: Props) {
-  const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past } = record;
+  const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past, Limit } = record;
   const isPlace = of === run.ID && !Past && /^\d/.test(Op);
   const buttons = [
     isPlace && mayRetry(run) && <Button text="Retry from here…" run={() => askToRetry(run, record)} />,
@@ -38,10 +38,11 @@ export function Detail({ run, of, place, record }: Props) {
         <Icon of={Status} /> {nameOf(record)} <small>{/^\d/.test(Op) ? `${Kind} ${Op}, ${Status}` : Status}</small>
       </h3>
       {Problem && Problem !== "retrying" && <p class="bad">{problemWords[Problem].brief}: the run stops here.</p>}
+      {Limit && <p>{Limit.Message}</p>}
       {Status === "unread" && <p>The message has arrived. The code has not read it.</p>}
       {Past && <p class="soft">Its iteration has ended. A loop keeps no values of such iterations.</p>}
       <Times of={of} record={record} />
-      {Cases.length > 1 && <Choice of={of} record={record} />}
+      {Cases.length > 1 && !Limit && <Choice of={of} record={record} />}
       {Error && !(Status === "retrying" && Attempts[0]) && [<h4>Error</h4>, <Failure error={Error} />]}
       {Attempts[0] && [<h4>Failed attempts</h4>, <ol>{Attempts.map(attempt)}</ol>]}
       <Output key={`${Status} ${record.Cut}`} of={of} place={place} record={record} />

@@ -2,14 +2,14 @@
 import type { ComponentChild } from "preact";
 import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
-import type { RecordOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
+import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, runsUrl, runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
 import { channelPath, mayWrite, statePath } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { chainOf, Diagram } from "../parts/diagram.js";
-import { Channel, Party, Process } from "../parts/names.js";
+import { Channel, Party, Process, WaitLine } from "../parts/names.js";
 import { Button, Link, Section } from "../parts/page.js";
 import { problemWords } from "../parts/problems.js";
 import { Age, Countdown, number, timeSpan } from "../parts/time.js";
@@ -21,13 +21,13 @@ const thingsMax = 4;
 const waitersMax = 8;
 
 export function Situation({ run }: { run: RunOut }) {
-  const { ID, Status, Problem, Now } = run;
+  const { ID, Status, Problem, Limit, Now } = run;
   const isWaiting = Status === "waiting";
   const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), isWaiting ? pace.steady : pace.off, run.Version);
   const why = isWaiting ? live.data : undefined;
   const links = why?.Circle?.Links ?? why?.Links ?? [];
   const blocker = useFinding(({ Error, Members }) => !!Error && links.some(({ For }) => Members.includes(For)));
-  const waits = why?.Waits.filter(({ Routine, Chan }) => !Routine && Chan && !isInboxOf(ID, Chan)) ?? [];
+  const waits = why?.Waits.filter(({ Routine, Chan }) => !Limit && !Routine && Chan && !isInboxOf(ID, Chan)) ?? [];
   const shared = waits.filter(({ Chan }) => ownerOf(Chan ?? "") === undefined).slice(0, thingsMax);
   const tells = hasEnded(run) || !mayWrite(ID) ? [] : [...new Set(inboxesOf(ID, Now))];
   const helps = [
@@ -47,10 +47,12 @@ export function Situation({ run }: { run: RunOut }) {
               {Problem?.Message ?? (why?.Circle ? aboutCircle(ID, why.Circle, "runs") : sentence(run))}
             </p>
             {Problem && <p class="soft">{help(Problem)}</p>}
+            {Limit && (Problem || why?.Circle || !isWaiting) && <p>{Limit.Message}</p>}
             {blocked && <p class="bad">{[<Process id={blocked} />, ": ", blocker?.Error]}</p>}
           </div>
           {helps}
         </div>
+        {Limit && <Holders limit={Limit} />}
         {why && shared.map((wait) => [waitLine(why, wait), <Line id={ID} wait={wait} />])}
         {run.Codec && (
           <p class="soft">
@@ -73,7 +75,8 @@ const help = ({ Code, NextAt }: RunProblemOut) => [
   problemWords[Code].help,
 ];
 
-function wayOut({ Problem, Type, ForkOf }: RunOut) {
+function wayOut({ Problem, Limit, Type, ForkOf }: RunOut) {
+  if (Limit) return <Link text="See the limits" to="#/workers" look="button" />;
   if (Problem?.Code === "retrying")
     return <Link text={`Retrying runs of ${Type}`} to={runsUrl({ type: Type, status: "retrying" })} look="button" />;
   if (Problem?.Code === "no_worker" || Problem?.Code === "no_version")
@@ -85,6 +88,7 @@ function sentence({
   ID,
   Status,
   Now,
+  Limit,
   Worker,
   Error,
   PausedReason,
@@ -102,7 +106,7 @@ function sentence({
       return `Runs${steps[0] ? ` the ${steps[1] ? "steps" : "step"} ${steps.slice(0, thingsMax).join(", ")}` : ""} on ${Worker ?? "a worker"}.`;
     }
     case "waiting":
-      return waitsFor(ID, Now);
+      return Limit?.Message ?? waitsFor(ID, Now);
     case "paused":
       return `Was paused${because(PausedReason)}`;
     case "completed":
@@ -127,6 +131,15 @@ function waitsFor(id: string, open: readonly RecordOut[]): ComponentChild {
     return [n > 0 && "; and for ", others.slice(0, thingsMax).join(" or "), timer];
   });
   return ["Waits for ", things, waits.length > thingsMax && ` and ${number(waits.length - thingsMax)} more`, "."];
+}
+
+function Holders({ limit: { Holders: runs = [], InUse } }: { limit: LimitWaitOut }) {
+  if (!runs[0]) return null;
+  return (
+    <WaitLine
+      parts={[InUse === runs.length ? "held by" : "holders include", runs.map(({ ID }) => <Process id={ID} />)]}
+    />
+  );
 }
 
 /** The queue at a channel that the run shares with others. */

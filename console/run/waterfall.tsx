@@ -1,5 +1,6 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { placeText } from "../../protocol/waiting.js";
 import { lengthOf, extentOf, isOpen, slicesOf, type Piece } from "../timeline/pieces.js";
 import type { Row } from "../timeline/rows.js";
 import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
@@ -102,7 +103,7 @@ function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & {
 }
 
 function label({ record }: RecordRow) {
-  const { Kind, Name, Status, Attempt = 1, Problem } = record;
+  const { Kind, Name, Status, Attempt = 1, Problem, Limit } = record;
   const isMarked = Problem !== undefined && Problem !== "retrying";
   return (
     <span class="label" title={nameOf(record)}>
@@ -110,6 +111,8 @@ function label({ record }: RecordRow) {
       <span class="name">{nameOf(record)}</span>
       {isMarked ? (
         <small class="bad">{problemWords[Problem].brief}</small>
+      ) : Limit ? (
+        <small title={Limit.Message}>{["limit", placeText(Limit)].filter(Boolean).join(", ")}</small>
       ) : (
         <small>
           {Attempt > 1 ? `attempt ${Attempt}` : Status === "unread" ? Status : Name && Kind !== "step" && Kind}

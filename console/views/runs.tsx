@@ -115,9 +115,9 @@ const columns: Columns<RunSummaryOut> = {
   Duration: ({ CreatedAt, EndedAt }) => <Lasted from={CreatedAt} to={EndedAt} />,
 };
 
-function Trouble({ run: { ID, Status, Problem, Error, PausedReason } }: { run: RunSummaryOut }) {
+function Trouble({ run: { ID, Status, Problem, Error, PausedReason, Limit } }: { run: RunSummaryOut }) {
   const finding = useFinding(({ Members }) => Members.includes(ID));
-  const text = Problem?.Message ?? Error?.Message ?? PausedReason;
+  const text = Problem?.Message ?? Error?.Message ?? PausedReason ?? (finding ? undefined : Limit?.Message);
   if (text === undefined) return Status === "waiting" && finding && brief(finding);
   return (
     <span class={Problem || Status === "failed" ? "bad" : "soft"} title={text}>

@@ -2,6 +2,7 @@
 import type { StateOut } from "../../protocol/answers.js";
 import { gaveUp, isOutOfAttempts } from "../../protocol/pauses.js";
 import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { isOfLimit } from "../../protocol/waiting.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
@@ -70,6 +71,7 @@ export function aboutCircle(id: string, { Members, Until }: FindingOut, of: "run
 function waiting(why: WhyOut, waits: WaitOut[], nowMs: number): string {
   const { Circle, ID, Waits } = why;
   if (Circle) return aboutCircle(ID, Circle, "states");
+  if (isOfLimit(ID)) return "Is a part of a limit, and waits as long as the limit is in use.";
   if (!waits[0]) return Waits.length > 0 ? "Is idle until a message comes." : "Has no case that could wake it.";
   const things = waits.slice(0, waitsMax).map(({ Op, Chan = "a hidden channel", At = 0 }) => {
     if (Op === "time") return `its timer at ${moment(At)}`;
@@ -93,7 +95,7 @@ export function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut) {
 export function helpWith({ Op, Chan, Partners: [other] }: WaitOut) {
   if (other?.Because === "process" && other.ID)
     return <Link text={`Open ${other.ID}`} to={processUrl(other.ID)} look="button" />;
-  if (!Chan || !mayWrite(Chan)) return null;
+  if (!Chan || !mayWrite(Chan) || isOfLimit(Chan)) return null;
   if (Op === "send") return <Button text={`Receive from ${Chan}…`} run={() => askToReceive(Chan)} />;
   return <Button text={`Send to ${Chan}…`} look="main" run={() => askToSend(Chan)} />;
 }

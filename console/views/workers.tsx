@@ -1,4 +1,8 @@
-/** The queues of runs, and the workers that poll them. */
+/** The queues of runs, their limits, and the workers that poll them. */
+import type { StatesOut } from "../../protocol/answers.js";
+import { boundText, rulePrefix, type Bound, type Rule } from "../../protocol/limits.js";
+import { namespaceOf } from "../../protocol/names.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl } from "../data/route.js";
@@ -16,14 +20,40 @@ async function load(get: Get) {
     workers.flatMap(({ Workers }) => Workers),
     ({ Name }) => Name,
   );
+  const types = queues.flatMap(({ Queues }) => Queues.map(({ Type }) => Type));
+  const { limits, areAll } = await readLimits(get, [...scopes(), ...types]);
   return {
+    limits,
     workers: [...byName.values()].map((parts) => parts.reduce(join)),
     queues: queues
       .flatMap(({ Queues }) => Queues)
       .sort((a, b) => Number(isUnserved(b)) - Number(isUnserved(a)) || b.Pending - a.Pending),
     knownSince: Math.max(0, ...workers.map(({ KnownSince }) => KnownSince)),
-    isComplete: [...workers, ...queues].every(({ Complete }) => Complete),
+    isComplete: areAll && [...workers, ...queues].every(({ Complete }) => Complete),
   };
+}
+
+/** Namespaces whose limits are read. */
+const spacesMax = 20;
+
+/** A rule, or one of its keys that has a value of its own. */
+type LimitRow = { space: string; rule: Rule; key?: string; bound: Bound };
+
+/** @param names they tell which namespaces there are */
+async function readLimits(get: Get, names: readonly string[]) {
+  const spaces = [...new Set(names.map(namespaceOf))].filter((space) => scopes(space + rulePrefix)[0]);
+  const read = (space: string) => get<StatesOut>("/state", { prefix: scopes(space + rulePrefix)[0], limit: pageMax });
+  const pages = await Promise.all(spaces.slice(0, spacesMax).map(read));
+  const limits = pages
+    .flatMap(({ States }) => States)
+    .flatMap(({ ID, Data }): LimitRow[] => {
+      const [space, rule] = [namespaceOf(ID), Data as unknown as Rule | undefined];
+      if (rule?.format !== 1) return [];
+      const keys = (rule.keys ?? []).map(([key, bound]) => ({ space, rule, key, bound }));
+      return [{ space, rule, bound: rule.set ?? rule.declared }, ...keys];
+    })
+    .sort((a, b) => (a.space + a.rule.name).localeCompare(b.space + b.rule.name));
+  return { limits, areAll: spaces.length <= spacesMax && pages.every(({ Cursor }) => Cursor === null) };
 }
 
 const join = (a: WorkerOut, b: WorkerOut): WorkerOut => ({
@@ -38,7 +68,7 @@ const isUnserved = ({ Pending, Workers }: QueueOut) => Pending > 0 && Workers ==
 
 export function Workers() {
   const live = useLive(load, pace.steady);
-  const { workers, queues, knownSince, isComplete = true } = live.data ?? {};
+  const { workers, queues, limits, knownSince, isComplete = true } = live.data ?? {};
   const title = workers ? count(workers.filter(({ Active }) => Active).length, "active worker") : "Workers";
   return (
     <>
@@ -48,6 +78,11 @@ export function Workers() {
         <Section title="Queues">
           <Table columns={queueColumns} items={queues} empty="No worker polls, and no run waits for one." />
         </Section>
+        {limits?.[0] && (
+          <Section title="Limits" more="slct limit set changes them">
+            <Table columns={limitColumns} items={limits} />
+          </Section>
+        )}
         <Section title="Workers" more={knownSince && `polls of the last 5 minutes, known since ${moment(knownSince)}`}>
           <Table columns={workerColumns} items={workers} empty="No worker has polled." />
         </Section>
@@ -73,6 +108,14 @@ const queueColumns: Columns<QueueOut> = {
   Pending: ({ Type, Pending }) => runs(Pending, Type, "pending"),
   Oldest: ({ OldestPendingAt }) => (OldestPendingAt ? <Age at={OldestPendingAt} /> : "–"),
   Running: ({ Type, Running }) => runs(Running, Type, "running"),
+};
+
+const limitColumns: Columns<LimitRow> = {
+  Limit: ({ space, rule }) => [<span class="name">{rule.name}</span>, space && <small> in {space.slice(0, -1)}</small>],
+  Kind: ({ rule }) => rule.kind,
+  For: ({ rule, key }) => (key !== undefined ? `key ${key}` : rule.isKeyed ? "each key" : "all"),
+  Value: ({ bound }) => (bound.count === 0 ? <span class="bad">{boundText(bound)}</span> : boundText(bound)),
+  Declared: ({ rule }) => boundText(rule.declared),
 };
 
 const workerColumns: Columns<WorkerOut> = {

@@ -6,7 +6,6 @@ import { nameOf } from "../history.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
 import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
-import { waiterOf } from "./graph.js";
 import { usersOf } from "./partners.js";
 import type { Paging, Reader } from "./reader.js";
 
@@ -36,7 +35,7 @@ export function* waitersOf(reader: Reader, id: string, { cursor, limit }: Paging
   const find = (key: string | undefined) => {
     const chan = reader.chan(id);
     if (!chan || !key?.startsWith("w\0")) return undefined;
-    return waiterOf(reader, chan, "send", key) ?? waiterOf(reader, chan, "recv", key);
+    return reader.waiter(chan, "send", key) ?? reader.waiter(chan, "recv", key);
   };
   const { sendq, recvq } = reader.chan(id) ?? {};
   const Waiters: WaitersOut["Waiters"][number][] = [];

@@ -6,6 +6,7 @@ import type { Steps } from "../txn.js";
 import type { Chan, State } from "../types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
 import { gaveUp } from "../../protocol/pauses.js";
+import { gateAt, isOfLimit } from "../../protocol/waiting.js";
 import { waitersOf } from "./channel.js";
 import { circleOf, isHidden, reachOf, waitsOf } from "./graph.js";
 import { usualPartners } from "./partners.js";
@@ -52,9 +53,9 @@ function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): Fin
   return undefined;
 }
 
-/** A sender at a buffer is left to the finding `full`. */
-function hasPartner({ Op, Buffer, Partners }: WaitOut): boolean {
-  if (Op === "send" && Buffer) return true;
+/** A sender at a buffer is left to the finding `full`. A limit serves its queue itself. */
+function hasPartner({ Op, Chan, Buffer, Partners }: WaitOut): boolean {
+  if ((Op === "send" && Buffer) || gateAt(Chan) !== undefined) return true;
   return Partners.some(
     ({ Because, Status = "done" }) => Because === "earlier" || (Because !== "similar" && !isEnded(Status)),
   );
@@ -67,7 +68,7 @@ export function isFull({ buffer, count, closed, sendq }: Chan): boolean {
 
 export function* findInChan(reader: Reader, { id }: Chan, { nowMs, olderMs }: Survey): Steps<FindingOut | undefined> {
   const chan = reader.chan(id);
-  if (!chan || !isFull(chan)) return undefined;
+  if (!chan || !isFull(chan) || isOfLimit(id)) return undefined;
   const { Waiters } = yield* waitersOf(reader, id, { limit: membersMax });
   const Since = Math.floor(chan.last?.send?.atMs ?? Waiters[0]?.Since ?? reader.traffic.chans.sinceMs);
   if (nowMs - Since < olderMs) return undefined;

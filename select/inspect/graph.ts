@@ -7,14 +7,18 @@
 import { isEnded } from "../draft.js";
 import { keys } from "../keys.js";
 import type { Steps } from "../txn.js";
-import type { Chan, Select, State, Waiter } from "../types.js";
+import type { Select, State } from "../types.js";
 import type { FindingOut, LinkOut, WaitOut } from "../../protocol/inspection.js";
-import { isRoutine, partnersOf } from "./partners.js";
+import { gateAt, isOfLimit } from "../../protocol/waiting.js";
+import { holdersOf } from "./limits.js";
+import { existing, isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
 
 /** Cases of one state, and links that one search follows. */
 const casesMax = 1000;
 const linksMax = 2000;
+/** A select at a limit names it in one of its first cases. */
+const limitCasesMax = 2;
 
 export function* waitsOf(reader: Reader, state: State): Steps<readonly WaitOut[]> {
   const known = reader.waits.get(state);
@@ -44,23 +48,22 @@ function waitOf(reader: Reader, state: State, select: Select, at: number): WaitO
   if (one.chan === null) return wait;
   const place = { chan: one.chan, side: one.op };
   const chan = reader.chan(one.chan);
-  const waiter = chan && waiterOf(reader, chan, one.op, keys.waiter(select.seq, at));
+  const waiter = chan && reader.waiter(chan, one.op, keys.waiter(select.seq, at));
   if (waiter) {
     wait.Since = Math.floor(waiter.sinceMs);
     wait.Of = chan[`${one.op}q`].count;
     wait.Buffer = chan.buffer;
   } else if (one.notBeforeMs !== undefined) wait.At = one.notBeforeMs;
-  if (isRoutine(reader, state, place)) wait.Routine = true;
+  const gate = gateAt(one.chan);
+  if (gate !== undefined) wait.Partners = existing(reader, holdersOf(reader, gate).ids, "holder");
+  else if (isRoutine(reader, state, place) || servesLimit(state, select)) wait.Routine = true;
   else wait.Partners = partnersOf(reader, state, place);
   return wait;
 }
 
-/** The waiter with this key, if it is in this queue. */
-export function waiterOf(reader: Reader, chan: Chan, side: Waiter["side"], key: string): Waiter | undefined {
-  const { head, sole } = chan[`${side}q`];
-  if (sole) return head === key ? { ...sole, chan: chan.id, side } : undefined;
-  const waiter = reader.get<Waiter>(key);
-  return waiter?.chan === chan.id && waiter.side === side ? waiter : undefined;
+/** All other cases of a select at a limit are a part of that wait. */
+function servesLimit({ id }: State, { cases }: Select): boolean {
+  return isOfLimit(id) || cases.slice(0, limitCasesMax).some((one) => "chan" in one && isOfLimit(one.chan ?? ""));
 }
 
 /** All that one state waits for, directly or not. */
@@ -91,7 +94,7 @@ export function* reachOf(reader: Reader, start: State, whole: boolean): Steps<Re
     const isCut = (count += links.length) > linksMax || !reader.waits.has(state) || reader.givesUp();
     const isPartial = isCut || waits.some(isHidden);
     if (isPartial) reader.isComplete = false;
-    reach.isOpen ||= isPartial || waits.some(isServedFromOutside);
+    reach.isOpen ||= isPartial || waits.some((wait) => isServedFromOutside(reader, wait));
     if (isCut) break;
     if (reader.endsStep()) yield;
   }
@@ -103,7 +106,9 @@ export function isHidden({ Op, Chan, Partners }: WaitOut): boolean {
   return Partners.some(({ Kind, Because }) => Kind === "hidden" && Because !== "similar");
 }
 
-function isServedFromOutside({ Partners: [latest] }: WaitOut): boolean {
+function isServedFromOutside(reader: Reader, { Chan, Partners: [latest] }: WaitOut): boolean {
+  const gate = gateAt(Chan);
+  if (gate !== undefined) return !holdersOf(reader, gate).areAll;
   return latest?.Kind === "request" && latest.Because === "earlier";
 }
 

@@ -134,6 +134,6 @@ function byName(reader: Reader, { id }: State, { chan }: Place): PartnerOut[] {
   return existing(reader, others, "name");
 }
 
-function existing(reader: Reader, ids: readonly string[], Because: PartnerOut["Because"]): PartnerOut[] {
+export function existing(reader: Reader, ids: readonly string[], Because: PartnerOut["Because"]): PartnerOut[] {
   return ids.map((id) => ({ ...reader.party(id), Because })).filter(({ Kind, Status }) => Kind === "hidden" || Status);
 }

@@ -6,7 +6,7 @@
 import { chanSeen } from "../chan.js";
 import { changesOf, plainRequest, type Change } from "../history.js";
 import { keys } from "../keys.js";
-import type { Chan, State } from "../types.js";
+import type { Chan, State, Waiter } from "../types.js";
 import type { View } from "../view.js";
 import type { PartyOut, WaitOut } from "../../protocol/inspection.js";
 import { groupOf, type Side, type Traffic } from "./traffic.js";
@@ -22,10 +22,18 @@ export interface Paging {
   readonly limit: number;
 }
 
+/** Runs that hold a limit. `areAll`: only the end of one of these lets another run pass. */
+export interface Holders {
+  readonly ids: readonly string[];
+  readonly areAll: boolean;
+}
+
 export class Reader {
   readonly traffic: Traffic;
   /** The waits of the states that this inspection has met. */
   readonly waits = new Map<State, readonly WaitOut[]>();
+  /** The same for the gates of limits, by ID. */
+  readonly holders = new Map<string, Holders>();
   /** False once something was left out. */
   isComplete = true;
   readonly #records: Pick<View, "get">;
@@ -81,6 +89,14 @@ export class Reader {
   chan(id: string): Chan | undefined {
     const chan = this.get<Chan>(keys.chan(id));
     return chan?.owners ? chanSeen(chan, (key) => this.get(key)) : chan;
+  }
+
+  /** The waiter with this key, if it is in this queue. */
+  waiter(chan: Chan, side: Waiter["side"], key: string): Waiter | undefined {
+    const { head, sole } = chan[`${side}q`];
+    if (sole) return head === key ? { ...sole, chan: chan.id, side } : undefined;
+    const waiter = this.get<Waiter>(key);
+    return waiter?.chan === chan.id && waiter.side === side ? waiter : undefined;
   }
 
   changes(state: State): readonly Change[] {

@@ -8,6 +8,7 @@ import type { Steps } from "../txn.js";
 import type { State, Waiter } from "../types.js";
 import type { ChangeKind, ChangeOut, FindingOut, HistoryOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { errorMessageOf } from "../../protocol/run.js";
+import { gateAt, placesMax } from "../../protocol/waiting.js";
 import { circleOf, reachOf, waitsOf } from "./graph.js";
 import type { Paging, Reader } from "./reader.js";
 
@@ -16,6 +17,9 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
   const lastError = errorOf(reader, state);
   const Since = sinceOf(reader, state);
   const waits = yield* waitsOf(reader, state);
+  // The place at a limit comes before the graph, which may use up the work.
+  const placed: WaitOut[] = [];
+  for (const wait of waits) placed.push(gateAt(wait.Chan) ? yield* withPlace(reader, state, wait, placesMax) : wait);
   const reach = yield* reachOf(reader, state, true);
   let circle: FindingOut | undefined;
   for (const member of reach.states.keys()) {
@@ -24,7 +28,7 @@ export function* whyOf(reader: Reader, state: State): Steps<WhyOut> {
     if (reader.endsStep()) yield;
   }
   const Waits: WaitOut[] = [];
-  for (const wait of waits) Waits.push(yield* withPlace(reader, state, wait));
+  for (const wait of placed) Waits.push(gateAt(wait.Chan) ? wait : yield* withPlace(reader, state, wait, Infinity));
   return {
     ...{ ID: id, Status: status, Since, Attempt: state.attempt },
     ...(lock?.worker !== undefined && { Worker: lock.worker }),
@@ -62,12 +66,12 @@ export function sinceOf(reader: Reader, state: State): number {
 }
 
 /** Walks towards both ends of the queue, until it reaches one. */
-function* withPlace(reader: Reader, { selects }: State, wait: WaitOut): Steps<WaitOut> {
+function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax: number): Steps<WaitOut> {
   if (wait.Of === undefined) return wait;
   if (wait.Of === 1) return { ...wait, Place: 1 };
   const seq = selects.find(({ id }) => id === wait.Select)?.seq ?? 0;
   let ahead = reader.get<Waiter>(keys.waiter(seq, wait.Case));
-  for (let behind = ahead, walked = 0; ahead && behind && !reader.givesUp(); walked++) {
+  for (let behind = ahead, walked = 0; ahead && behind && walked <= walkedMax && !reader.givesUp(); walked++) {
     if (ahead.prev === undefined) return { ...wait, Place: walked + 1 };
     if (behind.next === undefined) return { ...wait, Place: Math.max(1, wait.Of - walked) };
     [ahead, behind] = [reader.get<Waiter>(ahead.prev), reader.get<Waiter>(behind.next)];

@@ -62,6 +62,7 @@ interface Inspections {
 interface Runs {
   Run: runs.RunOut;
   RunError: runs.ErrorOut;
+  RunLimit: runs.LimitWaitOut;
   RunRecord: runs.RecordOut;
   Runs: runs.RunsOut;
   Timeline: runs.TimelineOut;

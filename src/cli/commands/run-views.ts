@@ -72,7 +72,7 @@ async function readTable({ out }: Shell, ask: Ask<RunSummaryOut>, limit: number 
     TOOK: ({ CreatedAt, EndedAt }: RunSummaryOut) => (EndedAt === undefined ? "" : spanText(EndedAt - CreatedAt)),
   };
   const noteAt = out.list(runs, { ...columns, NOTE: () => "" }, idOf).indexOf("NOTE");
-  const NOTE = ({ Problem, Error, PausedReason = "" }: RunSummaryOut) =>
+  const NOTE = ({ Problem, Error, Limit, PausedReason = Limit?.Message ?? "" }: RunSummaryOut) =>
     cut(Problem?.Message ?? (Error ? errorText(Error) : PausedReason), Math.max(noteColumnsMin, out.columns - noteAt));
   const more =
     found.length > runs.length ? `These are the newest ${rowsMax}. For more, add --limit N or a filter.\n` : "";

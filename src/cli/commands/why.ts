@@ -41,8 +41,8 @@ export function addInspections(program: Command): void {
 async function readWhy({ client, out, signal, suggest }: Shell, id: string): Promise<string> {
   const facts = await readFacts(client, id, { signal });
   if (out.format === "table") return whyText(facts, suggest);
-  const Problem = facts.run?.Problem;
-  return out.list([{ ...facts.why, ...(Problem && { Problem }) }], {}, () => id);
+  const { Problem, Limit } = facts.run ?? {};
+  return out.list([{ ...facts.why, ...(Problem && { Problem }), ...(Limit && { Limit }) }], {}, () => id);
 }
 
 type Listed = { readonly Cursor: string | null; readonly Complete?: boolean };

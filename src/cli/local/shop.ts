@@ -3,11 +3,21 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "../../../sdk/client.js";
-import { activity, Failure, implement, otherwise, process as durable, worker } from "../../../sdk/sdk.js";
+import {
+  activity,
+  Failure,
+  implement,
+  otherwise,
+  process as durable,
+  worker,
+  type ProcessDefinition,
+} from "../../../sdk/sdk.js";
 
 type Card = "good" | "slow bank" | "bank down" | "declined";
 type Order = { customer: string; total: number; card: Card };
+type Export = { customer: string; n: number };
 
+const backlog = 7;
 const approvalAbove = 1000;
 const ordersMax = 500;
 const trucks = "free-trucks";
@@ -70,6 +80,19 @@ const shop = durable("shop", { version: 1 }, (p) =>
   }),
 );
 
+/** Each customer gets two exports at once. One has asked for many, and each that ends asks for the next. */
+const exportsAtOnce = { limit: 2, key: ({ customer }: Export) => customer };
+const exporting: ProcessDefinition<Export, string> = durable(
+  "export",
+  { version: 1, concurrency: exportsAtOnce },
+  async (p, { customer, n }: Export) => {
+    const file = await p.step("ask the archive", () => ask(90, `${customer}-${n}.csv`));
+    await p.sleep("2m");
+    if (n < ordersMax) p.spawn(exporting, { customer, n: n + backlog }, { id: `${n + backlog}` });
+    return file;
+  },
+);
+
 const report = (version: number) => durable("report", { version }, (p) => p.step("sum up", () => ask(90, "report")));
 
 /** A release has changed the first step, and has kept the version. */
@@ -100,7 +123,7 @@ export const largeOrder = "order/1042";
 export async function openShop(client: Client): Promise<() => Promise<unknown>> {
   // The failures are a part of the show.
   const common = { client, warn: () => undefined };
-  const processes = [shop, order, payment, delivery, report(5), report(6), refund, ledger, audit];
+  const processes = [shop, order, payment, delivery, exporting, report(5), report(6), refund, ledger, audit];
   const lastRelease = worker({ ...common, name: "billing-1", processes: [invoice("add tax")], linger: 0 });
   const workers = [
     lastRelease,
@@ -132,6 +155,7 @@ async function startRuns(client: Client): Promise<void> {
   for (const [id, input] of Object.entries(orders))
     await client.start(order, input, { id, labels: { customer: input.customer } });
   for (let n = 1036; n <= 1041; n++) await client.start(delivery, `parcel ${n}`, { id: `${n}` });
+  for (let n = 1; n <= backlog; n++) await client.start(exporting, { customer: "acme", n }, { id: `${n}` });
   await client.start(report(7), null, { id: "weekly" });
   await client.start(refund, null, { id: "977" });
   await client.start(ledger, null, { id: "december" });

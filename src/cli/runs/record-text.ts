@@ -38,7 +38,7 @@ const marks = {
 } as const;
 
 export function recordText(record: RecordOut, setting: Setting): RecordText {
-  const { Op, Kind, Output, Cut, Problem } = record;
+  const { Op, Kind, Output, Cut, Problem, Limit } = record;
   const notes = [
     ...notesOf(record, setting),
     ...raceNotes(record, setting),
@@ -56,6 +56,7 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
       ...(short === undefined ? [] : [name]),
       ...mark,
       ...errorLines(record),
+      ...(Limit ? [Limit.Message] : []),
       ...(setting.child?.problem ? [setting.child.problem] : []),
     ],
   };

@@ -65,7 +65,7 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, 
 }
 
 function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
-  const { CreatedAt, EndedAt = nowMs, Output, Error, Problem, PausedReason } = run;
+  const { CreatedAt, EndedAt = nowMs, Output, Error, Problem, Limit, PausedReason } = run;
   const spent = timeSpent(tree, { fromMs: CreatedAt, toMs: EndedAt });
   const totals = (tree.root.Totals ?? []).map(({ Name, Count, Ms }, at): Field => {
     return [at === 0 ? "Loops" : "", `${Name}: ${countText(Count, "time")}, ${spanText(Ms)} in all`];
@@ -81,6 +81,8 @@ function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
     ["Error", Error && errorText(Error), "prose"],
     ["Details", Error?.Details !== undefined && writeJson(Error.Details)],
     ["Problem", Problem && problemText(Problem, nowMs), "prose"],
+    // Without a timeline, as with a codec, no record tells it.
+    ["Limit", !tree.root.Records.some((record) => record.Limit) && Limit?.Message, "prose"],
     ["Paused", Problem === undefined && PausedReason, "prose"],
   ];
 }

@@ -52,7 +52,10 @@ function rowsOf(timeline: Timeline, walk: { tree: Tree; layout: Layout; shown: S
     // The end is in the lines below the table, or in the record of the parent.
     if (record.Kind === "end") return [];
     const child = tree.children.get(childOf(record) ?? "");
-    const about = child && { queuedMs: queuedMs(child, layout.nowMs), problem: child.run?.Problem?.Message };
+    const about = child && {
+      queuedMs: queuedMs(child, layout.nowMs),
+      problem: (child.run?.Problem ?? child.run?.Limit)?.Message,
+    };
     const text = recordText(record, { id: timeline.ID, nowMs: layout.nowMs, child: about });
     const row = { ...text, rail, ...(record.Kind === "start" && rail === "" && { value: undefined }) };
     if (!layout.children || child === undefined || shown.has(child.ID)) return [row];

@@ -5,17 +5,20 @@
  */
 import type { LinkOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxPrefix, isInboxOf, isPromiseOf, ownerOf, resultOwner, splitId } from "../../../protocol/names.js";
-import { startSelect } from "../../../protocol/run.js";
-import type { RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import type { LimitWaitOut, RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import { isOfLimit } from "../../../protocol/waiting.js";
 import { option, type Suggest } from "../suggestions.js";
 import type { Facts } from "./facts.js";
 
 export function adviceOf({ why, run, others, canRetry }: Facts, suggest: Suggest): string {
   const { ID, Status, Callback } = why;
   const look = suggest(run ? "run show" : "history", ID);
+  const atLimit = run?.Limit && Status === "waiting" && !why.Circle && forLimit(ID, run.Limit, suggest);
+  if (atLimit) return atLimit;
   if (run?.Problem?.Code === "retrying" && others?.count)
     return suggest(`run ls ${option("type", run.Type)} --status retrying`);
   if (run?.Problem) return forProblem(run, run.Problem, suggest);
+  if (isOfLimit(ID) && Status === "waiting") return suggest("limit ls");
   switch (Status) {
     case "paused":
       return suggest("state resume", ID);
@@ -53,15 +56,29 @@ function forProblem({ ID, Type, CodeVersion, Activity }: RunOut, { Code }: RunPr
   }
 }
 
+/** Undefined if the limit cannot be set: no worker has declared it, or the token may not read it. */
+function forLimit(id: string, limit: LimitWaitOut, suggest: Suggest): string | undefined {
+  const { Name, Kind, Key, Declared, HeldUntil, UnservedSince } = limit;
+  if (UnservedSince !== undefined) return `start a worker, and look for it with ${suggest("workers")}`;
+  if (HeldUntil !== undefined) return `wait, and watch it with ${suggest("why -w", id)}`;
+  if (Declared === undefined) return undefined;
+  // A colon in the name of a limit is that of `queue:activity`, so the namespace needs its flag.
+  const { namespace } = splitId(id);
+  const flags = [Key !== undefined && option("key", Key), namespace !== undefined && option("namespace", namespace)];
+  const command = ["limit set", `--${Kind} VALUE`, ...flags.filter(Boolean)].join(" ");
+  return `wait, or change the limit with ${suggest(command, Name)}`;
+}
+
 function forWaits({ ID, Status, Waits, Links, Circle }: WhyOut, suggest: Suggest): string | undefined {
   if (Circle?.Links) return forCircle(Circle.Links, suggest);
-  // The state that enforces a limit tells little. The runs that it waits for have the slots.
-  const link = Links.find(({ For }) => !isLimit(For));
+  // Nodes of 0.2.0 name the gate of a limit, which tells little.
+  const link = Links.find(({ For }) => !isOfLimit(For));
   const own = Waits.filter(({ Chan, Routine }) => Chan && !Routine);
   // A message is meant to come from outside, also if a run has sent the last one.
   const inbox = own.find(({ Chan }) => isInboxOf(ID, Chan ?? ""));
   if (link && link.Chan !== inbox?.Chan) return suggest("why", link.For);
-  const wait = inbox ?? own.find((one) => !isAtLimit(one));
+  // To serve a channel of a limit from outside would break the limit.
+  const wait = inbox ?? (own.some(isAtLimit) ? undefined : own[0]);
   return Status === "waiting" && wait?.Chan ? serve(ID, wait.Op, wait.Chan, suggest) : undefined;
 }
 
@@ -70,16 +87,11 @@ function forCircle(links: readonly LinkOut[], suggest: Suggest): string | undefi
   const link = links.find(({ Op }) => Op === "send") ?? links[0];
   if (link === undefined) return undefined;
   const { ID, Op, Chan, Because } = link;
-  const isOfSdk = Because === "process" || Because === "holder" || isLimit(Chan);
+  const isOfSdk = Because === "process" || Because === "holder" || isOfLimit(Chan);
   return isOfSdk ? suggest("cancel", ID) : serve(ID, Op, Chan, suggest);
 }
 
-const isLimit = (name: string) => splitId(name).id.startsWith("slct.limit/");
-
-/** A run waits for a concurrency or rate limit in a send. A receive from outside would let it break the limit. */
-export function isAtLimit({ Select, Op, Chan }: WaitOut): boolean {
-  return Select === startSelect && Op === "send" && isLimit(Chan ?? "");
-}
+export const isAtLimit = ({ Chan }: WaitOut) => isOfLimit(Chan ?? "");
 
 /** The command that completes this case of the state `id`, with a value in the form that the state expects. */
 function serve(id: string, op: WaitOut["Op"], chan: string, suggest: Suggest): string {

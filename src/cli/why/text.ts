@@ -3,11 +3,13 @@
  */
 import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxChannel, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import type { LimitWaitOut } from "../../../protocol/runs.js";
+import { gateAt, isOfLimit } from "../../../protocol/waiting.js";
 import { since } from "../describe.js";
 import { problemText } from "../runs/run-text.js";
 import { suggester } from "../suggestions.js";
 import { ageText, countText, timeText, visible } from "../text.js";
-import { adviceOf, isAtLimit } from "./advice.js";
+import { adviceOf } from "./advice.js";
 import type { Facts } from "./facts.js";
 
 export const partyText = ({ Kind, ID }: PartyOut): string =>
@@ -32,10 +34,12 @@ export function whyText(facts: Facts, suggest = suggester()): string {
   const { ID, Status, Waits } = why;
   const isRetryTimer = ({ Op, At }: WaitOut) => Op === "time" && At === run?.Problem?.NextAt;
   const isTold = ({ Routine, Chan }: WaitOut) => !Routine || Chan === inboxChannel(ID) || (Waits.length === 1 && !run);
+  const others = run?.Limit || isOfLimit(ID) ? Waits.filter(({ Op }) => Op === "time") : Waits;
   const lines = [
     run?.EndedAt ? `${ID}: ${run.Status} ${since(run.EndedAt)} ago` : `${ID}: ${Status} for ${since(why.Since)}`,
     ...(run?.Problem ? problemLines(facts) : statusLines(facts)),
-    ...Waits.filter((wait) => isTold(wait) && !isRetryTimer(wait)).flatMap((wait) => waitLines(wait, facts)),
+    ...limitLines(facts),
+    ...others.filter((wait) => isTold(wait) && !isRetryTimer(wait)).flatMap((wait) => waitLines(wait, facts)),
     ...unread.map(
       ({ Chan, Values }) =>
         `Its inbox ${Chan.slice(inboxPrefix(ID).length)} has ${countText(Values, "unread message")}.`,
@@ -56,6 +60,18 @@ function problemLines({ run, others }: Facts): Line[] {
   ];
 }
 
+function limitLines({ why, run }: Facts): Line[] {
+  if (isOfLimit(why.ID)) return ["It is a part of a limit, and waits as long as the limit is in use."];
+  const holders = why.Waits.flatMap(({ Chan, Partners }) => (gateAt(Chan) === undefined ? [] : Partners));
+  const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
+  return [
+    run?.Limit?.Message,
+    run?.Limit && names.length > 0 && `  ${holdersText(run.Limit, names.length)} ${names.join(", ")}`,
+  ];
+}
+
+const holdersText = ({ InUse }: LimitWaitOut, count: number) => (InUse === count ? "held by" : "its holders include");
+
 function statusLines({ why, run }: Facts): Line[] {
   const { Status, Callback, Worker = Callback ?? "a worker", LeaseUntil, DelayedUntil } = why;
   // A run without any worker has a problem.
@@ -69,7 +85,10 @@ function statusLines({ why, run }: Facts): Line[] {
     Status !== "waiting" && Callback && `Its callback is ${Callback}.`,
     why.LastError && `Last error: ${why.LastError}`,
     DelayedUntil && `Attempt ${why.Attempt + 1} can begin in ${until(DelayedUntil)}.`,
-    Status === "waiting" && why.Waits.length === 0 && "Its selects have no cases, so nothing can wake it.",
+    Status === "waiting" &&
+      why.Waits.length === 0 &&
+      !isOfLimit(why.ID) &&
+      "Its selects have no cases, so nothing can wake it.",
   ];
 }
 
@@ -82,7 +101,7 @@ function waitLines(wait: WaitOut, { why, queues }: Facts): Line[] {
   if (inbox) return [`Waits for a message in its inbox ${inbox} for ${since(Since)}`, ...partnerLines(wait, why)];
   const place = `for ${since(Since)}, number ${Place ?? "?"} of ${Of} in line`;
   const queue = queueLine(wait, why.ID, queues);
-  if (isAtLimit(wait)) return [`Waits at a concurrency or rate limit ${place}`, queue];
+  if (gateAt(Chan) !== undefined) return [`Waits at a concurrency or rate limit ${place}`, queue];
   const full = Op === "send" && Buffer ? `; the buffer of ${Buffer} is full` : "";
   return [`${what} ${place}${full}`, queue, ...partnerLines(wait, why)];
 }

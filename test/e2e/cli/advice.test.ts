@@ -4,6 +4,7 @@
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
 import type { WhyOut } from "../../../protocol/inspection.js";
+import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type ProcessRef } from "../../../sdk/client.js";
 import { activity, Failure, implement, object, process as durable, type ProcessContext } from "../../../sdk/sdk.js";
 import { adviceOf } from "../../../src/cli/why/advice.js";
@@ -156,14 +157,40 @@ describe.concurrent("a run that waits for something else", () => {
     await until("widow/1", ({ Status }) => Status === "cancelled");
   });
 
-  test("a limit: why goes on to the run that has the slot", async () => {
-    const job = durable("job", { version: 1, concurrency: 1 }, async (p) => p.inbox("go"));
-    deploy({ processes: [job] });
-    await client().start(job, null, { id: "1" });
-    await until("job/1", ({ Now }) => Now.some(({ Kind }) => Kind === "message"));
-    await client().start(job, null, { id: "2" });
-    await untilWhy("job/2", ({ Links }) => Links.some(({ For }) => For === "job/1"));
-    expect(await follow("job/2")).toMatch(/^job\/1: waiting for T\nWaits for a message/);
+  test("a limit: set lets the run start, also with a key and in a namespace", async () => {
+    const concurrency = { limit: 1, key: (tenant: string) => tenant };
+    const job = durable("job", { version: 1, concurrency }, async (p, _: string) => p.inbox("go"));
+    const hasStarted = ({ Now }: RunOut) => Now.some(({ Kind }) => Kind === "message");
+    const mill = createClient({ endpoints: api(), namespace: "mill" });
+    deploy({ processes: [job], namespace: "mill" });
+    await mill.start(job, "o'neil/sons", { id: "1" });
+    await until("mill:job/1", hasStarted);
+    await mill.start(job, "o'neil/sons", { id: "2" });
+    await until("mill:job/2", ({ Limit }) => Limit?.Holders);
+    expect(await printed(slct("why job/2 --namespace mill"))).toMatch(
+      /^job\/2: waiting for T\nWaits for the concurrency limit job, key \S+: 1 of 1 in use; place 1 of 1.\n held by job\/1 \(waiting\)\nNext/,
+    );
+    await follow("mill:job/2", "wait, or change the limit with ");
+    await until("mill:job/2", hasStarted);
+  });
+
+  test("slct limit sets, lifts and resets, and refuses what is no limit", async () => {
+    const send = implement(activity("mail", "send", { concurrency: 2, rate: "3/s" }), () => {});
+    deploy({ activities: [send], namespace: "post" });
+    const limit = (words: string) => slct(`limit ${words} --namespace post`);
+    const post = createClient({ endpoints: api(), namespace: "post" });
+    await post.result(await post.start(activity("mail", "send"), null));
+    const values = async () => (await post.listLimits()).map(({ Value }) => Value);
+    expect(await printed(limit("set mail:send 100/15m"))).toBe(
+      "NAME KIND FOR VALUE DECLARED\nmail:send rate all 100/15m 3/s\n",
+    );
+    const wrong = ["set mail:send", "set mail:send 5 --rate 1/s", "set mail:send 1.5", "reset mail:sent"];
+    expect((await Promise.all(wrong.map(limit))).map(({ code }) => code)).toEqual([64, 64, 65, 66]);
+    expect(await values()).toEqual(["2", "100/15m"]);
+    await printed(limit("set mail:send none"));
+    expect(await values()).toEqual(["none", "none"]);
+    await printed(limit("reset mail:send"));
+    expect(await printed(limit("ls"))).toMatch(/\nmail:send concurrency all 2 2\nmail:send rate all 3\/s 3\/s\n$/);
   });
 
   test("a circle of objects: cancel ends it", async () => {

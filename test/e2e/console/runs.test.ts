@@ -165,6 +165,13 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await page.waitForURL(/#.process.plain/);
   });
 
+  test("which limit does it wait for?", async () => {
+    const page = await visit("run/export/7");
+    await see(page, /concurrency limit export, key acme: 2 of 2 in use; place \d of 5/, "Situation");
+    await page.getByRole("link", { name: "See the limits" }).click();
+    await see(page, "export concurrency each key 2 2", "Limits");
+  });
+
   test("shows markup in every field of a run as text", async () => {
     const markup = (field: string) => `<img src=x onerror=${field}()>`;
     const hostile = process("hostile", { version: markup("version") }, async (p, input: string) => {

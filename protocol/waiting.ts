@@ -1,0 +1,77 @@
+/**
+ * Tells from the selects of a run at which limit it waits, and puts that into words. No codec hides the selects.
+ */
+import type { SelectOut } from "./answers.js";
+import { gateChannel, limitType, readGateId, readQueueChannel } from "./limits.js";
+import { splitId } from "./names.js";
+import type { LimitWaitOut } from "./runs.js";
+
+/** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */
+export const placesMax = 10_000;
+
+/** A rule, a gate, a permit, or one of their channels. */
+export function isOfLimit(name: string): boolean {
+  return splitId(name).id.startsWith(`${limitType}/`);
+}
+
+/** The gate that a run waits for at this channel: in one of its queues, or for its answer. */
+export function gateAt(chan: unknown): string | undefined {
+  if (typeof chan !== "string" || !isOfLimit(chan)) return undefined;
+  const answer = gateChannel("", "answer");
+  return chan.endsWith(answer) ? chan.slice(0, -answer.length) : readQueueChannel(chan)?.gate;
+}
+
+export interface AtGate {
+  readonly select: SelectOut;
+  readonly gate: string;
+  /** Undefined: the gate has taken it from the queue. */
+  readonly priority: number | undefined;
+  readonly limit: NonNullable<ReturnType<typeof readGateId>>;
+  readonly nowMs: number;
+}
+
+export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | undefined {
+  for (const select of selects.filter(({ Result }) => Result === undefined)) {
+    const { Chan } = select.Cases.find((one) => gateAt(one.Chan) !== undefined) ?? {};
+    const gate = gateAt(Chan) ?? "";
+    const limit = readGateId(splitId(gate).id);
+    if (limit) return { select, gate, priority: readQueueChannel(Chan)?.priority, limit, nowMs };
+  }
+  return undefined;
+}
+
+export type LimitFacts = { readonly [K in keyof LimitWaitOut]?: LimitWaitOut[K] | undefined };
+
+export function limitWaitOut({ limit, nowMs }: AtGate, facts: LimitFacts = {}): LimitWaitOut {
+  const all = { Name: limit.name, Kind: limit.kind, Key: limit.key, ...facts };
+  const name = `the ${all.Kind} limit ${all.Name}${all.Key === undefined ? "" : `, key ${all.Key}`}`;
+  const parts = [useText(all), ...stopTexts(all, nowMs), placeText(all)].filter(Boolean);
+  const Message = `Waits for ${name}${parts.length > 0 ? ": " : ""}${parts.join("; ")}.`;
+  const members = Object.entries({ ...all, Message }).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(members) as unknown as LimitWaitOut;
+}
+
+const number = (count: number) => count.toLocaleString("en");
+
+function useText({ Kind, Value, InUse }: LimitFacts): string | undefined {
+  if (Value === undefined || Value === "none") return Value && "it was lifted";
+  if (parseInt(Value) === 0) return `it is set to ${Value}, so no run starts`;
+  if (Kind === "rate") return Value;
+  return InUse === undefined ? `${Value} at once` : `${number(InUse)} of ${number(Number(Value))} in use`;
+}
+
+function stopTexts({ HeldUntil, UnservedSince }: LimitFacts, nowMs: number): (string | false)[] {
+  return [
+    HeldUntil !== undefined && `a step holds the queue for another ${number(Math.ceil((HeldUntil - nowMs) / 1000))} s`,
+    UnservedSince !== undefined && "no worker serves the limit",
+  ];
+}
+
+/** `place 3 of 12` */
+export function placeText({ Place, Ahead, Waiting }: LimitFacts): string | undefined {
+  if (Waiting === undefined) return undefined;
+  if (Place !== undefined) return `place ${number(Place)} of ${number(Waiting)}`;
+  return Ahead === undefined
+    ? `one of ${number(Waiting)}`
+    : `more than ${number(Ahead)} of ${number(Waiting)} are ahead`;
+}

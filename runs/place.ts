@@ -1,0 +1,105 @@
+/**
+ * Reads the limit that a run waits for: its value, its use, and the place of the run in its queue.
+ *
+ * The parts are read one after the other while runs pass, so the numbers may be of slightly different moments. What the token
+ * may not read is left out.
+ */
+import type { ChannelsOut, StateOut } from "../protocol/answers.js";
+import type { WhyOut } from "../protocol/inspection.js";
+import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId } from "../protocol/limits.js";
+import type { Bound, Gate, Rule, Ticket } from "../protocol/limits.js";
+import { pageMax, statePath } from "../protocol/paths.js";
+import type { LimitWaitOut } from "../protocol/runs.js";
+import { isEnd, type Seen } from "../protocol/summary.js";
+import { atGate, gateAt, limitWaitOut, placesMax, type AtGate, type LimitFacts } from "../protocol/waiting.js";
+import type { Service } from "./service.js";
+import { get, unless } from "./states.js";
+
+/** A gate that has work and gets no worker for so long is worth a remark. */
+const unservedMs = 5000;
+
+/** Only the name of the limit. It needs no request, so a list can have it. */
+export function nameLimit(service: Service, seen: Seen): LimitWaitOut | undefined {
+  const at = gateOf(service, seen);
+  return at && limitWaitOut(at);
+}
+
+/** @returns also the select in which the run waits */
+export async function readLimit(
+  service: Service,
+  seen: Seen,
+): Promise<{ select: string; out: LimitWaitOut } | undefined> {
+  const at = gateOf(service, seen);
+  if (at === undefined) return undefined;
+  const read = <T>(path: string, query = {}) =>
+    get<T>(service, path, query).catch(unless("not_found", "forbidden", "overloaded"));
+  const [state, ruleState, queues, why] = await Promise.all([
+    read<StateOut>(statePath(at.gate)),
+    read<StateOut>(statePath(seen.space + ruleId(at.limit))),
+    read<ChannelsOut>("/channel", { prefix: queueChannel(at.gate, 0).slice(0, -1), limit: pageMax }),
+    read<WhyOut>(statePath(seen.state.ID, "/why")),
+  ]);
+  const gate = isGate(state?.Data) ? state.Data : undefined;
+  const rule = ruleIn(ruleState);
+  const bound = rule ? boundOf(rule, at.limit.key) : (gate?.bound ?? (state && ticketBound(at)));
+  const wait = why?.Waits.find(({ Select, Chan }) => Select === at.select.ID && gateAt(Chan) === at.gate);
+  const holders = wait?.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID })) ?? [];
+  const facts: LimitFacts = {
+    ...(rule && { Name: rule.name }),
+    Value: bound && boundText(bound),
+    Declared: rule && boundText(rule.declared),
+    InUse: at.limit.kind === "concurrency" ? gate?.used : undefined,
+    ...(queues && placeOf(at, { id: seen.ownId, gate, queues, wait })),
+    HeldUntil: (gate?.heldUntil ?? 0) > at.nowMs ? gate?.heldUntil : undefined,
+    UnservedSince: state && unservedSince(state, at.nowMs),
+    Holders: holders.length > 0 ? holders : undefined,
+  };
+  return { select: at.select.ID, out: limitWaitOut(at, facts) };
+}
+
+function gateOf(service: Service, { status, state }: Seen): AtGate | undefined {
+  return isEnd(status) ? undefined : atGate(state.Selects, service.nowMs());
+}
+
+function ruleIn(state: StateOut | undefined): Rule | undefined {
+  return (state?.Data as Partial<Rule> | null | undefined)?.format === 1 ? (state?.Data as unknown as Rule) : undefined;
+}
+
+/** Workers of 0.2.0 store no rule. Each run brings the value. */
+function ticketBound({ select }: AtGate): Bound | undefined {
+  const ticket = select.Cases[0]?.Data as Partial<Ticket> | null | undefined;
+  return typeof ticket?.count === "number" ? (ticket as Ticket) : undefined;
+}
+
+function unservedSince({ Status, Results }: StateOut, nowMs: number): number | undefined {
+  const since = Math.floor(Math.min(...Results.map(({ At }) => At)));
+  return Status === "pending" && nowMs - since >= unservedMs ? since : undefined;
+}
+
+interface Line {
+  readonly id: string;
+  readonly gate: Gate | undefined;
+  readonly queues: ChannelsOut;
+  /** The case of the run at the gate. */
+  readonly wait: WhyOut["Waits"][number] | undefined;
+}
+
+/** Higher priorities go first. Within one, the runs that the gate has taken are ahead of those in the channel. */
+function placeOf({ priority }: AtGate, { id, gate, queues, wait }: Line): LimitFacts {
+  if (queues.Cursor !== null) return {};
+  const heads = gate?.heads ?? [];
+  const headAt = priority === undefined ? heads.findIndex((head) => head.id === id) : -1;
+  const own = priority ?? heads[headAt]?.priority ?? 0;
+  const sentAbove = (lowest: number) =>
+    queues.Channels.filter(({ Chan }) => (readQueueChannel(Chan)?.priority ?? -Infinity) > lowest).reduce(
+      (sum, { Senders }) => sum + Senders,
+      0,
+    );
+  const isAhead = ({ priority = 0 }: Ticket, at: number) =>
+    priority > own || (priority === own && (headAt < 0 || at < headAt));
+  const ahead = sentAbove(own) + heads.filter(isAhead).length;
+  const all = sentAbove(-Infinity) + heads.length;
+  const inChannel = priority === undefined ? 1 : wait?.Place;
+  if (inChannel !== undefined) return { Place: ahead + inChannel, Waiting: Math.max(all, ahead + inChannel) };
+  return { Ahead: (wait?.Of ?? 0) > 2 * placesMax ? ahead + placesMax : undefined, Waiting: Math.max(all, 1) };
+}
