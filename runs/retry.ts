@@ -3,13 +3,13 @@
  */
 import type { StateOut } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
-import { ownChannels } from "../protocol/names.js";
+import { ownChannels, resultChannel } from "../protocol/names.js";
 import { againOf, noSuchPoint, planRetry, repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
 import { journalChange, storedData, type DoneData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { checkReadable, encode, holdMs, lockState, patchState, unless } from "./states.js";
+import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
 import { withJournal, withRun } from "./states.js";
 
@@ -27,6 +27,8 @@ interface Lists {
 
 /** Of each list in the answer. */
 const listedMax = 1000;
+/** The lease for a deletion. If its caller dies, others who restart the run wait so long. */
+const deleteMs = 2000;
 
 /** @throws `not_found`, `not_failed`, `encoded`; `bad_request` if it has kept no journal, or that does not have `from` */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
@@ -49,9 +51,11 @@ export function retry(service: Service, id: string, options: RetryOptions = {}):
 
 /** Deletes a run if it has ended. @returns whether its ID is free */
 export async function forget(service: Service, id: string): Promise<boolean> {
-  const remove = async ({ done, state }: Seen) => {
-    if (done === undefined) return false;
-    const { Lock } = await reopen(service, state, []);
+  const remove = async (seen: Seen) => {
+    if (!hasEnded(seen)) return false;
+    // While its result is closed, it gets no message that would be deleted with it. Channels that it owns go with it.
+    const isOwner = (await getChannel(service, resultChannel(id)))?.Owners?.includes(id);
+    const { Lock } = await (isOwner ? lockEnded(service, seen.state, deleteMs) : reopen(service, seen.state, []));
     await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
     return true;
   };
@@ -114,12 +118,21 @@ async function goesOn(service: Service, id: string, options: RetryOptions & { li
 }
 
 /** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */
-async function reopen(service: Service, { ID, Version }: StateOut, more: readonly string[]) {
-  const { Lock, Selects } = await lockState(service, ID, { ifVersion: Version });
+async function reopen(service: Service, state: StateOut, more: readonly string[]) {
+  const { ID, Version } = state;
+  const { Lock, Selects } = await lockEnded(service, state);
   const timer = repairTimer(Version, 2 * holdMs);
   const earlier = Selects.filter(({ Result }) => Result === undefined).map((select) => select.ID);
   await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: earlier });
   for (const chan of [...more, ...ownChannels(ID)])
     await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
   return { Lock, Cancel: [timer.ID] };
+}
+
+/** @throws `version_mismatch`, also if a new run has the ID by now, and has reached the same version */
+async function lockEnded(service: Service, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
+  const held = await lockState(service, ID, { ifVersion: Version, forMs });
+  if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
+  await service.request({ method: "DELETE", path: statePath(ID, "/lock"), lock: held.Lock });
+  throw service.error("version_mismatch", `${ID} is a new run.`);
 }

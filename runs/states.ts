@@ -33,6 +33,10 @@ export function get<T>(service: Service, path: string, query: Request["query"] =
   return service.request<T>({ method: "GET", path, query });
 }
 
+export function stateOf(service: Service, id: string, query?: Request["query"]): Promise<StateOut | undefined> {
+  return get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
+}
+
 export function getChannel(service: Service, chan: string): Promise<ChannelOut | undefined> {
   return get<ChannelOut>(service, channelPath(chan)).catch(unless("not_found"));
 }
@@ -45,13 +49,13 @@ export function patchState(service: Service, id: string, body: PatchBody): Promi
 export function lockState(
   service: Service,
   id: string,
-  how: { ifVersion?: number; Paused?: true },
+  how: { ifVersion?: number; Paused?: true; forMs?: number },
 ): Promise<StateOut & { Lock: string }> {
-  const { ifVersion, Paused } = how;
+  const { ifVersion, Paused, forMs = holdMs } = how;
   return service.request({
     method: "POST",
     path: statePath(id, "/lock"),
-    body: { For: holdMs / 1000, Paused },
+    body: { For: forMs / 1000, Paused },
     ifVersion,
   });
 }
@@ -83,10 +87,15 @@ export async function seeState(service: Service, state: StateOut): Promise<Seen 
 
 /** @throws `not_found`, also for a state that is no run */
 export async function seeRun(service: Service, id: string, query?: Request["query"]): Promise<Seen> {
-  const state = await get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
+  const state = await stateOf(service, id, query);
   const seen = state && (await seeState(service, state));
   if (seen === undefined) throw noRun(service, id, state);
   return seen;
+}
+
+/** Also without its codec: a run that goes on has a select. */
+export function hasEnded({ done, state }: Seen): boolean {
+  return done !== undefined || state.Selects.length === 0;
 }
 
 /** @param state that with this ID, if there is one */
@@ -136,7 +145,8 @@ export async function withRun<T>(service: Service, id: string, act: (seen: Seen)
     const seen = await seeRun(service, id, wait);
     const done = await act(seen).then((value) => ({ value }), unless("lock_error", "version_mismatch"));
     if (done) return done.value;
-    wait = { after: seen.state.Version, wait: holdMs / 5000 };
+    // The waits begin at 0: a new run with this ID has a lower version, and would not end them.
+    wait = { after: seen.state.Version, wait: Math.min(20 * (3 ** looks - 1), holdMs / 4) / 1000 };
   }
   throw service.error("busy", `Somebody else holds ${id}.`);
 }
