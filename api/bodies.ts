@@ -167,19 +167,37 @@ const selection = {
   Cursor: maybe(["string"], { description: "From the answer before." }),
 };
 
+const StartBody = Type.Object({
+  Input: json("Any JSON. The worker applies the schema of the workflow."),
+  CodeVersion: maybe(["string", "integer"], { description: "Default: the newest that the first worker has." }),
+  Activity: maybe(["string"], { description: "Starts a task of this activity. The type in the ID is its queue." }),
+  StartAt: instant(),
+  Timeout: maybe(["number", "string"], { description: 'Time limit of the run: milliseconds or "1h30m".' }),
+  Labels: json("An object of at most 16 strings, by which lists find the run."),
+  Priority: maybe(["integer"], { description: "Workers get higher ones first; default 0." }),
+  Headers: headers,
+  Callback: content.Callback,
+});
+
 export const runBodies = {
-  StartBody: Type.Object({
-    Input: json("Any JSON. The worker applies the schema of the workflow."),
-    CodeVersion: maybe(["string", "integer"], { description: "Default: the newest that the first worker has." }),
-    Activity: maybe(["string"], { description: "Starts a task of this activity. The type in the ID is its queue." }),
-    StartAt: instant(),
-    Timeout: maybe(["number", "string"], { description: 'Time limit of the run: milliseconds or "1h30m".' }),
-    Labels: json("An object of at most 16 strings, by which lists find the run."),
-    Priority: maybe(["integer"], { description: "Workers get higher ones first; default 0." }),
+  StartBody,
+  TellBody: Type.Object({
+    Inbox: name,
+    Data: json("Any JSON: what p.inbox gives."),
     Headers: headers,
-    Callback: content.Callback,
+    Start: Type.Optional(
+      Type.Unsafe<Static<typeof StartBody> | null | undefined>({
+        anyOf: [{ type: "null" }, ref("StartBody")],
+        description: "If there is no such run, it is started with the message.",
+      }),
+    ),
+    IfEnded: Type.Optional(
+      Type.Unsafe<"restart" | null | undefined>({
+        enum: ["restart", null],
+        description: "With Start: a run that has ended is deleted, and a new one starts.",
+      }),
+    ),
   }),
-  TellBody: Type.Object({ Inbox: name, Data: json("Any JSON: what p.inbox gives."), Headers: headers }),
   CancelBody: Type.Object({ Reason: json("Any JSON. The code of the run gets it.") }),
   TerminateBody: Type.Object({ Reason: reason }),
   RetryRunBody: Type.Object({ From: point, DryRun: dryRun }, strict),

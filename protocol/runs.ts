@@ -259,6 +259,10 @@ export interface TellBody {
   readonly Inbox: string;
   readonly Data?: Json | undefined;
   readonly Headers?: { readonly [name: string]: string } | undefined;
+  /** If there is no such run, it is started with the message. */
+  readonly Start?: StartBody | undefined;
+  /** With `Start`: a run that has ended is deleted, and a new one starts. */
+  readonly IfEnded?: "restart" | undefined;
 }
 
 /** What a retry does, or would do. */

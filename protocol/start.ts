@@ -2,6 +2,7 @@
  * A new run: its first data, and the state that holds it. The caller brings the ID (`runId` in names.ts) and a random seed,
  * and applies codecs to the data.
  */
+import type { Json } from "./answers.js";
 import { cancelChannel, ownChannels } from "./names.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
 import { cancelSelect, layouts, startSelect, type ProcessHeaders, type RunningData, type StoredInput } from "./run.js";
@@ -35,6 +36,14 @@ export function firstData(
 /** The members of the data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
 export function timeLimitOf({ slct }: RunningData, timeoutMs: number): Pick<RunningData, "slct" | "timeoutMs"> {
   return { slct: slct === layouts.whole ? layouts.extended : slct, timeoutMs };
+}
+
+/**
+ * The first data of a run with a message for the inbox `Chan`, a name without its namespace. The run gets it before those in
+ * the channel. It has no time, because `p.now()` must not follow the clock of a sender.
+ */
+export function withMessage(data: RunningData, Chan: string, letter: Json): RunningData {
+  return { ...data, received: [{ Select: "first", Case: 0, Op: 1, Chan, Data: letter, Ok: true, At: 0, Index: 0 }] };
 }
 
 /** Characters of the headers of a run or a message, as JSON. */

@@ -6,7 +6,7 @@ import { fingerprint } from "../protocol/fingerprint.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
-import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf } from "../protocol/start.js";
+import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type NewRun } from "../protocol/start.js";
 import { inputOf } from "../protocol/summary.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
@@ -26,11 +26,10 @@ export async function startRun(
   id: string,
   start: Start,
 ): Promise<{ isCreated: boolean; run: RunOut }> {
-  const { Input, StartAt, Labels: labels, Priority: priority, Callback } = start;
-  const request = fingerprint(canonical(Input));
-  const data = { ...dataOf(service, checkId(service, id), start), request };
-  const run = { id, data, labels, priority, ...(StartAt !== undefined && { startAt: StartAt }) };
-  const isCreated = await create(service, id, firstState(run, await encode(service, data), Callback), start.requestId);
+  const run = newRun(service, id, start);
+  const { request } = run.data;
+  const state = firstState(run, await encode(service, run.data), start.Callback);
+  const isCreated = await create(service, id, state, start.requestId);
   if (!isCreated) {
     const { run: known, done } = await seeRun(service, id).catch((error: unknown) => {
       throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
@@ -40,6 +39,13 @@ export async function startRun(
     if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");
   }
   return { isCreated, run: await readRun(service, id) };
+}
+
+/** @throws `bad_id`, `bad_request`, `too_large` */
+export function newRun(service: Service, id: string, start: Start): NewRun {
+  const { Input, StartAt, Labels: labels, Priority: priority } = start;
+  const data = { ...dataOf(service, checkId(service, id), start), request: fingerprint(canonical(Input)) };
+  return { id, data, labels, priority, ...(StartAt !== undefined && { startAt: StartAt }) };
 }
 
 /** @returns the name of its workflow or queue. @throws `bad_id` */

@@ -1,15 +1,15 @@
 /**
  * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
  */
-import type { ResultOut, StateOut } from "../protocol/answers.js";
+import type { ResultOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { inboxChannel, resultChannel } from "../protocol/names.js";
 import type { CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";
 import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { encode, get, noRun, unless } from "./states.js";
-import { channelPath, statePath } from "../protocol/paths.js";
+import { encode, noRun, stateOf, unless } from "./states.js";
+import { channelPath } from "../protocol/paths.js";
 
 export interface Message {
   readonly inbox: string;
@@ -23,13 +23,9 @@ export interface Message {
 
 /** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */
 export async function tell(service: Service, id: string, message: Message): Promise<void> {
-  const { inbox, letter, from, requestId, isForAnyState } = message;
+  const { inbox, requestId, isForAnyState } = message;
   const Chan = inboxChannel(id, inbox);
-  const Data = await encode(service, {
-    ...(from !== undefined && { from }),
-    t: Math.floor(service.nowMs()),
-    ...letter,
-  });
+  const Data = await encode(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no message.
   const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
   const select = (Cases: readonly CaseBody[], requestId?: string) =>
@@ -47,15 +43,28 @@ export async function tell(service: Service, id: string, message: Message): Prom
   };
   let answer = await offer();
   if (answer === undefined) {
-    const state = await get<StateOut>(service, statePath(id)).catch(unless("not_found"));
+    const state = await stateOf(service, id);
     // The sender needs no codec for the data of the run.
     if (!state || !(isForAnyState || see(state))) throw noRun(service, id, state);
-    const body = { Buffer: lettersMax, KeepWaiters: true, Owner: id };
-    // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
-    await service.request({ method: "PUT", path: channelPath(Chan), body }).catch(unless("exists"));
+    await makeInbox(service, id, inbox);
     answer = await offer();
   }
   if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread messages.`);
   if (answer.Case === 0) throw service.error("ended", `${id} has ended.`);
   if (answer.Error) throw service.error("closed", `${Chan} is closed.`);
+}
+
+/** The letter with its sender and time. */
+export function stamped(service: Service, { letter, from }: Message): Letter {
+  return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...letter };
+}
+
+export function inboxBuffer(id: string) {
+  return { Buffer: lettersMax, KeepWaiters: true, Owner: id };
+}
+
+export async function makeInbox(service: Service, id: string, inbox: string): Promise<void> {
+  const path = channelPath(inboxChannel(id, inbox));
+  // In cluster version 1 the service refuses this while somebody waits there, who then takes the message.
+  await service.request({ method: "PUT", path, body: inboxBuffer(id) }).catch(unless("exists"));
 }

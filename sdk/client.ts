@@ -55,10 +55,10 @@ export type {
   WholeState,
 } from "./client/states.js";
 export type { ProcessRef } from "./values/reference.js";
-export type { CancelOptions, ResultOptions, Started, StartOptions, VarsOptions } from "./client/processes.js";
+export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/processes.js";
 export type { LimitValues } from "./client/limits.js";
 export type { LimitKind, LimitOut } from "../protocol/limits.js";
-export type { TellOptions } from "./client/inboxes.js";
+export type { StartAndTellOptions, TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
@@ -93,7 +93,7 @@ export type {
   WorkerOut,
   WorkersOut,
 } from "../protocol/runs.js";
-export type { RunOptions } from "./values/start.js";
+export type { RunOptions, Started } from "./values/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
 export type { Fetch } from "./client/exchange.js";

@@ -8,7 +8,8 @@ import { listRuns } from "../../runs/list.js";
 import { readRun } from "../../runs/read.js";
 import { retry } from "../../runs/retry.js";
 import type { Service } from "../../runs/service.js";
-import { startRun } from "../../runs/start.js";
+import { startAndTell } from "../../runs/start-and-tell.js";
+import { newRun, startRun } from "../../runs/start.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
 import { runStatuses } from "../../protocol/runs.js";
@@ -80,8 +81,16 @@ export const tellRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   const body = await neededBodyOf(exchange, "TellBody");
   const inbox = textOf(body.Inbox, "Inbox") ?? "";
-  await tell(service, id, { inbox, letter: letterOf(body), from: exchange.caller?.name, requestId });
-  return answer(exchange, { ID: id, Inbox: inbox });
+  const message = { inbox, letter: letterOf(body), from: exchange.caller?.name, requestId };
+  if (body.Start == null) {
+    if (body.IfEnded != null) refuse('IfEnded needs Start. For a run without an input, send "Start": {}.');
+    await tell(service, id, message);
+    return answer(exchange, { ID: id, Inbox: inbox });
+  }
+  const start = startOf(body.Start);
+  if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
+  const how = { run: newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
+  return answer(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
 };
 
 export const cancelRun: RunHandler = async (exchange, service) => {

@@ -77,12 +77,12 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["not_found", "encoded"],
   },
   "POST /run/{id}/tell": {
-    summary: "Send a message to an inbox of a run.",
+    summary: "Send a message to an inbox of a run. With Start, a run that does not exist is started with it.",
     parameters: runMutation,
     body: "TellBody",
     bodyRequired: true,
     answers: { 200: "Told" },
-    errors: [...body, "not_found", "ended", "closed"],
+    errors: [...body, "not_found", "ended", "closed", "exists", "busy", "callback_blocked"],
   },
   "POST /run/{id}/cancel": {
     summary: "Ask the code of a run to stop. It can still undo its work.",

@@ -146,7 +146,7 @@ export const runSchemas = {
   ),
   Heartbeat: Type.Object({ Cancelled: yes, Reason: maybe(text), LockUntil: ms, LeaseMs: whole }),
   TaskEnd: Type.Object({ ID: text, Status: RunSummary.properties.Status }),
-  Told: Type.Object({ ID: text, Inbox: text }),
+  Told: Type.Object({ ID: text, Inbox: text, Created: Type.Optional(yes) }),
   Retried: Type.Object({ ID: text, DryRun: yes, Again: again, MaybeAgain: again, Complete: yes }),
   RunsChanged: Type.Object({
     DryRun: yes,

@@ -97,6 +97,8 @@ class Client(BaseClient):
     """Starts and steers runs, and takes part in channels. Its calls block. Threads can share it."""
 
     start = _blocking_start(_runs.start)
+    start_and_tell = _blocking_start(_runs.start_and_tell)
+    add_event = _blocking(_runs.add_event)
     list = _blocking(_runs.list_runs)
     select = _blocking(_channels.select)
     send = _blocking(_channels.send)
@@ -201,6 +203,8 @@ class AsyncClient(BaseClient):
     """`Client` for asyncio. Event loops can share it."""
 
     start = _async_start(_runs.start)
+    start_and_tell = _async_start(_runs.start_and_tell)
+    add_event = _async(_runs.add_event)
     list = _async(_runs.list_runs)
     select = _async(_channels.select)
     send = _async(_channels.send)

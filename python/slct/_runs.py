@@ -43,17 +43,80 @@ def start(
     """
     check_type(workflow, "workflow")
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
+    body = _start_body(input, version, start_at, timeout, labels, priority, headers) | given(Activity=activity)
+    answer = yield Request("PUT", namespace.path("run", run_id), body=body)
+    return Started(run_id, answer.status == 201 or id is None)
+
+
+def start_and_tell(
+    namespace: Namespace,
+    workflow: str,
+    input: object = None,
+    *,
+    id: str,
+    inbox: str,
+    data: object = None,
+    if_ended: Literal["restart"] | None = None,
+    request_id: str | None = None,
+    version: str | int | None = None,
+    start_at: datetime | None = None,
+    timeout: Duration | None = None,
+    labels: Mapping[str, str] | None = None,
+    priority: int | None = None,
+    headers: Mapping[str, str] | None = None,
+) -> Call[Started]:
+    """Stores a message for the run `workflow/id`. If there is none, it is started with the message in one write.
+
+    A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. Calls with the same `request_id`
+    store one message.
+    """
+    check_type(workflow, "workflow")
+    if id is None:
+        raise TypeError("start_and_tell needs the key of the run as id")
+    run_id = f"{workflow}/{id}"
+    first = _start_body(input, version, start_at, timeout, labels, priority, headers)
+    body = _tell_body(inbox, data, headers) | given(Start=first, IfEnded=if_ended)
+    answer = yield Request("POST", namespace.path("run", run_id, "tell"), body=body, headers=once(request_id))
+    return Started(run_id, answer.body["Created"])
+
+
+def add_event(
+    namespace: Namespace,
+    name: str,
+    key: str,
+    event: object,
+    *,
+    headers: Mapping[str, str] | None = None,
+    request_id: str | None = None,
+) -> Call[None]:
+    """Stores an event for the window of `key` in the debounce or batch `name`. It waits for no worker."""
+    yield from start_and_tell(
+        namespace, name, id=key, inbox="event", data=event, if_ended="restart", headers=headers, request_id=request_id
+    )
+
+
+def _start_body(
+    input: object,
+    version: str | int | None,
+    start_at: datetime | None,
+    timeout: Duration | None,
+    labels: Mapping[str, str] | None,
+    priority: int | None,
+    headers: Mapping[str, str] | None,
+) -> dict[str, Any]:
     options = given(
         CodeVersion=None if version is None else str(version),
-        Activity=activity,
         StartAt=instant(start_at),
         Timeout=milliseconds(timeout),
         Labels=encode(labels, "labels"),
         Priority=priority,
         Headers=encode(headers, "headers"),
     )
-    answer = yield Request("PUT", namespace.path("run", run_id), body={"Input": encode(input, "input"), **options})
-    return Started(run_id, answer.status == 201 or id is None)
+    return {"Input": encode(input, "input"), **options}
+
+
+def _tell_body(inbox: str, data: object, headers: Mapping[str, str] | None) -> dict[str, Any]:
+    return {"Inbox": inbox, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
 
 
 def get(namespace: Namespace, id: str) -> Call[RunInfo]:
@@ -99,7 +162,7 @@ def tell(
     request_id: str | None = None,
 ) -> Call[None]:
     """Stores a message for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
-    body = {"Inbox": inbox, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
+    body = _tell_body(inbox, data, headers)
     yield Request("POST", namespace.path("run", id, "tell"), body=body, headers=once(request_id))
 
 

@@ -46,6 +46,24 @@ def test_a_run_is_started_once_told_and_read(client, name):
         run.tell("letter")
 
 
+def test_a_run_is_started_with_its_first_message(client, name):
+    def tell(data, **options):
+        return client.start_and_tell("letters", 2, id=name, inbox="letter", data=data, request_id=data, **options)
+
+    assert [tell(data).created for data in "aab"] == [True, True, False]
+    assert client.run(f"letters/{name}").result(timeout=PATIENCE) == ["a", "b"]
+    with raises(slct.SlctError, "ended"):
+        tell("c")
+    assert tell("c", if_ended="restart").created
+    assert tell("d").result(timeout=PATIENCE) == ["c", "d"]
+
+
+def test_an_event_waits_for_its_window(client, name):
+    client.add_event("unserved", name, {"n": 1})
+    records = client.run(f"unserved/{name}").timeline()
+    assert [(one.name, one.output) for one in records if one.status == "unread"] == [("event", {"n": 1})]
+
+
 def test_a_timeline_has_all_its_pages(client):
     run = client.start("large", 5)
     run.result(timeout=PATIENCE)

@@ -3,7 +3,7 @@
  */
 import type { ListChannelsOptions } from "./channels.js";
 import type { EventsOptions, ListEventsOptions } from "./events.js";
-import type { TellOptions } from "./inboxes.js";
+import type { StartAndTellOptions, TellOptions } from "./inboxes.js";
 import { SlctError } from "../values/errors.js";
 import { anyText, anything, atLeast, callable, count, duration, either, flag, group, kind } from "../values/options.js";
 import { listOf, oneOf, record, required, text, texts, time, timeLimit, whole } from "../values/options.js";
@@ -83,6 +83,11 @@ const inspection = { ...page, older: duration };
 const retry: KindsOf<RetryRunOptions> = { from: text, ...call };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
+const startAndTell: KindsOf<StartAndTellOptions> = {
+  ...{ id: text, ifEnded: oneOf("restart"), callback: text, requestId: text },
+  ...runKinds,
+  ...call,
+};
 const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), ...call };
 const getRun: KindsOf<GetRunOptions> = { until: oneOf(...runStatuses, "ended"), after: whole, ...result };
 const timeline: KindsOf<TimelineOptions> = {
@@ -115,6 +120,7 @@ const checks: Readonly<Record<string, Check>> = {
   vars: { at: 1, kinds: { until: callable, ...result }, first: idOf },
   cancel: { at: 2, kinds: cancel, first: idOf },
   tell: { at: 3, kinds: tell, first: idOf },
+  startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
   subscribe: { at: 2, kinds: subscribe, first: idOf },
   retry: { at: 1, kinds: retry, first: runsOf },
   previewRetry: { at: 1, kinds: retry, first: idOf },
@@ -157,7 +163,7 @@ export function checked<Calls extends object>(calls: Calls, warn: (warning: stri
           if (narrowing && (problem.name === narrowing || problem.name === "")) throw refusal(where, problem.text);
           warn(`${where}: ${problem.text}`);
         }
-        if (name === "start") for (const warning of carriedBy(args[0])) warn(warning);
+        if (name.startsWith("start")) for (const warning of carriedBy(args[0])) warn(warning);
       } catch (error) {
         // Nobody awaits a generator, so a rejection would go unseen.
         if (generators.includes(name) || !(error instanceof Error)) throw error;
@@ -279,4 +285,10 @@ function refuseAny(where: string, problems: readonly { readonly text: string }[]
 
 function refusal(where: string, why: string): SlctError {
   return new SlctError("bad_request", `${where}: ${why}`);
+}
+
+/** Without a key, each message would start a run of its own. */
+function keyedOf(where: string, workflow: unknown, options: unknown): unknown {
+  if (isRecord(options) && text.fits(options["id"])) return workflow;
+  throw refusal(where, "needs the key of the run as the option `id`, a text that is not empty");
 }

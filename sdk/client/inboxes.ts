@@ -1,14 +1,17 @@
 /**
- * `client.tell`: checks a message with its schema, and stores it for a run.
+ * `client.tell` and `client.startAndTell`: they check a message with its schema, and store it for a run.
  */
 import type { Json } from "../../protocol/answers.js";
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
+import { startAndTell } from "../../runs/start-and-tell.js";
 import { tell } from "../../runs/tell.js";
 import { validateStored } from "../values/channel.js";
+import { SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { store } from "../values/json.js";
-import { storedHeaders } from "../values/start.js";
+import { copyOfInput, store } from "../values/json.js";
+import { processId, type ProcessRef } from "../values/reference.js";
+import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
 import { serviceOf, type Access } from "./access.js";
 import type { CallOptions, MutationOptions } from "./request.js";
@@ -16,6 +19,16 @@ import type { CallOptions, MutationOptions } from "./request.js";
 /** Options of `client.tell`. */
 export interface TellOptions extends MutationOptions {
   readonly headers?: Readonly<ProcessHeaders>;
+}
+
+/** Options of `client.startAndTell`. `headers` go with the message, and with the run if it is started. */
+export interface StartAndTellOptions extends RunOptions, MutationOptions {
+  /** The key of the run. */
+  readonly id: string;
+  /** `restart`: if the run has ended, it is deleted, and a new one starts. Default: the call throws `ended`. */
+  readonly ifEnded?: "restart";
+  /** The URL that the service calls to run a new run. Default: a worker polls for it. */
+  readonly callback?: string;
 }
 
 /** A message does not wait longer for the name of its sender. */
@@ -29,6 +42,13 @@ export function inboxCalls(access: Access, hasToken: boolean) {
       ({ Name }) => Name ?? undefined,
       () => (sender = undefined),
     ));
+  /** Checks a value with its schema. */
+  async function messageOf<T>(name: Topic<T, unknown>, value: T, headers: ProcessHeaders, options: CallOptions) {
+    const stored = store(value ?? null, "a message");
+    await validateStored(name, stored);
+    const letter = { ...stored, ...storedHeaders(headers) };
+    return { inbox: topicName(name), letter, from: hasToken ? await senderOf(options) : undefined };
+  }
   return {
     /**
      * Stores a message for `p.inbox(name)`. It waits neither for the process nor for a worker.
@@ -38,18 +58,45 @@ export function inboxCalls(access: Access, hasToken: boolean) {
       const { requestId, ...others } = options;
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const stored = store(value ?? null, "a message");
-        await validateStored(name, stored);
-        const letter = { ...stored, ...storedHeaders(headers) };
-        const from = hasToken ? await senderOf(others) : undefined;
-        await tell(serviceOf(access, others), id, {
-          inbox: topicName(name),
-          letter,
-          from,
-          requestId,
-          isForAnyState: true,
-        });
+        const message = await messageOf(name, value, headers, others);
+        await tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true });
       });
+    },
+
+    /**
+     * As `tell`, for the run of `workflow` with the key `options.id`. If there is none, it is started with `input` and the
+     * message in one write. A run that exists keeps its input and options.
+     * @throws SlctError `ended` without `ifEnded`; `invalid_value`; `too_many` if the inbox is full
+     */
+    async startAndTell<Input, Output = Json, T = Json>(
+      workflow: ProcessRef<Input, Output> | string,
+      input: Input,
+      name: Topic<T, unknown>,
+      value: T,
+      options: StartAndTellOptions,
+    ): Promise<Started<Output>> {
+      const process = refOf(workflow);
+      if (process.task ?? process.to)
+        throw new SlctError("bad_request", "client.startAndTell: needs a workflow. Tasks and objects have no inboxes");
+      const { id: key, ifEnded, callback: URI, requestId, ...rest } = options;
+      const { startAt, timeout, labels, priority, headers, ...limits } = rest;
+      const id = processId(process.name, key);
+      const data = newData(process, access.newSeed(), copyOfInput(input));
+      const start = { kind: "start" as const, id, input, headers: { ...headers } };
+      const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
+      const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
+      const send = async () =>
+        startAndTell(serviceOf(access, limits), {
+          ...(await messageOf(name, value, told.headers, limits)),
+          run: newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers }),
+          callback: URI === undefined ? undefined : { Type: 1, URI },
+          ifEnded,
+          requestId,
+        });
+      return intercept(access.interceptors, "client", start, async () => ({
+        id,
+        created: await intercept(access.interceptors, "client", told, send),
+      }));
     },
   };
 }

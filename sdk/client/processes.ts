@@ -20,7 +20,15 @@ import type { MutationOptions, ReadOptions } from "./request.js";
 import { retryCalls } from "./retries.js";
 import { forget } from "../../runs/retry.js";
 import { streamCalls } from "./streams.js";
-import { newData, newSpawn, newStates, type MessageRef, type RunOptions } from "../values/start.js";
+import {
+  newData,
+  newSpawn,
+  newStates,
+  refOf,
+  type MessageRef,
+  type RunOptions,
+  type Started,
+} from "../values/start.js";
 import type { StateCalls } from "./states.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
@@ -41,16 +49,6 @@ export interface StartOptions extends RunOptions {
    */
   readonly request?: Json;
   readonly signal?: web.AbortSignal;
-}
-
-/** A started process. `client.result` takes it and knows the type of the result. */
-export interface Started<Output = unknown> {
-  /** ID of the process' state. */
-  readonly id: string;
-  /** False if the process existed already. It keeps the input of the first start. */
-  readonly created: boolean;
-  /** Never set. It carries the type. */
-  readonly "~output"?: Output;
 }
 
 /** Options of the wait for a result. */
@@ -122,8 +120,7 @@ function starts(access: Access) {
     input?: Input,
     options: StartOptions = {},
   ): Promise<Started<Output>> {
-    const process: MessageRef =
-      typeof given === "string" ? { name: given, version: "", isExternal: true, isUnpinned: true } : given;
+    const process = refOf(given);
     const { id: key = crypto.randomUUID(), ifEnded, callback, signal } = options;
     const id = processId(process.name, key, process.to?.prefix);
     const request = options.request === undefined ? undefined : fingerprint(JSON.stringify(options.request));

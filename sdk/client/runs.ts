@@ -21,7 +21,7 @@ import { readTimeline } from "../../runs/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
-import type { Started } from "./processes.js";
+import type { Started } from "../values/start.js";
 import { inLegs, pages, type CallOptions, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { RetryRunOptions } from "./retries.js";

@@ -26,6 +26,16 @@ export interface RunOptions {
   readonly headers?: Readonly<ProcessHeaders>;
 }
 
+/** A started process. `client.result` takes it and knows the type of the result. */
+export interface Started<Output = unknown> {
+  /** ID of the process' state. */
+  readonly id: string;
+  /** False if the process existed already. It keeps the input of the first start. */
+  readonly created: boolean;
+  /** Never set. It carries the type. */
+  readonly "~output"?: Output;
+}
+
 export const runKinds: KindsOf<RunOptions> = {
   startAt: time,
   timeout: timeLimit,
@@ -65,6 +75,11 @@ export type MessageRef = ProcessRef<never, unknown> & {
  */
 export function external<Output>(process: ProcessRef<never, Output>): ProcessRef<unknown, Output> {
   return { ...(process as ProcessRef<unknown, Output>), isExternal: true };
+}
+
+/** A workflow that is known by its name: the first worker takes its newest version, and applies its schema. */
+export function refOf(given: MessageRef | string): MessageRef {
+  return typeof given === "string" ? { name: given, version: "", isExternal: true, isUnpinned: true } : given;
 }
 
 /** @param given made by `copyOfInput` */

@@ -165,6 +165,25 @@ describe("a request that is repeated with its Request-Id takes effect once", () 
     expect([(await read("order/1")).Status, (await approve(1, once)).status]).toEqual(["completed", 200]);
   });
 
+  test("tell with Start, whether it has started the run or found it", async () => {
+    const tell = async (requestId: string, more = {}) => {
+      const body = { Inbox: "approve", Data: requestId, Start: { Input: { total: 30 } }, ...more };
+      const answer = await change(`POST ${run("order/1")}/tell`, body, { headers: { "request-id": requestId } });
+      return answer.body.code ?? (answer.body as { Created?: boolean }).Created;
+    };
+    const restart = { IfEnded: "restart" };
+    expect([await tell("a"), await tell("a", restart), await tell("b")]).toEqual([true, true, "ended"]);
+    expect((await read("order/1")).Output).toEqual({ total: 30, said: "a" });
+    const later = { ...restart, Start: { StartAt: cluster.time.now() + 1000 } };
+    expect([await tell("b", later), await tell("c"), await tell("a", restart)]).toEqual([true, false, true]);
+    expect([await tell("b", later), await tell("c")]).toEqual([true, false]);
+    const { Records = [] } = (await ask(`GET ${run("order/1")}/timeline`)).body;
+    expect(Records.filter(({ Status }) => Status === "unread")).toMatchObject([
+      { Name: "approve", Output: "b", From: "test" },
+      { Name: "approve", Output: "c" },
+    ]);
+  });
+
   test("retry, also if the run has failed again", async () => {
     await fail(1);
     isBankDown = true;
@@ -252,6 +271,11 @@ test("wrong requests get a clear error and change nothing", async () => {
     ["PUT /run/shop:order", {}, "bad_id: a type, a slash and a key"],
     [`GET ${fresh}`, undefined, "not_found: There is no run"],
     [`POST ${fresh}/tell`, { Inbox: "a" }, "not_found: There is no run"],
+    [`POST ${fresh}/tell`, { Inbox: "a", IfEnded: "restart" }, "bad_request: IfEnded needs Start"],
+    [`POST ${fresh}/tell`, { Inbox: "a", Start: {}, IfEnded: "again" }, 'bad_request: must be one of "restart"'],
+    [`POST ${fresh}/tell`, { Inbox: "a", Start: { Inptu: 1 } }, 'bad_request: "Input"'],
+    [`POST ${fresh}/tell`, { Inbox: "a", Start: { Activity: "a" } }, "bad_request: A task has no inbox"],
+    [`POST ${run("order/plain")}/tell`, { Inbox: "a", Start: {} }, "exists: is not a run"],
     [`POST ${fresh}/cancel`, {}, "not_found: There is no run"],
     [`POST ${run("order/plain")}/terminate`, {}, "not_found: is not a run"],
     [`POST ${run("order/plain")}/tell`, { Inbox: "a" }, "not_found: is not a run"],
