@@ -1,81 +1,61 @@
 /**
- * Debounce and batches: "after 2 s without a change", "100 items, or after 5 s".
+ * Debounce and batches: "after 1 s without a change", "3 items, or after 2 s". And a session that its first message starts.
  */
-import { durationMs, type Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import type { Client } from "slct/client";
+import { batch, debounce, process as durable } from "slct/sdk";
 
-/** Indexes a document when it has not changed for the time `quiet`. */
-export const debounce = durable(
-  "debounce",
-  { version: 1 },
-  async (p, { changes, quiet }: { changes: string; quiet: string }) => {
-    await p.loop<string | null>(null, async (latest, p) => {
-      const r = await p.select({
-        change: p.recv<string>(changes),
-        quiet: latest === null ? p.recv(null) : p.after(quiet),
-      });
-      if (r.tag === "change") return r.ok ? r.value : p.done();
-      await p.step("index", () => void outside.push(`index ${latest ?? ""}`));
-      return null;
-    });
-  },
+const index = durable("index", { version: 1 }, (p, edit: { doc: string; text: string }) =>
+  p.step("index", () => report(`index ${edit.doc}: ${edit.text}`)),
 );
+export const edits = debounce("edits", index, { quiet: "1s", maxWait: "1m" });
 
-export interface Batching {
-  readonly items: string;
-  readonly size: number;
-  /** The longest time that the first item of a batch waits. */
-  readonly age: string;
-}
+const insert = durable("insert", { version: 1 }, (p, rows: number[]) =>
+  p.step("insert", () => report(`insert ${rows.join(" ")}`)),
+);
+export const rows = batch("rows", insert, { maxSize: 3, maxWait: "2s" });
 
-interface Batch {
-  readonly items: readonly number[];
-  /** Log time of the first item, unix ms. */
-  readonly begun: number;
-}
+const digest = durable("digest", { version: 1 }, (p, comments: string[]) =>
+  p.step("mail", () => report(`mail ${comments.join(", ")}`)),
+);
+export const comments = batch("comments", digest, { quiet: "1s", maxWait: "1h", maxSize: 100 });
 
-/** Stores items in batches. An unfinished batch is the loop state, so a crash does not lose it. */
-export const batches = durable("batches", { version: 1 }, async (p, { items, size, age }: Batching) => {
-  await p.loop<Batch>({ items: [], begun: 0 }, async (batch, p) => {
-    const r = await p.select({
-      item: p.recv<number>(items),
-      // `p.after` would start again with every item, so the deadline is a point in time.
-      old: batch.items.length === 0 ? p.recv(null) : p.at(batch.begun + durationMs(age)),
-    });
-    const all = r.tag === "item" && r.ok ? [...batch.items, r.value] : batch.items;
-    const isOver = r.tag === "item" && !r.ok;
-    if (r.tag === "item" && r.ok && all.length < size) {
-      return { items: all, begun: batch.items.length === 0 ? p.now() : batch.begun };
-    }
-    if (all.length > 0) await p.step("store", () => void outside.push(`store ${all.join(" ")}`));
-    return isOver ? p.done() : { items: [], begun: 0 };
-  });
+export const cart = durable("cart", { version: 1 }, async (p) => {
+  const items: string[] = [];
+  for (;;) {
+    const r = await p.select({ item: p.inbox<string>("item"), quiet: p.idle("1s") });
+    if (r.tag === "quiet") return items;
+    items.push(r.value);
+  }
 });
 
-export const outside: string[] = [];
-export const processes = [debounce, batches];
+export const processes = [edits, index, rows, insert, comments, digest, cart];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
-  const run = crypto.randomUUID().slice(0, 8);
-  const changes = `changes-${run}`;
-  const indexing = await client.start(debounce, { changes, quiet: "1s" });
-  for (const text of ["a", "ab", "abc"]) await client.send(changes, text, { wait: "10s" });
-  await done(client, indexing.id, 1);
-  yield* outside.splice(0);
-  await client.closeChannel(changes);
-  await client.result(indexing);
+  for (const text of ["a", "ab", "abc"]) await edits.add(client, "doc-17", { doc: "doc-17", text });
+  yield await reported();
 
-  const items = `items-${run}`;
-  const storing = await client.start(batches, { items, size: 3, age: "2s" });
-  for (const n of [1, 2, 3, 4]) await client.send(items, n, { wait: "10s" });
-  await done(client, storing.id, 2);
-  await client.send(items, 5, { wait: "10s" });
-  await client.closeChannel(items);
-  await client.result(storing);
-  yield* outside.splice(0);
+  for (const row of [1, 2, 3, 4]) await rows.add(client, "acme", row);
+  yield await reported();
+  yield await reported();
+
+  for (const comment of ["nice", "thanks"]) await comments.add(client, "ada", comment);
+  yield await reported();
+
+  const put = (item: string) => client.startAndTell(cart, null, "item", item, { id: "ada", ifEnded: "restart" });
+  await put("tea");
+  yield `cart: ${(await client.result(await put("milk"))).join(", ")}`;
 }
 
-/** Waits until the run has written `count` entries to `outside`. */
-async function done(client: Client, id: string, count: number): Promise<void> {
-  for (let after = -1; outside.length < count;) after = (await client.getState(id, { after, wait: "10s" })).Version;
+const lines: string[] = [];
+let wake = (): void => undefined;
+
+function report(line: string): void {
+  lines.push(line);
+  wake();
+}
+
+/** The next line that a step reports. */
+async function reported(): Promise<string> {
+  while (lines.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+  return lines.shift() ?? "";
 }

@@ -65,6 +65,8 @@ export { object } from "./library/object.js";
 export type { Messages, ObjectContext, ObjectDefinition, ObjectHandler, ObjectOptions } from "./library/object.js";
 export { service } from "./library/service.js";
 export type { ServiceDefinition, ServiceHandler } from "./library/service.js";
+export { batch, debounce } from "./library/windows.js";
+export type { AddOptions, BatchOptions, DebounceOptions, Windows } from "./library/windows.js";
 export { collector } from "./library/collector.js";
 export { ingress } from "./worker/ingress.js";
 export type { Handlers, IngressOptions } from "./worker/ingress.js";

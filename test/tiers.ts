@@ -56,6 +56,7 @@ export const tiers: readonly Tier[] = [
         "examples/order",
         "features/limits-crash",
         "features/once-crash",
+        "features/windows",
         "flow/crash",
         "flow/undo-crash",
         "takeover/everywhere",

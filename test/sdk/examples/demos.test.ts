@@ -91,7 +91,7 @@ test.each<[string, Example, string[]]>([
     ],
   ],
   ["barrier", barrier, ["round 0: nobody went on before all had come", "round 1: nobody went on before all had come"]],
-  ["collecting", collecting, ["index abc", "store 1 2 3", "store 4", "store 5"]],
+  ["collecting", collecting, ["index doc-17: abc", "insert 1 2 3", "insert 4", "mail nice, thanks", "cart: tea, milk"]],
   [
     "cron",
     cron,
