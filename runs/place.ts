@@ -17,6 +17,8 @@ import { get, unless } from "./states.js";
 
 /** A gate that has work and gets no worker for so long is worth a remark. */
 const unservedMs = 5000;
+/** A node refuses an inspection while many run. After so many tries the place is left out. */
+const triesMax = 3;
 
 /** Only the name of the limit. It needs no request, so a list can have it. */
 export function nameLimit(service: Service, seen: Seen): LimitWaitOut | undefined {
@@ -31,13 +33,12 @@ export async function readLimit(
 ): Promise<{ select: string; out: LimitWaitOut } | undefined> {
   const at = gateOf(service, seen);
   if (at === undefined) return undefined;
-  const read = <T>(path: string, query = {}) =>
-    get<T>(service, path, query).catch(unless("not_found", "forbidden", "overloaded"));
+  const read = <T>(path: string, query = {}) => get<T>(service, path, query).catch(unless("not_found", "forbidden"));
   const [state, ruleState, queues, why] = await Promise.all([
     read<StateOut>(statePath(at.gate)),
     read<StateOut>(statePath(seen.space + ruleId(at.limit))),
     read<ChannelsOut>("/channel", { prefix: queueChannel(at.gate, 0).slice(0, -1), limit: pageMax }),
-    read<WhyOut>(statePath(seen.state.ID, "/why")),
+    readWhy(service, seen.state.ID),
   ]);
   const gate = isGate(state?.Data) ? state.Data : undefined;
   const rule = ruleIn(ruleState);
@@ -55,6 +56,13 @@ export async function readLimit(
     Holders: holders.length > 0 ? holders : undefined,
   };
   return { select: at.select.ID, out: limitWaitOut(at, facts) };
+}
+
+async function readWhy(service: Service, id: string): Promise<WhyOut | undefined> {
+  let why: WhyOut | undefined;
+  for (let tries = 0; why === undefined && tries < triesMax; tries++)
+    why = await get<WhyOut>(service, statePath(id, "/why")).catch(unless("not_found", "overloaded"));
+  return why;
 }
 
 function gateOf(service: Service, { status, state }: Seen): AtGate | undefined {

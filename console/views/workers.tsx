@@ -4,6 +4,7 @@ import { boundText, rulePrefix, type Bound, type Rule } from "../../protocol/lim
 import { namespaceOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
+import { isOfLimit } from "../../protocol/waiting.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl } from "../data/route.js";
 import { scopes } from "../data/session.js";
@@ -27,6 +28,7 @@ async function load(get: Get) {
     workers: [...byName.values()].map((parts) => parts.reduce(join)),
     queues: queues
       .flatMap(({ Queues }) => Queues)
+      .filter((queue) => isUnserved(queue) || !isOfLimit(`${queue.Type}/`))
       .sort((a, b) => Number(isUnserved(b)) - Number(isUnserved(a)) || b.Pending - a.Pending),
     knownSince: Math.max(0, ...workers.map(({ KnownSince }) => KnownSince)),
     isComplete: areAll && [...workers, ...queues].every(({ Complete }) => Complete),

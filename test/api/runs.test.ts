@@ -362,6 +362,15 @@ describe("over a real connection", () => {
   const api = new TokenFixture();
   beforeEach(() => api.use({ shop: "write shop: waits=1 states=1" }));
 
+  test("a token that may not read limits gets the run and the name of its limit", async () => {
+    api.use({ orders: "read shop:order/" });
+    const Cases = [{ Op: 2, Chan: "shop:slct.limit/rate/order/acme/~queue/0" }];
+    const Data = { slct: 1, process: "order", version: "1", journal: [] };
+    await api.ask("ops", "PUT /state/shop:order%2F1", { Data, Selects: [{ ID: "start", Cases }] });
+    const Limit = { Name: "order", Kind: "rate", Key: "acme", Message: "Waits for the rate limit order, key acme." };
+    expect((await api.ask("orders", `GET ${run("order/1")}`)).body["Limit"]).toEqual(Limit);
+  });
+
   test("a wait ends when its client leaves, and counts for the limit of its token", async () => {
     await api.ask("shop", `PUT ${run("order/1")}`);
     const [path, left] = [`${run("order/1")}?until=ended&wait=30`, new AbortController()];
