@@ -14,20 +14,24 @@ const resolve = {
 const excused = (process.env["SLCT_TEST_WITHOUT"] ?? "").split(",").map((name) => name.trim());
 delete process.env["SLCT_TEST_WITHOUT"];
 
+// With this variable each process of Node.js parses all certificates at its start. Only tests that run npm need them.
+const authorities = process.env["NODE_EXTRA_CA_CERTS"];
+delete process.env["NODE_EXTRA_CA_CERTS"];
+
 const projects = tiers.map(({ name, paths, runs }, at) => ({
   resolve,
   test: {
     name,
     include: paths.map(globOf),
     exclude: tiers.slice(0, at).flatMap((earlier) => earlier.paths.map(globOf)),
-    provide: { excused },
+    provide: { excused, authorities },
     setupFiles: ["test/setup.ts"],
     isolate: runs !== "shared",
     // By default one core is left over, which is half of a small machine.
     ...(runs === "alone" ? { fileParallelism: false } : { maxWorkers: availableParallelism() }),
     // Far more than any test takes: on a busy machine nothing is to fail for being slow.
-    testTimeout: 180_000,
-    hookTimeout: 60_000,
+    testTimeout: runs === "background" ? 900_000 : 180_000,
+    hookTimeout: runs === "background" ? 900_000 : 60_000,
   },
 }));
 

@@ -11,6 +11,8 @@ declare module "vitest" {
   interface ProvidedContext {
     /** The names in `SLCT_TEST_WITHOUT`. */
     excused: string[];
+    /** `NODE_EXTRA_CA_CERTS`, which the tests do not inherit. */
+    authorities: string | undefined;
   }
 }
 

@@ -11,9 +11,10 @@ export interface Tier {
   /**
    * - `shared`: in parallel, and many files in one process
    * - `isolated`: in parallel, and a process for each file
+   * - `background`: like `isolated`, and nothing depends on real time, so `.ci/run` gives it only idle cores
    * - `alone`: one file at a time, for tests that depend on real time
    */
-  readonly runs: "shared" | "isolated" | "alone";
+  readonly runs: "shared" | "isolated" | "background" | "alone";
 }
 
 const below = (folder: string, ...names: readonly string[]) => names.map((name) => `${folder}/${name}`);
@@ -21,7 +22,7 @@ const below = (folder: string, ...names: readonly string[]) => names.map((name) 
 export const tiers: readonly Tier[] = [
   {
     name: "check",
-    runs: "isolated",
+    runs: "background",
     paths: ["tidy", "tiers", "links", "scenarios/catalogue", ...below("sdk", "types", "examples/reference")],
   },
   {
@@ -35,21 +36,10 @@ export const tiers: readonly Tier[] = [
   },
   {
     name: "faults:simulated",
-    runs: "isolated",
+    runs: "background",
     paths: [
-      ...["raft/seeds", "select/seeds", "sim/seeds"],
+      ...["raft/seeds", "select/seeds", "sim/seeds", "e2e/sim"],
       ...below("scenarios", "faults", "partitions"),
-      ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
-      ...below("cluster/members", "changes", "members"),
-      ...below(
-        "cluster/store",
-        "level-clone",
-        "level-manifest",
-        "store-damage",
-        "unreadable",
-        "search",
-        "values-crash",
-      ),
       ...below(
         "sdk",
         "schedules-crash",
@@ -62,7 +52,25 @@ export const tiers: readonly Tier[] = [
         "takeover/everywhere",
         "testing/survival",
       ),
-      ...below("sdk/process", "endless", "messages", "selecting-crash", "threads-crash"),
+      ...below("sdk/process", "endless", "selecting-crash", "threads-crash"),
+    ],
+  },
+  {
+    name: "faults:isolated",
+    runs: "isolated",
+    paths: [
+      ...["e2e/crash-sites", "sdk/process/messages"],
+      ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
+      ...below("cluster/members", "changes", "members"),
+      ...below(
+        "cluster/store",
+        "level-clone",
+        "level-manifest",
+        "store-damage",
+        "unreadable",
+        "search",
+        "values-crash",
+      ),
     ],
   },
   {
@@ -70,8 +78,8 @@ export const tiers: readonly Tier[] = [
     runs: "alone",
     paths: [
       ...below("cluster/disk", "enospc", "process"),
-      ...below("e2e", "chaos", "chaos-operator", "conservation", "crash-sites", "disk/", "no-quorum", "overload"),
-      ...below("e2e", "disasters/volume", "sim", "stall"),
+      ...below("e2e", "chaos", "chaos-operator", "conservation", "disk/", "no-quorum", "overload"),
+      ...below("e2e", "disasters/volume", "stall"),
       ...below("e2e/sdk", "cut-off-node", "frozen-node", "leaving-node", "pulse", "sdk-storm"),
     ],
   },
@@ -84,13 +92,18 @@ export const tiers: readonly Tier[] = [
     ],
   },
   {
+    name: "e2e:isolated",
+    runs: "isolated",
+    paths: [
+      ...["cluster/store/store", "sdk/commonjs", "e2e/files", "e2e/systems/"],
+      ...below("e2e/cli", "errors", "messages", "search", "states", "why"),
+      ...below("e2e/sdk", "places", "sdk-backend"),
+    ],
+  },
+  {
     name: "e2e",
     runs: "alone",
-    paths: [
-      ...["e2e/", "deploy/packages", "api/backup"],
-      ...below("cluster", "peers/peers", "store/store"),
-      ...below("sdk", "client/endpoints", "commonjs"),
-    ],
+    paths: ["e2e/", "deploy/packages", "api/backup", "cluster/peers/peers", "sdk/client/endpoints"],
   },
   { name: "quick", runs: "shared", paths: [""] },
 ];

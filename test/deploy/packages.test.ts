@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeF
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, inject, test } from "vitest";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { builtFile, projectDir } from "../../src/cli/local/project.js";
 import { waitFor } from "../e2e/harness.js";
@@ -15,15 +15,16 @@ import { needs } from "../needs.js";
 
 const names = ["slct", "slct-sdk"];
 const dir = mkdtempSync(join(tmpdir(), "slct-packages-"));
+const env = { ...process.env, NODE_EXTRA_CA_CERTS: inject("authorities") };
 const inApp = (name: string, program: string, ...args: string[]) =>
-  run(program, args, { cwd: join(dir, name) }).then(({ stdout }) => stdout.trim());
+  run(program, args, { cwd: join(dir, name), env }).then(({ stdout }) => stdout.trim());
 
 beforeAll(async () => {
   for (const ending of ["js", "d.ts"]) writeFileSync(builtFile(`sdk/client/orphan.${ending}`), "");
   // The build of an older release had this folder.
   mkdirSync(builtFile("cli"), { recursive: true });
   writeFileSync(builtFile("cli/orphan.js"), "");
-  await run("npm", ["run", "packages"], { cwd: projectDir });
+  await run("npm", ["run", "packages"], { cwd: projectDir, env });
   const files = readdirSync(builtFile("packages"));
   const install = async (name: string) => {
     mkdirSync(join(dir, name));
@@ -50,7 +51,7 @@ test("slct-sdk has no service and no dependencies", () => {
 
 test.each(names)("import and require find the same modules of %s", (name) => expectModules(name, name));
 
-test.runIf(needs("git"))("slct installs from a git URL", { timeout: 600_000 }, async () => {
+test.runIf(needs("git")).concurrent("slct installs from a git URL", { timeout: 600_000 }, async () => {
   const repository = join(dir, "repository");
   for (const path of listFiles("*")) cpSync(join(projectDir, path), join(repository, path));
   const author = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
@@ -75,7 +76,7 @@ async function expectModules(app: string, name: string): Promise<void> {
   expect(await inApp(app, process.execPath, ...older)).toBe("function function");
 }
 
-test("programs compile as ES modules and as CommonJS, with the declarations of both packages", async () => {
+test.concurrent("programs compile as ES modules and as CommonJS, with the declarations of both packages", async () => {
   const program = (name: string) => `
     import { createClient } from "${name}/client";
     import { process, serve, worker } from "${name}/sdk";
@@ -93,7 +94,7 @@ test("programs compile as ES modules and as CommonJS, with the declarations of b
   expect(await printed).toMatchObject({ stdout: "" });
 });
 
-test("slct dev runs from the package, the lines that it prints work, and slct-sdk talks to it", async () => {
+test.concurrent("slct dev runs from the package, the lines that it prints work, and slct-sdk talks to it", async () => {
   const port = String(await freeRun(1));
   const dev = spawn("node_modules/.bin/slct", ["dev", "--port", port], { cwd: join(dir, "slct") });
   const ended = once(dev, "exit");

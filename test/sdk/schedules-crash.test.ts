@@ -4,7 +4,7 @@ import { process } from "../../sdk/sdk.js";
 import { schedules, scheduler } from "../../sdk/schedules.js";
 import { explore } from "../../testkit/testing.js";
 
-test("a crash at any write starts each run once", { timeout: 120_000 }, async () => {
+test("a crash at any write starts each run once", async () => {
   const told = process("told", { version: 1 }, (p) => p.send("runs", p.info.id));
   await explore([told, ...scheduler.processes], {
     runs: 0,
@@ -18,7 +18,7 @@ test("a crash at any write starts each run once", { timeout: 120_000 }, async ()
   });
 });
 
-test("a crash at any write keeps queued runs apart", { timeout: 300_000 }, async () => {
+test("a crash at any write keeps queued runs apart", async () => {
   const slow = process("slow", { version: 1 }, async (p) => {
     await p.send("runs", "begins");
     await p.sleep("90m");

@@ -8,14 +8,14 @@ import { simulate } from "../../tools/sim/simulation.js";
 const firstSeed = 3;
 const seeds = 10;
 
-test(`${seeds} seeds break no invariant`, { timeout: 300_000 }, async () => {
+test(`${seeds} seeds break no invariant`, async () => {
   for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
     const { violation } = await simulate(drawConfig(seed));
     expect(violation, `npm run sim -- --seed ${seed}`).toBeUndefined();
   }
 });
 
-test("the same seed gives the same run", { timeout: 300_000 }, async () => {
+test("the same seed gives the same run", async () => {
   // The second one has real stores.
   for (const seed of [1_001, 1_030]) {
     // `disks` counts what LevelDB does in the background, which differs.
@@ -25,7 +25,7 @@ test("the same seed gives the same run", { timeout: 300_000 }, async () => {
   }
 });
 
-test("a run with real stores opens them, merges tables and reads snapshots", { timeout: 300_000 }, async () => {
+test("a run with real stores opens them, merges tables and reads snapshots", async () => {
   // Many crashes, and a log so short that nodes need snapshots afterwards.
   const often = { crash: { everyMs: 500, forMs: 500 }, logTailBytes: 0, safetyMs: 20_000 };
   const { violation, disks } = await simulate({ ...drawConfig(839, "real"), ...often });

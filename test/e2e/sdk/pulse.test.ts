@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { build } from "esbuild";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, test, type TestContext } from "vitest";
 import { createClient } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";
@@ -19,7 +19,11 @@ const built = "dist/test/e2e/sdk/pulse-worker.js";
 let count = 0;
 
 /** A first worker has begun the step, and a second one would take it. */
-async function begun(action: string, { nodes = cluster.ids, lease = "", program = built } = {}) {
+async function begun(
+  { onTestFinished }: TestContext,
+  action: string,
+  { nodes = cluster.ids, lease = "", program = built } = {},
+) {
   const job = durable<string, string>(`job${++count}`, { version: 1 }, (p) => p.step("work", () => "second worker"));
   const client = createClient(cluster.member(await cluster.leader()).api);
   const started = await client.start(job, action);
@@ -34,13 +38,16 @@ async function begun(action: string, { nodes = cluster.ids, lease = "", program 
   return { client, job, first, rival, result: (wait: number) => client.result(started, { wait }) };
 }
 
-test.each(["SIGKILL", "SIGSTOP"])("after %s another worker goes on long before the lease is over", async (signal) => {
-  const { rival, result } = await begun(signal);
-  rival();
-  expect(await result(15_000)).toBe("second worker");
-});
+test.concurrent.for(["SIGKILL", "SIGSTOP"])(
+  "after %s another worker goes on long before the lease is over",
+  async (signal, context) => {
+    const { rival, result } = await begun(context, signal);
+    rival();
+    expect(await result(15_000)).toBe("second worker");
+  },
+);
 
-test("also if the worker is bundled and minified", async () => {
+test.concurrent("also if the worker is bundled and minified", async (context) => {
   const program = join(cluster.dir, "worker.cjs");
   await build({
     entryPoints: [built],
@@ -50,39 +57,42 @@ test("also if the worker is bundled and minified", async () => {
     minify: true,
     keepNames: true,
   });
-  const { rival, result } = await begun("SIGKILL", { program });
+  const { rival, result } = await begun(context, "SIGKILL", { program });
   rival();
   expect(await result(15_000)).toBe("second worker");
 });
 
-test("a lease that the program has chosen lasts for its whole time", async () => {
-  const { rival, result } = await begun("SIGKILL", { lease: "12000" });
+test.concurrent("a lease that the program has chosen lasts for its whole time", async (context) => {
+  const { rival, result } = await begun(context, "SIGKILL", { lease: "12000" });
   rival();
   await expect(result(6000)).rejects.toMatchObject({ code: "not_ready" });
   expect(await result(20_000)).toBe("second worker");
 });
 
-test("a step that blocks the event loop is not repeated", async () => {
-  const { rival, result } = await begun("block");
+test.concurrent("a step that blocks the event loop is not repeated", async (context) => {
+  const { rival, result } = await begun(context, "block");
   rival();
   expect(await result(20_000)).toBe("first worker");
 });
 
-test.each([1, 3])("a worker with %i endpoints keeps its step while its node is frozen, and after", async (known) => {
-  const leader = await cluster.leader();
-  const nodes = [...cluster.ids.filter((id) => id !== leader), leader].slice(0, known);
-  const { first, rival, result } = await begun("wait", { nodes });
-  rival();
-  for (const signal of ["SIGSTOP", "SIGCONT"] as const) {
-    await cluster.kill(nodes[0] ?? "", signal);
-    await expect(result(5000)).rejects.toMatchObject({ code: "not_ready" });
-  }
-  first.stdin.write("go");
-  expect(await result(20_000)).toBe("first worker");
-});
+test.for([1, 3])(
+  "a worker with %i endpoints keeps its step while its node is frozen, and after",
+  async (known, context) => {
+    const leader = await cluster.leader();
+    const nodes = [...cluster.ids.filter((id) => id !== leader), leader].slice(0, known);
+    const { first, rival, result } = await begun(context, "wait", { nodes });
+    rival();
+    for (const signal of ["SIGSTOP", "SIGCONT"] as const) {
+      await cluster.kill(nodes[0] ?? "", signal);
+      await expect(result(5000)).rejects.toMatchObject({ code: "not_ready" });
+    }
+    first.stdin.write("go");
+    expect(await result(20_000)).toBe("first worker");
+  },
+);
 
-test("a worker that wakes up does not begin what it was handed while it was frozen, and can stop", async () => {
-  const { client, job, first, rival, result } = await begun("end");
+test("a worker that wakes up does not begin what it was handed while it was frozen, and can stop", async (context) => {
+  const { client, job, first, rival, result } = await begun(context, "end");
   await result(20_000);
   await waitFor("its poll", async () => (await gauge(cluster, "n1", "slct_demands")) === 1);
   first.kill("SIGSTOP");

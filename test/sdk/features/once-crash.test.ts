@@ -50,7 +50,7 @@ function shop(below: (end: number) => number) {
   return { begun, mended, main, code: { processes: [main, shipping, ...scheduler.processes], activities } };
 }
 
-test.for([1, 2, 3, 4, 5, 6])("seed %i", { timeout: 120_000 }, async (seed) => {
+test.for([1, 2, 3, 4, 5, 6])("seed %i", async (seed) => {
   const random = chanceOf(seed, "operator");
   const below = (end: number) => Math.floor(random.next() * end);
   const { client, time } = cluster;
