@@ -133,6 +133,8 @@ export interface Rule extends LimitName {
   /** What an operator has set for all keys, and for single ones. */
   readonly set?: Bound | undefined;
   readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;
+  /** When it last became stricter. A run that had passed before, and has not started, must pass again. */
+  readonly loweredAt?: number;
 }
 
 export interface DeclaredRule {

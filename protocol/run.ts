@@ -92,9 +92,9 @@ export interface Pass {
   readonly gate: string;
   /** As in its ticket. */
   readonly pass: string;
-  /** At a rate: how long the run has for its start, and until when once it has passed. */
+  readonly passedAt?: number;
+  /** At a rate: how long the run has for its start after that. */
   readonly withinMs?: number;
-  readonly until?: number;
 }
 
 /** The last retry of a run, or the fork that has made it. */

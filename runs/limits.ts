@@ -2,7 +2,16 @@
  * Reads and changes the rules of limits. A change closes the channel at which all gates of the limit wait.
  */
 import type { StateOut, StatesOut } from "../protocol/answers.js";
-import { boundText, keysMax, parseBound, ruleChannel, ruleId, rulePrefix } from "../protocol/limits.js";
+import {
+  boundOf,
+  boundText,
+  keyPart,
+  keysMax,
+  parseBound,
+  ruleChannel,
+  ruleId,
+  rulePrefix,
+} from "../protocol/limits.js";
 import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
 import { nearest } from "../protocol/near.js";
 import { pageMax, statePath } from "../protocol/paths.js";
@@ -86,12 +95,20 @@ async function changeRule(service: Service, id: string, change: (rule: Rule) => 
     }
     const rule = held.Data as unknown as Rule;
     const next = change(rule);
-    const Data = { ...next, number: rule.number + 1 };
+    const Data = { ...next, number: rule.number + 1, ...(isLowered(rule, next) && { loweredAt: held.UpdatedAt }) };
     const patch = next !== rule && { Data, Close: [{ Chan: ruleChannel(id, Data.number), Value: Data }] };
     await patchState(service, id, { Lock: held.Lock, ...patch });
     return patch ? Data : rule;
   }
   throw service.error("busy", `${id} changes all the time.`);
+}
+
+function isLowered(before: Rule, after: Rule): boolean {
+  const keys = [...(before.keys ?? []), ...(after.keys ?? [])].map(([key]) => keyPart(key));
+  return [undefined, ...keys].some((key) => {
+    const [old, now] = [boundOf(before, key), boundOf(after, key)];
+    return (now.count ?? Infinity) < (old.count ?? Infinity) || (now.periodMs ?? 0) > (old.periodMs ?? 0);
+  });
 }
 
 export interface LimitChange {
@@ -147,11 +164,8 @@ function find(
   const found = exact.length > 0 || isKeyed !== undefined ? exact : ofKind;
   if (found.length > 0) return found;
   const text = JSON.stringify(name);
-  if (named.length > 0)
-    throw service.error(
-      "not_found",
-      `${text} has no ${kind} limit${ofKind.length > 0 ? " of that sort: with or without keys" : ""}.`,
-    );
+  const sort = ofKind.length === 0 ? "" : wanted ? " for each key" : " for all keys";
+  if (named.length > 0) throw service.error("not_found", `${text} has no ${kind} limit${sort}.`);
   const names = [...new Set(all.map((rule) => rule.name))];
   const near = nearest(name, names);
   const offer = near

@@ -45,6 +45,8 @@ export const tiers: readonly Tier[] = [
         "schedules-crash",
         "examples/order",
         "features/limits-crash",
+        "limits/rules",
+        "limits/seeded",
         "features/once-crash",
         "features/windows",
         "flow/crash",

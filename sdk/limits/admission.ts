@@ -72,8 +72,7 @@ export function admit(arrival: Arrival): Decision {
     const Value = answer === "dropped" ? `it was dropped, because the ${kind} limit ${name} is full` : replacedReason;
     return putBack(data, admission, { Close: [{ Chan: cancelChannel(state.ID), Value }] });
   }
-  const passed = { gate: at.gate, pass: at.pass, ...(at.withinMs !== undefined && { until: answer + at.withinMs }) };
-  return next(arrival, wake, { ...admission, passes: [...passes, passed] });
+  return next(arrival, wake, { ...admission, passes: [...passes, { ...at, passedAt: answer }] });
 }
 
 function ticketOf({ Selects }: StateOut, wake: ResultOut | undefined): Ticket | undefined {
@@ -123,6 +122,11 @@ function lostIn({ Attempt = 1, LastDetails }: StateOut, before?: Admission): Pic
 
 const limitOf = (gate: string) => ruleId(readGateId(gate) as LimitName);
 
+/** The run is too late for a rate, or the limit was lowered. */
+function isVoid({ gate, passedAt = Infinity, withinMs = Infinity }: Pass, { state, ruleOf }: Arrival): boolean {
+  return passedAt + withinMs < state.UpdatedAt || passedAt < (ruleOf(readGateId(gate) as LimitName)?.loweredAt ?? 0);
+}
+
 /** Sends the run to the first gate that it lacks, or starts it. A key function may give another key each time. */
 function next(arrival: Arrival, wake: ResultOut, admission: Admission): Decision {
   const { state } = arrival;
@@ -130,7 +134,7 @@ function next(arrival: Arrival, wake: ResultOut, admission: Admission): Decision
     ({ limit }) => !admission.isAttempt || limit.kind !== "rate" || limit.attempts,
   );
   const passes = demands.map(({ gate }) => admission.passes.find((pass) => limitOf(pass.gate) === limitOf(gate)));
-  const position = passes.findIndex((pass) => pass === undefined || (pass.until ?? Infinity) < state.UpdatedAt);
+  const position = passes.findIndex((pass) => pass === undefined || isVoid(pass, arrival));
   const kept = passes.slice(0, position < 0 ? undefined : position) as Pass[];
   const returned = admission.passes.filter((pass) => pass.pass !== "" && !kept.includes(pass));
   const closes = returned.map(({ pass }) => ({ Chan: pass }));
@@ -138,7 +142,6 @@ function next(arrival: Arrival, wake: ResultOut, admission: Admission): Decision
   const hadPassedAll = passes.every((pass) => pass !== undefined);
   const late = passes[position] && { late: (admission.late ?? 0) + 1, ...(hadPassedAll && lostIn(state, admission)) };
   const { at, patch } = queue({ ...arrival, demands: demands.slice(position) }, wake, { ...admission, ...late });
-  // The gate cannot know that a run of 0.2.0 has left the channel unclosed, so the service may refuse this close.
   const Close = [...closes, ...(arrival.data.admission ? [] : [{ Chan: permitChannel(state.ID, arrival.data) }])];
   const closing = Close.length > 0 && { Close, Own: Close.map(({ Chan }) => Chan) };
   return putBack(arrival.data, { ...admission, ...late, passes: kept, at }, { ...patch, ...closing });
@@ -183,8 +186,9 @@ function putBack(data: StoredData, admission: Admission, patch: PatchBody): Deci
 function start(arrival: Arrival, wake: ResultOut, admission: Admission, returned: readonly CloseItem[]): Decision {
   const { state, data, demands } = arrival;
   const { passes, lost = 0, details } = admission;
-  const rates = passes.filter(({ until }) => until !== undefined);
-  const held = demands.some(({ limit }) => limit.attempts) && { passes: passes.filter((one) => !rates.includes(one)) };
+  const rates = passes.filter(({ withinMs }) => withinMs !== undefined);
+  const permits = passes.flatMap(({ gate, pass, withinMs }) => (withinMs ? [] : { gate, pass }));
+  const held = demands.some(({ limit }) => limit.attempts) && { passes: permits };
   // The journal gets neither a ticket nor an answer.
   const plain: ResultOut = { Select: wake.Select, Case: 0, Op: 4, Ok: true, At: wake.At, Index: wake.Index };
   const { Results, Attempt = 1, LastDetails = details } = state;
@@ -201,7 +205,7 @@ function leave({ state, data }: Arrival, { passes, at }: Admission, wake: Result
   const Results = state.Results.filter((one) => one !== wake);
   const Selects = state.Selects.filter(({ ID }) => ID !== wake?.Select);
   const all = wake && at && (state.Attempt ?? 1) > 1 ? [...passes, at] : [];
-  const closes = all.flatMap(({ pass, until, withinMs }) => ((until ?? withinMs) ? { Chan: pass, Value: true } : []));
+  const closes = all.flatMap(({ pass, withinMs }) => (withinMs ? { Chan: pass, Value: true } : []));
   return { state: { ...state, Results, Selects }, data: admitted(data, undefined), closes };
 }
 

@@ -26,6 +26,10 @@ export async function admission(state: StateOut, stored: StoredData, holder: Hol
   // The code fails a run with a wrong input.
   const accepted = isDue ? await runtime.registry.acceptForLimits(stored) : undefined;
   const demands = accepted ? demandsOf(accepted, runtime) : [];
+  const passedAt = stored.admission?.at && (stored.admission.passes[0]?.passedAt ?? wakeOf(state, stored)?.At);
+  if (holder.client && passedAt !== undefined)
+    for (const { limit } of demands)
+      await runtime.rules.refresh(limit, holder.client, { passedAt, nowMs: state.UpdatedAt });
   const decision = admit({ state, data: accepted ?? stored, demands, ruleOf: (limit) => runtime.rules.of(limit) });
   if (!("patch" in decision)) return decision;
   const { patch, data } = decision;

@@ -14,12 +14,16 @@ import type { Runnable } from "./registry.js";
 
 type Warn = (message: string) => void;
 
+/** A run may start under a rule that has changed so long ago. */
+const staleMsMax = 1000;
+
 export class Rules {
   /** By the IDs of their rules. */
   readonly #declared = new Map<string, Declared>();
   /** All its workflows and activities, also those without limits. */
   readonly #owners: readonly string[];
   readonly #known = new Map<string, Rule>();
+  readonly #readAt = new Map<string, number>();
   readonly #warn: Warn;
 
   constructor(processes: readonly Runnable[], activities: readonly Implementation[], warn: Warn) {
@@ -61,6 +65,19 @@ export class Rules {
       this.#warn(
         `a newer worker has set the ${kind} limit ${name} to ${boundText(declared)}; this one has ${boundText(own.bound)}`,
       );
+  }
+
+  /** Reads a rule that may have been lowered since a run has passed. Only the workers that run its gates would hear of it. */
+  async refresh(
+    limit: LimitName,
+    client: Client,
+    { passedAt, nowMs }: Record<"passedAt" | "nowMs", number>,
+  ): Promise<void> {
+    const id = ruleId(limit);
+    if (nowMs - Math.max(passedAt, this.#readAt.get(id) ?? 0) <= staleMsMax) return;
+    const state = await client.getState(id, { journal: false }).catch(unless("not_found"));
+    if (state) this.learn(state.Data as unknown as Rule);
+    this.#readAt.set(id, nowMs);
   }
 
   /** @returns the rules of its definitions, also of limits that they no longer have. None if the token may not read them */

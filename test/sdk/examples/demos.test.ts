@@ -9,6 +9,7 @@ import * as barrier from "../../../examples/barrier.js";
 import * as collecting from "../../../examples/collecting.js";
 import * as cron from "../../../examples/cron.js";
 import * as delivery from "../../../examples/delivery.js";
+import * as flowControl from "../../../examples/flow-control.js";
 import * as http from "../../../examples/http.js";
 import * as subscription from "../../../examples/subscription.js";
 import * as trip from "../../../examples/trip.js";
@@ -125,6 +126,15 @@ test.each<[string, Example, string[]]>([
     [...[0, 1, 2, 3, 4].map((n) => `philosopher ${n} has eaten 3 times`), "neighbours who ate at the same time: 0"],
   ],
   ["expense", expense, ["form for 30 EUR: 30 EUR paid, approved by accounting", "a later decision: ended"]],
+  [
+    "flow-control",
+    flowControl,
+    [
+      ...["shop: 3 pages", "A long "],
+      ...["sync: done", "sync: it was dropped, because the concurrency limit sync is full"],
+      ...["build: a newer run has replaced it", "build: done"],
+    ],
+  ],
   ["queues", queues, ["shop: orders", "shop: taxes", "shop: archive"]],
   ["refund", refund, ["30 EUR paid back for order 17"]],
   ["retry", retry, ["account A7 is closed", "invoice 1 is paid"]],

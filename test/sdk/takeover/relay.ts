@@ -37,6 +37,8 @@ export interface Relay {
 }
 
 const workMs = 100;
+/** By then the others have had their turns. */
+const lateMs = 15_000;
 const never = new Promise<never>(() => undefined);
 /** Only the test moves time, so requests need no timeouts. */
 const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
@@ -48,6 +50,7 @@ export async function play(story: Story, relay: Relay): Promise<number> {
   const stage = new Stage(cluster, story, relay);
   try {
     stage.startWorker(relay.first);
+    if (story.needsToday) cluster.time.after(lateMs, () => stage.startWorker("today", true));
     const client = stage.clientOf(relay.client, cluster.fetch, cluster.time);
     await client.start({ name: "main", version: "1" }, null, { id: "1" });
     await cluster.complete(story.check(client, stage.world), { within: "2h" });
@@ -84,7 +87,7 @@ class Stage {
     return releases[version].createClient({ endpoints: "http://memory", fetch, clock, retry, newSeed });
   }
 
-  startWorker(version: Version): void {
+  startWorker(version: Version, isStaying = false): void {
     const { exit, at = 1, exitsMax = Infinity } = this.#relay;
     const { time } = this.#cluster;
     const crash = new AbortController();
@@ -92,7 +95,7 @@ class Stage {
     const succeed = () => this.startWorker(version === "today" ? "0.2.0" : "today");
     let chances = 0;
     const mayLeave = (...ways: readonly Exit[]) => {
-      if (exit === undefined || !ways.includes(exit) || ++chances !== at || this.exits >= exitsMax) return;
+      if (isStaying || exit === undefined || !ways.includes(exit) || ++chances !== at || this.exits >= exitsMax) return;
       this.exits += 1;
       this.world.hasOldStopped ||= version === "0.2.0" && exit.startsWith("stops");
       if (!exit.startsWith("crashes")) return void worker.stop().then(succeed);

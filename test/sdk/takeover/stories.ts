@@ -33,6 +33,8 @@ export interface Story {
   readonly code: (parts: Parts) => Pick<WorkerOptions, "processes" | "activities"> & {
     readonly main: (p: ProcessContext) => PromiseLike<unknown>;
   };
+  /** A worker of 0.2.0 leaves a part of it to others, once a newer one has had it. */
+  readonly needsToday?: true;
   /** Talks to the run `main/1`, which has started, and checks its end. */
   readonly check: (client: Client, world: World) => Promise<unknown>;
 }
@@ -183,6 +185,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   limits: {
+    needsToday: true,
     code({ sdk, step }) {
       const job = sdk.process("job", { version: 1, concurrency: 1 }, async (p, name: string) => {
         await step(p, name);

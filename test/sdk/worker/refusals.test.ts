@@ -135,7 +135,11 @@ test("a worker sends its token, and does not ask as a balancer does", async () =
   await once(node, "listening");
   const endpoints = `http://127.0.0.1:${(node.address() as AddressInfo).port}`;
   const running = worker({ processes: [order], endpoints, token: "mine", lease: "30s" });
-  while (seen.size < 2) await once(node, "request");
+  while (seen.size < 3) await once(node, "request");
   await running.stop();
-  expect(Object.fromEntries(seen)).toEqual({ "/healthz": "Bearer mine", "/state/poll": "Bearer mine" });
+  expect(Object.fromEntries(seen)).toEqual({
+    "/healthz": "Bearer mine",
+    "/state": "Bearer mine",
+    "/state/poll": "Bearer mine",
+  });
 });
