@@ -12,8 +12,8 @@ export interface LimitValues {
   readonly concurrency?: number | string | null | undefined;
   /** Such as `100/15m`. */
   readonly rate?: number | string | null | undefined;
-  /** Changes the limit only for this key. */
-  readonly key?: string | undefined;
+  /** Changes the limit only for this key. `undefined` is refused, because it would change all keys. */
+  readonly key?: string;
   /** If a definition has a limit for each key and one for all: true changes the first. Default: the second. */
   readonly keyed?: boolean | undefined;
 }

@@ -58,8 +58,8 @@ export function admit(arrival: Arrival): Decision {
   const admission = data.admission ?? earlierAdmission(arrival, wake, ticket);
   if (admission?.at === undefined)
     return wake && results.length === 1 ? again(arrival, wake, admission) : goOn(arrival);
-  if (wake === undefined || results.some(({ Select }) => Select === cancelSelect))
-    return leave(arrival, admission, wake);
+  if (results.some(({ Select }) => Select === cancelSelect)) return leave(arrival, admission, wake);
+  if (wake === undefined) return goOn(arrival);
 
   const { at, passes } = admission;
   const answer = answerIn(wake, ticket);
