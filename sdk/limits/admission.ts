@@ -134,17 +134,24 @@ function next(arrival: Arrival, wake: ResultOut, admission: Admission): Decision
     ({ limit }) => !admission.isAttempt || limit.kind !== "rate" || limit.attempts,
   );
   const passes = demands.map(({ gate }) => admission.passes.find((pass) => limitOf(pass.gate) === limitOf(gate)));
-  const position = passes.findIndex((pass) => pass === undefined || isVoid(pass, arrival));
+  // A worker that has died may have started it without saying so.
+  const lost = passes.every((pass) => pass !== undefined) && (state.Attempt ?? 1) > 1 && lostIn(state, admission);
+  const isSpent = (n: number) => lost && demands[n]?.limit.attempts && (lost.lost ?? 0) < lostMax;
+  const position = passes.findIndex((pass, n) => pass === undefined || isVoid(pass, arrival) || isSpent(n));
   const kept = passes.slice(0, position < 0 ? undefined : position) as Pass[];
   const returned = admission.passes.filter((pass) => pass.pass !== "" && !kept.includes(pass));
-  const closes = returned.map(({ pass }) => ({ Chan: pass }));
+  const closes = returned.map((pass) => closeOf(pass, Boolean(lost)));
   if (position < 0) return start(arrival, wake, { ...admission, passes: kept }, closes);
-  const hadPassedAll = passes.every((pass) => pass !== undefined);
-  const late = passes[position] && { late: (admission.late ?? 0) + 1, ...(hadPassedAll && lostIn(state, admission)) };
+  const late = passes[position] && { late: (admission.late ?? 0) + 1, ...lost };
   const { at, patch } = queue({ ...arrival, demands: demands.slice(position) }, wake, { ...admission, ...late });
   const Close = [...closes, ...(arrival.data.admission ? [] : [{ Chan: permitChannel(state.ID, arrival.data) }])];
   const closing = Close.length > 0 && { Close, Own: Close.map(({ Chan }) => Chan) };
   return putBack(arrival.data, { ...admission, ...late, passes: kept, at }, { ...patch, ...closing });
+}
+
+/** Ends a permit. At a rate, a run that has started counts from now on. */
+function closeOf({ pass: Chan, withinMs }: Pass, hasStarted: boolean): CloseItem {
+  return hasStarted && withinMs !== undefined ? { Chan, Value: true } : { Chan };
 }
 
 /** @param demands those that are left */
@@ -196,7 +203,7 @@ function start(arrival: Arrival, wake: ResultOut, admission: Admission, returned
   return {
     state: { ...state, ...seen, ...(LastDetails !== undefined && { LastDetails }) },
     data: admitted(data, held || undefined),
-    closes: [...rates.map(({ pass }) => ({ Chan: pass, Value: true })), ...returned],
+    closes: [...rates.map((pass) => closeOf(pass, true)), ...returned],
   };
 }
 
@@ -204,8 +211,8 @@ function start(arrival: Arrival, wake: ResultOut, admission: Admission, returned
 function leave({ state, data }: Arrival, { passes, at }: Admission, wake: ResultOut | undefined): Decision {
   const Results = state.Results.filter((one) => one !== wake);
   const Selects = state.Selects.filter(({ ID }) => ID !== wake?.Select);
-  const all = wake && at && (state.Attempt ?? 1) > 1 ? [...passes, at] : [];
-  const closes = all.flatMap(({ pass, withinMs }) => (withinMs ? { Chan: pass, Value: true } : []));
+  const rates = [...passes, ...(at ? [at] : [])].filter(({ withinMs }) => withinMs !== undefined);
+  const closes = rates.map((pass) => closeOf(pass, wake !== undefined && (state.Attempt ?? 1) > 1));
   return { state: { ...state, Results, Selects }, data: admitted(data, undefined), closes };
 }
 

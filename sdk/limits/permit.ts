@@ -35,9 +35,13 @@ export function newNotice(gate: string, notice: Notice, unique: string): SpawnBo
 /** Undefined: the gate has its notice. */
 export function permitTurn(permit: Permit, { Select, Op, Chan, Data, At }: ResultOut): PatchBody | undefined {
   if (Select === "tell") return undefined;
-  const { gate, weight = 1, replace } = permit;
-  const end = (startedAt?: number) => {
-    const more = { ...(startedAt !== undefined && { startedAt }), ...(replace && { wasReplaced: true as const }) };
+  const { gate, weight = 1, until, replace } = permit;
+  // Only a run that gives its permit back has certainly not started.
+  const end = (isReturned = false) => {
+    const more = {
+      ...(until !== undefined && !isReturned && { startedAt: Math.ceil(At) }),
+      ...(replace && { wasReplaced: true as const }),
+    };
     return { Add: [tell(gate, { freed: weight, ...more })] };
   };
   const look: SelectBody = { ID: "look", Cases: [{ Op: 1, Chan: permit.permit }, { Op: 4 }] };
@@ -47,7 +51,7 @@ export function permitTurn(permit: Permit, { Select, Op, Chan, Data, At }: Resul
   if (Chan === gateChannel(gate, "check")) return { Add: [look] };
   // If the run was deleted, its ID may be that of another one by now.
   if (Chan === gateChannel(gate, "replace")) return { Data: { ...permit, replace: "due" }, Add: [look] };
-  return end(Op === 3 || (Chan === permit.pass && Data === true) ? Math.ceil(At) : undefined);
+  return end(Chan === permit.pass && Data !== true);
 }
 
 export const replacedReason = "a newer run has replaced it";

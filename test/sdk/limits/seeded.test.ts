@@ -131,7 +131,7 @@ async function disturb(world: World, ids: Set<number>): Promise<void> {
   }
 }
 
-test.for([1, 2, 3])("seed %i keeps all limits, and loses nothing", async (seed) => {
+test.for([1, 4, 16])("seed %i keeps all limits, and loses nothing", async (seed) => {
   const world = new World(seed);
   const { cluster, starts, calls } = world;
   const { client } = cluster;
