@@ -449,7 +449,12 @@ export function letterOf(sent: Json | undefined = null): Letter {
 export const lettersMax = 10_000;
 
 /** Values of a stream that are stored together. */
-export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[]])[];
+export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[], by?: Publisher])[];
+
+export interface Publisher {
+  readonly op: string;
+  readonly name: string;
+}
 
 /** A batch begins at each multiple of this, so a reader can begin there. */
 export const batchMax = 100;

@@ -22,6 +22,11 @@ export interface Published<T> {
   readonly value: T;
   /** The attempt of the step that published it. The values of earlier attempts stay in the stream. */
   readonly attempt: number;
+  /** The operation of that step, and its name. Empty if a worker of release 0.2.0 has published the value. */
+  readonly step: string;
+  readonly stepName: string;
+  /** Tells this run from others that had or will have its ID. */
+  readonly run: string;
 }
 
 /** Options of `client.subscribe`. */
@@ -46,6 +51,7 @@ export function streamCalls({ calls, codecs }: Access) {
     ): AsyncGenerator<Published<T>> {
       const { from = 0, ...options } = given;
       if (!Number.isSafeInteger(from) || from < 0) throw new RangeError(`not an offset: ${from}`);
+      const run = String((await calls.getState(id, { ...options, journal: false })).CreatedAt);
       for (let offset = from - (from % batchMax), wait = 0; ; wait = silenceMs) {
         const cases = { batch: recv(streamChannel(id, topicName(name), offset)), ended: recv(resultChannel(id)) };
         const next = (wait: number) =>
@@ -55,8 +61,9 @@ export function streamCalls({ calls, codecs }: Access) {
         if (found?.tag === "ended") found = await next(0);
         if (found?.tag === "ended") return;
         if (found === undefined) await calls.getState(id, { ...options, journal: false });
-        for (const [value, attempt, dates] of ((await decode(codecs, found?.value)) ?? []) as Batch) {
-          if (offset >= from) yield { offset, value: await validateStored(name, { value, dates }), attempt };
+        for (const [value, attempt, dates, by] of ((await decode(codecs, found?.value)) ?? []) as Batch) {
+          const origin = { attempt, step: by?.op ?? "", stepName: by?.name ?? "", run };
+          if (offset >= from) yield { offset, value: await validateStored(name, { value, dates }), ...origin };
           offset += 1;
         }
       }

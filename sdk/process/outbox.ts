@@ -2,7 +2,7 @@
  * What steps have published and the service does not have yet. It is stored with the process, under its lock.
  */
 import { SlctError } from "../values/errors.js";
-import { batchMax, type Stored, type RunningData, type Batch } from "../../protocol/run.js";
+import { batchMax, type Stored, type RunningData, type Batch, type Publisher } from "../../protocol/run.js";
 import { streamChannel } from "../../protocol/names.js";
 import type { Outgoing } from "../interpreter/commit.js";
 
@@ -38,7 +38,7 @@ export class Outbox {
   }
 
   /** @throws SlctError `too_large` */
-  add(stream: string, { value, dates }: Stored, stepAttempt: number): Promise<void> {
+  add(stream: string, { value, dates }: Stored, stepAttempt: number, by: Publisher): Promise<void> {
     const { length } = JSON.stringify(value);
     if (!this.#names.has(stream) && this.#names.size >= streamsMax)
       throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
@@ -50,7 +50,7 @@ export class Outbox {
     this.#length += length;
     const attempt = this.#attemptsBefore + stepAttempt;
     this.#lastAttempt = Math.max(this.#lastAttempt, attempt);
-    const item: Unsent["item"] = dates ? [value, attempt, dates] : [value, attempt];
+    const item: Unsent["item"] = [value, attempt, dates ?? [], by];
     return new Promise((resolve) => this.#unsent.push({ stream, item, length, resolve }));
   }
 

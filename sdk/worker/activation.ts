@@ -180,7 +180,7 @@ class Activation {
     const publish = (stream: string, value: Stored) => {
       const isOver = controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller;
       this.#holder.wake();
-      return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt);
+      return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt, { op: step.op, name: step.name });
     };
     const hold = (ms: number, limit: string | undefined) => {
       this.#notices.hold(this.#runner.run.data, ms, limit);
