@@ -5,7 +5,7 @@ import { globOf, tiers } from "./test/tiers.js";
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
   alias: [
-    { find: /^slct\/(client|sdk|otel|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
+    { find: /^slct\/(client|sdk|otel|ai|ai\/chat|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
     { find: "slct/testing", replacement: `${import.meta.dirname}/testkit/testing.ts` },
   ],
 };

@@ -53,7 +53,8 @@ function sourcesIn(folder: string): string[] {
 
 /** The SDK and all that it imports, which includes the engine for `slct/testing`. */
 async function sdkSources(): Promise<string[]> {
-  const entryPoints = [...sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk"), "testkit/testing.ts"];
+  const modules = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
+  const entryPoints = [...modules, "sdk/ai/chat.ts", "testkit/testing.ts"];
   const { metafile } = await build({
     ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
     ...{ bundle: true, splitting: true, metafile: true, write: false },

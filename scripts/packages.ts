@@ -47,7 +47,7 @@ function needsNoPackage(path: string): boolean {
 }
 
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {
-  const modules = ["client", "sdk", "otel", "eslint"];
+  const modules = ["client", "sdk", "otel", "ai", "ai/chat", "eslint"];
   return {
     name: "slct-sdk",
     version,

@@ -76,7 +76,9 @@ export const matrix: readonly Row[] = [
   { from: sdk("limits"), may: [sdk("limits")], mayTypes: [/^sdk\/process\/limits\.ts$/] },
   { from: sdk("worker"), may: [sdk("worker", "session", "interpreter", "limits"), ...library] },
   { from: /^sdk\/otel\.ts$/, may: [within("sdk"), /^@opentelemetry\/api$/] },
-  { from: /^sdk\/[^/]+$/, may: [within("sdk")] },
+  { from: /^sdk\/ai(\/|\.ts$)/, may: [sdk("ai"), ...library, /^ai$/] },
+  // The package `ai` is optional.
+  { from: /^sdk\/[^/]+$/, may: [/^sdk\/(?!ai[/.])/] },
   // It runs in a browser, and is bundled with its libraries.
   { from: within("console"), may: [within("console", "sdk"), /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
   {
@@ -90,8 +92,9 @@ export const matrix: readonly Row[] = [
     may: [
       within("examples"),
       builtin,
-      /^slct\/(client|sdk|otel|schedules|testing)$/,
+      /^slct\/(client|sdk|otel|ai|ai\/chat|schedules|testing)$/,
       /^(vitest|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
+      /^(ai|ai\/test|zod|esbuild|@ai-sdk\/openai-compatible)$/,
     ],
     isClosed: true,
   },

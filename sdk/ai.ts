@@ -1,0 +1,7 @@
+/**
+ * `slct/ai`: durable agents on the AI SDK. It needs the package `ai`.
+ */
+export { runAgent } from "./ai/agent.js";
+export { activityTool, stepOf } from "./ai/tools.js";
+export type { ActivityToolOptions } from "./ai/tools.js";
+export type { AgentOptions, AgentResult, AgentUsage, ModelSettings, OpenToolCall } from "./ai/options.js";

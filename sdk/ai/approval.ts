@@ -1,0 +1,38 @@
+/**
+ * Asks a person whether a tool call may run: a select between an inbox and a timer.
+ */
+import { agentSteps, approvalInbox } from "../../protocol/agent.js";
+import type { Json } from "../../protocol/answers.js";
+import type { ProcessContext } from "../process/context.js";
+import { isLimit, type Duration } from "../values/duration.js";
+import { isRecord } from "../values/options.js";
+import { rememberAsked } from "./call-ids.js";
+import type { Call } from "./model.js";
+import { announce } from "./ui.js";
+
+export interface Verdict {
+  readonly approved: boolean;
+  readonly reason?: string;
+}
+
+const reasonLengthMax = 2000;
+
+export async function askPerson(p: ProcessContext, call: Call, timeout: Duration = "1 day"): Promise<Verdict> {
+  const { shownId, toolName, input, approval } = call;
+  rememberAsked(p, shownId);
+  const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...approval } as const;
+  await announce(p, [request], { name: agentSteps.ask + toolName, result: { toolCallId: shownId, input } });
+  const said = p.inbox(approvalInbox + shownId);
+  const got = await p.select({ said, ...(isLimit(timeout) && { late: p.after(timeout) }) }, { choice: "order" });
+  const verdict = got?.tag === "said" ? verdictOf(got.value) : { approved: false, reason: "Nobody answered in time." };
+  await announce(p, [{ type: "tool-approval-response", approvalId: shownId, ...verdict }]);
+  return verdict;
+}
+
+/** Only a clear yes approves. */
+function verdictOf(answer: Json): Verdict {
+  const { approved, reason } = isRecord(answer) ? answer : { approved: answer, reason: undefined };
+  if (typeof approved !== "boolean")
+    return { approved: false, reason: "The answer was not true, false or { approved, reason }." };
+  return { approved, ...(typeof reason === "string" && { reason: reason.slice(0, reasonLengthMax) }) };
+}

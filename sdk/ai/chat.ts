@@ -1,0 +1,4 @@
+/**
+ * `slct/ai/chat`: the browser's side of an agent.
+ */
+export {};

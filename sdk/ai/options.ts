@@ -1,0 +1,121 @@
+/**
+ * What `runAgent` takes and returns, and the check of its options.
+ */
+import type { FinishReason, LanguageModel, ModelMessage, OutputInterface, streamText, ToolSet, UIMessage } from "ai";
+import type { StepOptions } from "../process/context.js";
+import { stepKinds } from "../process/options.js";
+import type { Duration } from "../values/duration.js";
+import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../values/options.js";
+import { callable, record, required, text, timeLimit, type KindsOf } from "../values/options.js";
+
+const settingNames = [
+  ...(["instructions", "system", "allowSystemInMessages", "toolChoice", "activeTools", "toolOrder"] as const),
+  ...(["maxOutputTokens", "temperature", "topP", "topK", "presencePenalty", "frequencyPenalty"] as const),
+  ...(["stopSequences", "seed", "reasoning", "providerOptions", "headers", "timeout", "telemetry"] as const),
+  ...(["toolApproval", "toolsContext", "runtimeContext", "prepareStep", "repairToolCall"] as const),
+  ...(["experimental_transform", "experimental_download", "onChunk", "onWarning"] as const),
+] as const;
+
+/** Options of `streamText` that each model call gets. Functions among them run inside its step, in every attempt. */
+export type ModelSettings<Tools extends ToolSet = ToolSet> = Partial<
+  Pick<Parameters<typeof streamText<Tools>>[0], (typeof settingNames)[number]>
+>;
+
+/** The options of {@link runAgent}. */
+export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = ModelSettings<NoInfer<Tools>> & {
+  readonly model: LanguageModel;
+  /** The chat so far. Messages of `useChat` are converted inside the steps. */
+  readonly messages?: readonly (ModelMessage | UIMessage)[];
+  /** A message of the user, after `messages`. */
+  readonly prompt?: string;
+  readonly tools?: Tools;
+  /** Makes the last answer a typed value, such as `Output.object({ schema })`. */
+  readonly output?: OutputInterface<Output>;
+  /** The time for a person to answer. After it the call is denied. Default: 1 day. */
+  readonly approvalTimeout?: Duration;
+  /** The most model calls; default 20. The tools of the last one still run. */
+  readonly stepsMax?: number;
+  /** Retries and time limit of each model call. Default: as for any step. */
+  readonly modelStep?: Omit<StepOptions, "heartbeat">;
+  /**
+   * Retries and limits by tool. Without `retry`, an error goes to the model at once, and only a call whose worker died is
+   * repeated. `retry: { attempts: 1 }` prevents that too. An activity has its own options.
+   */
+  readonly toolSteps?: { readonly [Name in keyof NoInfer<Tools>]?: StepOptions };
+  /** The ID of the answer in the stream `ui`. Default: a UUID. */
+  readonly messageId?: string;
+};
+
+/** Tokens, as the provider has counted them. Attempts that failed are not included. */
+export interface AgentUsage {
+  readonly inputTokens: number;
+  readonly outputTokens: number;
+  readonly totalTokens: number;
+  /** The part of the input that came from the provider's cache. */
+  readonly cacheReadTokens?: number;
+  /** The part of the output that was reasoning. */
+  readonly reasoningTokens?: number;
+}
+
+/** A call of a tool that has no `execute`. */
+export interface OpenToolCall {
+  readonly toolCallId: string;
+  readonly toolName: string;
+  readonly input: unknown;
+}
+
+/** What {@link runAgent} returns. A process can return it or keep it in a carry. */
+export interface AgentResult<Output = undefined> {
+  /** The text of the last model call. */
+  readonly text: string;
+  /** The new messages of the assistant and the tools, to be appended to the chat. */
+  readonly messages: ModelMessage[];
+  /** The sum over all model calls. */
+  readonly usage: AgentUsage;
+  /** Of the last model call. It is `tool-calls` if `stepsMax` or an open call has stopped the agent. */
+  readonly finishReason: FinishReason;
+  /** Calls that your code has to answer. The agent stops at them. */
+  readonly openToolCalls: OpenToolCall[];
+  /** The value for the option `output`, if the model has finished its answer. */
+  readonly output?: Output;
+}
+
+const ownKinds: KindsOf<Omit<AgentOptions, keyof ModelSettings>> = {
+  model: required(either(kind("a model of the AI SDK", isRecord), text)),
+  messages: listOf("messages", record),
+  prompt: anyText,
+  tools: record,
+  output: record,
+  approvalTimeout: timeLimit,
+  stepsMax: count,
+  modelStep: group({ retry: stepKinds.retry, timeout: stepKinds.timeout }),
+  toolSteps: record,
+  messageId: text,
+};
+
+const statuses: readonly unknown[] = ["not-applicable", "approved", "denied", "user-approval"];
+const approvalKind = kind(
+  `"user-approval", "approved", "denied", "not-applicable" or a function`,
+  (value) => callable.fits(value) || statuses.includes(isRecord(value) ? value["type"] : value),
+);
+
+/**
+ * A misspelt name in `toolApproval` would let a tool run unasked, so every problem is an error.
+ * @throws TypeError, which pauses the run until its code is mended
+ */
+export function checkOptions(options: AgentOptions<ToolSet, unknown>): void {
+  const byTool = (one: typeof anything) =>
+    group(Object.fromEntries(Object.keys(options.tools ?? {}).map((name) => [name, one])));
+  const problems = problemsOf(options, {
+    ...Object.fromEntries(settingNames.map((name) => [name, anything])),
+    ...ownKinds,
+    toolSteps: byTool(group(stepKinds)),
+    toolApproval: either(callable, byTool(approvalKind)),
+  }).map((problem) => problem.text);
+  if (options.messages === undefined && options.prompt === undefined) problems.push("it needs `messages` or `prompt`");
+  if (problems.length > 0) throw new TypeError(`runAgent: ${problems.join("; ")}`);
+}
+
+export function settingsOf(options: ModelSettings): ModelSettings {
+  return Object.fromEntries(settingNames.flatMap((name) => (name in options ? [[name, options[name]]] : [])));
+}

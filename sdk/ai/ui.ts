@@ -1,0 +1,59 @@
+/**
+ * Publishes chunks of the AI SDK on the stream `ui`.
+ *
+ * A model call publishes as it goes, and `reset-step` takes that back. Every other chunk states a fact that is stored
+ * already, and has a step of its own: see {@link announce}.
+ */
+import type { UIMessageChunk } from "ai";
+import { agentSteps } from "../../protocol/agent.js";
+import type { Json } from "../../protocol/answers.js";
+import type { ProcessContext, StepContext } from "../process/context.js";
+import { isUnsafe } from "../values/excerpt.js";
+
+const stream = "ui";
+/** A model that is this far ahead of the service waits. The outbox holds four times as much, for all steps of a run. */
+const aheadMax = { chunks: 2000, length: 128 * 1024 } as const;
+/** Characters of a tool's output or error that the stream shows. The model gets longer ones too. */
+const shownLengthMax = 256 * 1024;
+
+/**
+ * Publishes chunks once. The step does not wait, so they are stored with its result.
+ * @param step its name, and a result for the timeline
+ */
+export async function announce(
+  p: ProcessContext,
+  chunks: readonly UIMessageChunk[],
+  step: { readonly name: string; readonly result?: unknown } = { name: agentSteps.ui },
+): Promise<void> {
+  await p.step(step.name, ({ publish }) => {
+    for (const chunk of chunks) void publish(stream, plain(chunk));
+    return step.result;
+  });
+}
+
+/** A function that publishes a chunk. It waits only if too many are not stored yet. */
+export function writerOf({ publish }: StepContext): (chunk: UIMessageChunk) => Promise<void> {
+  let ahead = { chunks: 0, length: 0 };
+  let last = Promise.resolve();
+  return async (chunk) => {
+    const value = plain(chunk);
+    const { length } = JSON.stringify(value);
+    if (ahead.chunks >= aheadMax.chunks || ahead.length + length > aheadMax.length) {
+      await last;
+      ahead = { chunks: 0, length: 0 };
+    }
+    ahead = { chunks: ahead.chunks + 1, length: ahead.length + length };
+    last = publish(stream, value);
+  };
+}
+
+/** `value`, or a note if it is too long for the stream. */
+export function shown<T>(value: T): T | string {
+  const { length } = JSON.stringify(value ?? null);
+  return length > shownLengthMax ? `Too long to show: ${length} characters.` : value;
+}
+
+/** `value` as JSON that the service takes: an integer beyond 2^53 becomes text. */
+export function plain(value: unknown): Json {
+  return JSON.parse(JSON.stringify(value ?? null, (_, one: unknown) => (isUnsafe(one) ? String(one) : one))) as Json;
+}
