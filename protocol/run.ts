@@ -13,9 +13,15 @@ export type ProcessData = StoredData | DoneData;
  * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
  * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
  * release 0.1.0 know only the first, and leave such a process to others. `unpinned`: the first worker chooses its `version`.
- * `queued`: it waits for a limit. SDKs up to 0.2 leave these two to others.
+ * `queued`: it waits for a limit. `spilled`: as `apart`, and the journal has its large values too. SDKs up to 0.2 leave these three
+ * to others.
  */
-export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4, queued: 5 } as const;
+export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4, queued: 5, spilled: 6 } as const;
+
+/** Whether the journal is that of the state. */
+export function isApart({ slct }: Pick<RunningData, "slct">): boolean {
+  return slct === layouts.apart || slct === layouts.spilled;
+}
 
 export interface RunningData extends StoredInput, RunNotes {
   readonly slct: (typeof layouts)[keyof typeof layouts];
@@ -42,6 +48,8 @@ export interface RunningData extends StoredInput, RunNotes {
   /** How many times the process has been put back. */
   readonly turn: number;
   readonly journal: readonly JournalEntry[];
+  /** The values that are in the journal, with the position of their first entry: see spill.ts. */
+  readonly spilled?: { readonly [key: string]: number };
   /** Running loops, by operation. */
   readonly loops?: { readonly [op: string]: LoopFrame };
   /** Steps that wait for their next attempt, by operation. */
@@ -171,7 +179,7 @@ export interface DoneData {
 
 /** What `Data` has of a process that goes on. */
 export function storedData({ journal, ...rest }: RunningData): StoredData {
-  return rest.slct === layouts.apart ? rest : Object.assign(rest, { journal });
+  return isApart(rest) ? rest : Object.assign(rest, { journal });
 }
 
 /** What has to be stored of a journal that is not in `Data`. */

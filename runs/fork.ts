@@ -6,6 +6,7 @@ import { planFork } from "../protocol/fork.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
 import { layouts, storedData, type DoneData, type JournalEntry } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
+import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
@@ -55,7 +56,8 @@ export function fork(
       nowMs: service.nowMs(),
       random: service.newSeed(),
     };
-    const data = planFork(seen, await withJournal(service, state, run), given);
+    const old = await withJournal(service, state, run);
+    const data = planFork(seen, { ...old, journal: old.journal.filter((entry) => !isSpillEntry(entry)) }, given);
     if (typeof data === "string") throw service.error("bad_request", data);
     const labels = withoutMark(state.Labels);
     const own = {

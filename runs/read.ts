@@ -9,7 +9,7 @@ import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
 import { nowOf, type Page } from "../protocol/timeline.js";
 import { readLimit } from "./place.js";
 import type { Service } from "./service.js";
-import { seeRun, workersOf } from "./states.js";
+import { seeRun, withInput, workersOf } from "./states.js";
 
 /** A wait for a status also ends when the run ends or is paused. */
 export interface Wait {
@@ -21,7 +21,7 @@ export interface Wait {
 
 /** After the wait it gives the run as it is. @throws `not_found` */
 export async function readRun(service: Service, id: string, wait: Wait = {}): Promise<RunOut> {
-  const seen = await awaited(service, id, wait);
+  const seen = await withInput(service, await awaited(service, id, wait));
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   return { ...summary, ...valuesOf(seen), ...(holder?.worker !== undefined && { Worker: holder.worker }), Now };

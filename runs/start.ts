@@ -10,7 +10,7 @@ import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type N
 import { inputOf } from "../protocol/summary.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
-import { encode, seeRun } from "./states.js";
+import { encode, seeRun, withInput } from "./states.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Start extends StartBody {
@@ -31,9 +31,10 @@ export async function startRun(
   const state = firstState(run, await encode(service, run.data), start.Callback);
   const isCreated = await create(service, id, state, start.requestId);
   if (!isCreated) {
-    const { run: known, done } = await seeRun(service, id).catch((error: unknown) => {
+    const seen = await seeRun(service, id).catch((error: unknown) => {
       throw (error as { code?: string }).code === "not_found" ? taken(service, id, "is not a run") : error;
     });
+    const { run: known, done } = await withInput(service, seen);
     // Its schema may have changed the input, and an SDK stores no request.
     const proofs = [(known ?? done)?.request, known && fingerprint(canonical(inputOf(known)))].filter(Boolean);
     if (proofs.length > 0 && !proofs.includes(request)) throw taken(service, id, "was started with another input");

@@ -5,14 +5,15 @@ import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../pr
 import type { ErrorCode } from "../protocol/errors.js";
 import type { PatchBody } from "../protocol/requests.js";
 import {
+  isApart,
   isDoneData,
   isEnvelope,
-  layouts,
   type JournalEntry,
   type RunningData,
   type StoredData,
 } from "../protocol/run.js";
 import type { WorkerOut } from "../protocol/runs.js";
+import { inputKey, joined, valueIn } from "../protocol/spill.js";
 import { see, type Seen } from "../protocol/summary.js";
 import type { Request, Service } from "./service.js";
 import { channelPath, pageMax, statePath } from "../protocol/paths.js";
@@ -122,7 +123,7 @@ export async function journalPage(
 
 /** @throws `version_mismatch` if entries were dropped since the state was read */
 export async function withJournal(service: Service, state: StateOut, data: StoredData): Promise<RunningData> {
-  if (data.slct !== layouts.apart) return { journal: [], ...data };
+  if (!isApart(data)) return { journal: [], ...data };
   const journal: JournalEntry[] = [];
   for (const length = state.JournalLength ?? 0; journal.length < length;) {
     const page = await journalPage(service, state.ID, {
@@ -133,7 +134,16 @@ export async function withJournal(service: Service, state: StateOut, data: Store
       throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
     journal.push(...page.entries);
   }
-  return { ...data, journal };
+  return joined({ ...data, journal });
+}
+
+/** The run with its input, if that is in its journal. It has none if its worker has just moved that. */
+export async function withInput(service: Service, seen: Seen): Promise<Seen> {
+  const { state, run } = seen;
+  const from = run?.spilled?.[inputKey];
+  if (run === undefined || from === undefined) return seen;
+  const { entries } = await journalPage(service, state.ID, { from, limit: 1 });
+  return { ...seen, run: { ...run, ...((valueIn(entries, inputKey) as object | null) ?? { none: true }) } };
 }
 
 /**

@@ -4,13 +4,13 @@
 import type { ChannelsOut, Json } from "../protocol/answers.js";
 import type { HistoryOut, ValuesOut } from "../protocol/inspection.js";
 import { inboxPrefix } from "../protocol/names.js";
-import { layouts, letterOf } from "../protocol/run.js";
+import { isApart, letterOf } from "../protocol/run.js";
 import type { RecordOut, TimelineOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { surveyOf } from "./read.js";
 import type { Service } from "./service.js";
-import { checkReadable, decode, get, journalPage, seeRun } from "./states.js";
+import { checkReadable, decode, get, journalPage, seeRun, withInput } from "./states.js";
 import { channelPath, pageMax, statePath } from "../protocol/paths.js";
 
 export interface TimelineQuery {
@@ -36,14 +36,22 @@ export async function readTimeline(service: Service, id: string, query: Timeline
   const [isFirst, isLast] = [from === 0, from + entries.length >= length];
   const { summary, ...known } = await surveyOf(service, seen);
   const unread = isLast ? await unreadOf(service, id) : [];
-  const timeline = timelineOf(seen, { entries, isFirst, isLast, values, ...known, problem: summary.Problem, unread });
+  const timeline = timelineOf(isFirst ? await withInput(service, seen) : seen, {
+    entries,
+    isFirst,
+    isLast,
+    values,
+    ...known,
+    problem: summary.Problem,
+    unread,
+  });
   const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
   return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
 }
 
 /** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
 async function entriesOf(service: Service, { state, run }: Seen, { cursor, limit = pageMax, order }: TimelineQuery) {
-  const own = run?.slct === layouts.apart ? undefined : (run?.journal ?? []);
+  const own = run && isApart(run) ? undefined : (run?.journal ?? []);
   const length = own?.length ?? state.JournalLength ?? 0;
   const at = Math.min(length, cursor ? Number(cursor) : order === "newest" ? length : 0);
   for (let count = Math.min(limit, order === "newest" ? at : length - at); ;) {

@@ -5,14 +5,15 @@ import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { storedHeaders } from "../values/start.js";
-import { storedData, type JournalChange } from "../../protocol/run.js";
+import { runOf, storedData, type JournalChange } from "../../protocol/run.js";
 import type { Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { keepsDates } from "./earlier.js";
 import { newSelects } from "./operations.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
+import { beside, hasLargeValue, noSpill, spilled, type Spilled } from "./spill.js";
 import { atMostOnce, unfinished } from "./steps.js";
-import { inboxChannel, isInboxOf, isPromiseOf, ownChannels } from "../../protocol/names.js";
+import { inboxChannel, isInboxOf, isMessage, isPromiseOf, ownChannels } from "../../protocol/names.js";
 import { runNotes } from "./notes.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
@@ -25,6 +26,8 @@ export interface Commit extends Pick<Outgoing, "published"> {
   readonly data: RunningData | DoneData;
   /** For the journal of the state, if the process uses it: then `data.journal` is not part of `Data`. */
   readonly journal?: JournalChange;
+  /** What is stored in place of these two, if values are in the journal. */
+  readonly spilled?: Spilled<RunningData | DoneData>;
   /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
   readonly begun: readonly JournalEntry[];
   /** The label by which filters find the run. */
@@ -54,6 +57,38 @@ export function hasChanges(run: Run): boolean {
 
 /** Changes nothing: the input `stored` does, when the service has it. @throws SlctError `not_durable`, `too_large` */
 export function commitOf(run: Run, outgoing: Outgoing): Commit {
+  const commit = plainCommit(run, outgoing);
+  const stored = spilledOf(run, commit);
+  return stored ? { ...commit, spilled: stored } : commit;
+}
+
+/** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
+export function needsJournal(run: Run): boolean {
+  const { journal, data, loops } = run;
+  if (journal.isApart) return false;
+  return (
+    journal.isLarge || (maySpill(run) && !isOver(run) && hasLargeValue({ ...data, loops: Object.fromEntries(loops) }))
+  );
+}
+
+/** A node reads the input of a task from its data. A task and a message have few commits. */
+function maySpill({ origin }: Run): boolean {
+  return !origin.process.task && !isMessage(origin.id);
+}
+
+/** A failed run has its values in its data, so that a client of 0.2.0 can retry it. */
+function spilledOf(run: Run, { data, journal }: Commit): Commit["spilled"] {
+  const { spill = noSpill } = run.stored;
+  if (journal === undefined || !maySpill(run)) return undefined;
+  const whole = { entries: run.journal.entries, keep: journal.keep };
+  if (!("result" in data)) return spilled(spill, data, whole);
+  if (spill.placed.length === 0 || !runOf(data)) return undefined;
+  if (data.ran === undefined) return { data, journal: beside(spill, journal), spill };
+  const stored = spilled(spill, data.ran, whole);
+  return { ...stored, data: { ...data, ran: stored.data } };
+}
+
+function plainCommit(run: Run, outgoing: Outgoing): Commit {
   const { unstored, origin } = run;
   const journal = run.journal.change;
   const selects = newSelects(run);

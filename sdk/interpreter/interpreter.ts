@@ -100,7 +100,7 @@ export function mustStore(run: Run): boolean {
   return hasChanges(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
 }
 
-function stored(run: Run, { data, journal, vars, add, begun }: Commit): void {
+function stored(run: Run, { data, journal, vars, add, begun, spilled }: Commit): void {
   const announced = new Set(begun.map(({ op }) => op));
   for (const one of stepsOf(run)) one.isAnnounced = announced.has(one.op);
   for (const { ID } of add) run.registered.set(ID, run.open.get(ID)?.is ?? "time");
@@ -108,7 +108,8 @@ function stored(run: Run, { data, journal, vars, add, begun }: Commit): void {
   forgetClosed(run);
   run.unstored = noChanges();
   run.turns += 1;
-  if ("journal" in data) run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered) };
+  if ("journal" in data)
+    run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered), spill: spilled?.spill };
 }
 
 /** Later commits and replays use the accepted input, so that its schema is applied only once. */

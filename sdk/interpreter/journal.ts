@@ -5,13 +5,13 @@ import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
 import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 
-/** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
-const inDataMax = 16 * 1024;
+/** JSON text of a journal, an input or a carry that is kept in `Data`. A larger one would be written again and again. */
+export const inDataMax = 4 * 1024;
 
 /** Each commit asks for all entries, and an entry does not change after its turn. */
 const lengths = new WeakMap<JournalEntry, number>();
 
-function lengthOf(entry: JournalEntry): number {
+export function lengthOf(entry: JournalEntry): number {
   const length = lengths.get(entry) ?? JSON.stringify(entry).length;
   lengths.set(entry, length);
   return length;

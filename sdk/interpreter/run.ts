@@ -14,6 +14,7 @@ import type { Spawn } from "../values/start.js";
 import { Cancellation, type Thread } from "./cancellation.js";
 import { Journal } from "./journal.js";
 import { newScope, type Scope } from "./scope.js";
+import type { Spill } from "./spill.js";
 import { Takeover, type Left } from "./takeover.js";
 
 /**
@@ -99,6 +100,7 @@ export interface Snapshot {
   readonly vars: Vars;
   /** Labels of the selects of the state, by ID. One with a result stays here until the result is delivered. */
   readonly registered: ReadonlyMap<string, string>;
+  readonly spill?: Spill | undefined;
 }
 
 /** What a run is restored from. */
@@ -249,7 +251,7 @@ export function newRun(origin: Origin): Run {
     since: sinceOf(data),
     past: data.past,
     turns: data.turn,
-    stored: { data, vars, registered },
+    stored: { data, vars, registered, spill: origin.spill },
     unstored: noChanges(),
   };
   // After a crash another worker could choose another version, whose steps would get the same idempotency keys.

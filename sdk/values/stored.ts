@@ -3,11 +3,12 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { PatchBody } from "../../protocol/requests.js";
+import { joined } from "../../protocol/spill.js";
 import { decode, encode, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import {
+  isApart,
   journalChange,
-  layouts,
   storedData,
   type JournalEntry,
   type RunningData,
@@ -23,13 +24,13 @@ export async function withJournal(
   codecs: Codecs,
   read: (() => Promise<readonly Json[]>) | undefined,
 ): Promise<RunningData> {
-  if (data.slct !== layouts.apart) return { journal: [], ...data };
+  if (!isApart(data)) return { journal: [], ...data };
   if (read === undefined) {
     const message = "its journal is not part of its state: `serve` needs endpoints to read it";
     throw new SlctError("unknown_process", message);
   }
   const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
-  return { ...data, journal: entries as unknown as readonly JournalEntry[] };
+  return joined({ ...data, journal: entries as unknown as readonly JournalEntry[] });
 }
 
 /** Stores a process whose journal was `before`. */

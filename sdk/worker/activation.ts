@@ -9,7 +9,7 @@ import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
 import { withMark, type Labels } from "../../protocol/labels.js";
-import { commitOf, type Commit } from "../interpreter/commit.js";
+import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type OpenStep } from "../interpreter/run.js";
@@ -206,9 +206,8 @@ class Activation {
   /** @returns false if the service has refused the commit, and the run has another one to offer */
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
-    const isLarge = !run.journal.isApart && run.journal.isLarge;
     const { client } = this.#holder;
-    if (isLarge && client && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
+    if (client && needsJournal(run) && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
       step(run, { kind: "journalMoved" });
     const outgoing = this.#outbox.outgoing(this.#state.ID);
     const commit = commitOf(run, outgoing);

@@ -11,6 +11,7 @@ import { startNow } from "../../protocol/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
 import { closeGaps } from "../interpreter/gaps.js";
+import { withoutSpill } from "../interpreter/spill.js";
 import type { Settings } from "../process/settings.js";
 import { brokenBy } from "../interpreter/run.js";
 import type { Holder } from "./holder.js";
@@ -29,7 +30,7 @@ const deploymentMs = 5 * 60_000;
 
 export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
   const options = await optionsOf(state, data, holder, runtime);
-  const runner = await Runner.open(options);
+  const runner = await Runner.open({ ...options, ...withoutSpill(options.data, data.spilled) });
   const broken = brokenBy(runner.run);
   if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return runner;
   throw new SlctError("unknown_process", `it cannot move to version ${options.process.version}: ${broken.message}`);

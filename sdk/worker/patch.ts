@@ -22,7 +22,8 @@ export function batchesOf(published: Commit["published"], codecs: Codecs) {
 }
 
 export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs: Codecs): Promise<Patch> {
-  const { data, journal, vars, add, cancel, bound, effects } = commit;
+  const { vars, add, cancel, bound, effects } = commit;
+  const { data, journal } = commit.spilled ?? commit;
   const make = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const close = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
   if (commit.published.size > 0) close.push(...(await batchesOf(commit.published, codecs)));

@@ -184,6 +184,17 @@ export const stories: Readonly<Record<string, Story>> = {
     check: gives([1, 2]),
   },
 
+  "a large carry": {
+    needsToday: true,
+    code: ({ step }) => ({
+      main: (p) =>
+        p.loop<string[], number>(["x".repeat(5000)], async (all, p) =>
+          all.length === 3 ? p.done(all.join("").length) : [...all, await step(p, `a${all.length}`)],
+        ),
+    }),
+    check: gives(5014),
+  },
+
   limits: {
     needsToday: true,
     code({ sdk, step }) {
