@@ -243,7 +243,7 @@ test("a loop of many iterations keeps its state small", async () => {
 function countLooks(): { count: number } {
   const looks = { count: 0 };
   cluster.onRequest = ({ method, path, worker }) => {
-    if (method === "GET" && worker && /^\/state\/(?!poll)/.test(path)) looks.count += 1;
+    if (method === "GET" && worker && /^\/state\/(?!poll|.*\/history)/.test(path)) looks.count += 1;
     return undefined;
   };
   return looks;
