@@ -146,17 +146,19 @@ export async function withInput(service: Service, seen: Seen): Promise<Seen> {
   return { ...seen, run: { ...run, ...((valueIn(entries, inputKey) as object | null) ?? { none: true }) } };
 }
 
+/** Looks without a wait. The other may be replacing the run, and a new run has a lower version, which would not end a wait. */
+const quickLooks = 3;
+
 /**
  * Calls `act` with the run as it is, and again whenever somebody else was faster.
  * @throws `busy`
  */
 export async function withRun<T>(service: Service, id: string, act: (seen: Seen) => Promise<T>): Promise<T> {
-  for (let looks = 0, wait = {}; looks < looksMax; looks++) {
+  for (let looks = -quickLooks, wait = {}; looks < looksMax; looks++) {
     const seen = await seeRun(service, id, wait);
     const done = await act(seen).then((value) => ({ value }), unless("lock_error", "version_mismatch"));
     if (done) return done.value;
-    // The waits begin at 0: a new run with this ID has a lower version, and would not end them.
-    wait = { after: seen.state.Version, wait: Math.min(20 * (3 ** looks - 1), holdMs / 4) / 1000 };
+    wait = { after: seen.state.Version, wait: Math.min(20 * (3 ** Math.max(0, looks) - 1), holdMs / 4) / 1000 };
   }
   throw service.error("busy", `Somebody else holds ${id}.`);
 }
