@@ -37,11 +37,6 @@ export const build = durable("build", { version: 1, concurrency: { key: byName, 
   p.sleep("2s"),
 );
 
-export async function raiseLimit(client: Client): Promise<void> {
-  await client.setLimit("report", { concurrency: 10 });
-  await client.setLimit("report", { concurrency: 5, key: "shop" });
-}
-
 export const outside = {
   /** A stand-in for a model's API. */
   model: ({ text }: Prompt) => Promise.resolve({ status: 200, retryAfter: 0, text: text.slice(0, 7) }),
@@ -52,6 +47,10 @@ export const activities = [summarising, implement(translate, async (prompt) => (
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   yield await client.result(await client.start(report, { tenant: "shop", pages: 3 }));
+  await client.setLimit("report", { concurrency: 10 });
+  await client.setLimit("report", { concurrency: 5, key: "shop" });
+  for (const { Name, Keyed, Value, Keys } of await client.listLimits())
+    if (Name === "report") yield Keyed ? `each tenant ${Value}, the shop ${Keys[0]?.Value ?? Value}` : `all ${Value}`;
   yield await client.result(await client.start(summarise, { text: "A long text", tokens: 600 }));
   for (const workflow of [sync, build]) {
     const first = await client.start(workflow, "main");

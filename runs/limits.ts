@@ -32,7 +32,7 @@ export async function listRules(service: Service): Promise<Rule[]> {
   return rules;
 }
 
-function ruleIn({ Data }: StateOut): Rule | undefined {
+export function ruleIn({ Data }: StateOut): Rule | undefined {
   return (Data as Partial<Rule> | null | undefined)?.format === 1 ? (Data as unknown as Rule) : undefined;
 }
 

@@ -7,11 +7,12 @@
 import type { ChannelsOut, StateOut } from "../protocol/answers.js";
 import type { WhyOut } from "../protocol/inspection.js";
 import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId } from "../protocol/limits.js";
-import type { Bound, Gate, Rule, Ticket } from "../protocol/limits.js";
+import type { Bound, Gate, Ticket } from "../protocol/limits.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { LimitWaitOut } from "../protocol/runs.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { atGate, gateAt, limitWaitOut, placesMax, type AtGate, type LimitFacts } from "../protocol/waiting.js";
+import { ruleIn } from "./limits.js";
 import type { Service } from "./service.js";
 import { get, unless } from "./states.js";
 
@@ -41,7 +42,7 @@ export async function readLimit(
     readWhy(service, seen.state.ID),
   ]);
   const gate = isGate(state?.Data) ? state.Data : undefined;
-  const rule = ruleIn(ruleState);
+  const rule = ruleState && ruleIn(ruleState);
   const bound = rule ? boundOf(rule, at.limit.key) : (gate?.bound ?? (state && ticketBound(at)));
   const wait = why?.Waits.find(({ Select, Chan }) => Select === at.select.ID && gateAt(Chan) === at.gate);
   const holders = wait?.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID })) ?? [];
@@ -67,10 +68,6 @@ async function readWhy(service: Service, id: string): Promise<WhyOut | undefined
 
 function gateOf(service: Service, { status, state }: Seen): AtGate | undefined {
   return isEnd(status) ? undefined : atGate(state.Selects, service.nowMs());
-}
-
-function ruleIn(state: StateOut | undefined): Rule | undefined {
-  return (state?.Data as Partial<Rule> | null | undefined)?.format === 1 ? (state?.Data as unknown as Rule) : undefined;
 }
 
 /** Workers of 0.2.0 store no rule. Each run brings the value. */

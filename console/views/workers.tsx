@@ -49,7 +49,8 @@ async function readLimits(get: Get, names: readonly string[]) {
   const limits = pages
     .flatMap(({ States }) => States)
     .flatMap(({ ID, Data }): LimitRow[] => {
-      const [space, rule] = [namespaceOf(ID), Data as unknown as Rule | undefined];
+      const space = namespaceOf(ID);
+      const rule = Data as unknown as Rule | undefined;
       if (rule?.format !== 1) return [];
       const keys = (rule.keys ?? []).map(([key, bound]) => ({ space, rule, key, bound }));
       return [{ space, rule, bound: rule.set ?? rule.declared }, ...keys];

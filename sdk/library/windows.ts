@@ -201,7 +201,7 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
   const quiet = quietMs === null ? {} : { quiet: p.at(lastMs + quietMs) };
   // Events that wait fill a batch, whose size ends it. Only its time ends a debounce that is never quiet.
   const cases = most === null ? { ...late, event, ...quiet } : { event, ...late, ...quiet };
-  return arrivalOf(p, await p.select(cases as { event: typeof event }, { choice: "order" }));
+  return arrivalOf(p, await p.select(cases, { choice: "order" }));
 }
 
 function arrivalOf(p: ProcessContext, selected: { readonly tag: string }): Arrival | undefined {

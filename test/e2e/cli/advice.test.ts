@@ -159,7 +159,7 @@ describe.concurrent("a run that waits for something else", () => {
 
   test("a limit: set lets the run start, also with a key and in a namespace", async () => {
     const concurrency = { limit: 1, key: (tenant: string) => tenant };
-    const job = durable("job", { version: 1, concurrency }, async (p, _: string) => p.inbox("go"));
+    const job = durable<string, unknown>("job", { version: 1, concurrency }, async (p) => p.inbox("go"));
     const hasStarted = ({ Now }: RunOut) => Now.some(({ Kind }) => Kind === "message");
     const mill = createClient({ endpoints: api(), namespace: "mill" });
     deploy({ processes: [job], namespace: "mill" });

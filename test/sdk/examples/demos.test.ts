@@ -130,7 +130,7 @@ test.each<[string, Example, string[]]>([
     "flow-control",
     flowControl,
     [
-      ...["shop: 3 pages", "A long "],
+      ...["shop: 3 pages", "all 10", "each tenant 2, the shop 5", "A long "],
       ...["sync: done", "sync: it was dropped, because the concurrency limit sync is full"],
       ...["build: a newer run has replaced it", "build: done"],
     ],

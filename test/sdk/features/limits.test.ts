@@ -1,5 +1,6 @@
 /** Limits across workers, and limits of time. */
 import { expect, test } from "vitest";
+import type { Failure } from "../../../sdk/sdk.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 import { jobWith, zero } from "./job.js";
 
@@ -33,6 +34,27 @@ test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
   expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toMatchObject(
     Object.keys(limits).map((kind) => ({ ID: expect.stringContaining(`/~rule/${kind}/`) as unknown })),
   );
+});
+
+const weight = (input: string) => Number(input);
+
+test.for<[string, Parameters<typeof jobWith>[0], string[], (number | string)[]]>([
+  [
+    "weights keep their order",
+    { concurrency: { limit: 10, weight } },
+    ["6", "6", "1", "25", "1"],
+    [0, 60, 60, 120, 180],
+  ],
+  ["drop by weight", { concurrency: { limit: 10, weight, full: "drop" } }, ["6", "6", "3"], [0, "cancelled", 0]],
+  ["drop at a rate", { rate: { limit: "2/m", full: "drop" } }, ["a", "b", "c"], [0, 0, "cancelled"]],
+  ["replace the oldest", { concurrency: { limit: 2, full: "replace" } }, ["a", "b", "c"], ["cancelled", 0, 0]],
+  ["two rates", { rate: ["2/s", "3/m"] }, ["a", "b", "c", "d"], [0, 0, 1, 60]],
+  ["the key `all`", { concurrency: [{ key, limit: 1 }, 5] }, ["all", "all", "b"], [0, 60, 0]],
+])("%s", async ([, limits, inputs, expected]) => {
+  const ends = (await startAll(jobWith(limits), inputs)).map((id) =>
+    cluster.client.result(id).catch((error: Failure) => error.code),
+  );
+  expect(await cluster.complete(Promise.all(ends))).toEqual(expected);
 });
 
 test("each priority has its turn", async () => {
