@@ -1,6 +1,7 @@
 /**
  * The names that an agent (sdk/ai/) leaves in a journal, and what a timeline reads from them.
  */
+import type { PastEntry } from "./run.js";
 
 /** Names of steps. Those with `~` only serve the agent itself. */
 export const agentSteps = {
@@ -16,6 +17,15 @@ export const agentSteps = {
   error: "~ui error",
   abort: "~ui abort",
 } as const;
+
+/** Whether a step has only served an agent. A timeline leaves it out, unless it has failed. */
+export function isAgentsOwn(entry: PastEntry): boolean {
+  return "value" in entry && ownLabels.has(entry.is);
+}
+
+const ownLabels: ReadonlySet<string> = new Set(
+  Object.values(agentSteps).flatMap((name) => (name.startsWith("~") ? `step ${name}` : [])),
+);
 
 /** The ID of the tool call follows. */
 export const approvalInbox = "approve-";

@@ -1,6 +1,7 @@
 /**
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
+import { isAgentsOwn } from "./agent.js";
 import { errorOf } from "./rollback.js";
 import type { Past, PastEntry } from "./run.js";
 import { shortError } from "./shorten.js";
@@ -13,7 +14,8 @@ const totalsMax = 20;
 /** A loop whose last entries are so close would spend a quarter of its time on storing them. Its checkpoints have fewer. */
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
-export function withPast(past: Past | undefined, added: readonly PastEntry[]): Past {
+export function withPast(past: Past | undefined, dropped: readonly PastEntry[]): Past {
+  const added = dropped.filter((entry) => !isAgentsOwn(entry));
   const totals = { ...past?.totals };
   for (const { is, ms = 0 } of added) {
     if (!is.startsWith("step ")) continue;

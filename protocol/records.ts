@@ -4,6 +4,7 @@
  * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
  * and gives them with their namespace.
  */
+import { isAgentsOwn } from "./agent.js";
 import type { Json } from "./answers.js";
 import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, type CaseShape } from "./operation.js";
@@ -35,7 +36,7 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     case "select":
       return [waitRecord(entry, operation.cases, place)];
     case "step":
-      return [stepRecord(entry, operation.name)];
+      return isAgentsOwn(entry) ? [] : [stepRecord(entry, operation.name)];
     case "loop": {
       const last = "last" in entry ? entry.last.journal : [];
       return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...last.flatMap((one) => recordsOf(one, place))];

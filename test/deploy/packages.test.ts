@@ -120,6 +120,11 @@ test.each(["slct", "slct-sdk"])("the lint rule loads from %s, without ESLint", a
   expect(await inApp(name, process.execPath, "--eval", program)).toBe("no-lost-change");
 });
 
+test.each(["slct", "slct-sdk"])("%s does not install `ai`, and only its module ai misses it", async (name) => {
+  const program = `await import("${name}/ai").catch((error) => console.log(error.message))`;
+  expect(await inApp(name, process.execPath, "--input-type=module", "--eval", program)).toContain("package 'ai'");
+});
+
 test("slct/testing runs a process that was defined with slct-sdk", async () => {
   const program = `
     import { createTestCluster } from "slct/testing";

@@ -73,3 +73,11 @@ test("one program has one copy where Node can load ES modules with require, and 
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
   expect(JSON.parse(stdout)).toEqual(flags.length > 0 ? [true, true] : [false, false]);
 });
+
+test("slct/ai loads with require, where Node can load the ES module `ai` with it", async () => {
+  const program = `console.log(typeof require("slct/ai").runAgent, typeof require("./commonjs/sdk/ai.js").runAgent)`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=commonjs", "--eval", program], {
+    cwd: root,
+  });
+  expect(stdout.trim()).toBe("function function");
+});

@@ -1,7 +1,10 @@
 /**
  * The TypeScript side of the tests in python/tests: a worker in the namespace `test`. Its arguments are the endpoints.
  */
+import { activityTool, runAgent } from "slct/ai";
 import { activity, Failure, process as durable, worker, type ActivityOptions, type Json } from "slct/sdk";
+import { z } from "zod";
+import { call, say, scripted } from "../../sdk/ai/script.js";
 
 interface Call {
   readonly queue: string;
@@ -38,6 +41,15 @@ const processes = [
     const promise = p.promise<Json>();
     await p.send(`${p.info.id}.promise`, promise.id);
     return await promise;
+  }),
+  durable("agent", { version: 1 }, async (p, queue: string) => {
+    const inputSchema = z.object({ number: z.number() });
+    const scan = activityTool(activity<{ number: number }, string>(queue, "scan"), { inputSchema });
+    const model = scripted(
+      [1, 2].map((number) => call(`page-${number}`, "scan", { number })),
+      say("Done."),
+    );
+    return (await runAgent(p, { model, prompt: "Read it", tools: { scan } })).messages;
   }),
   durable("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
 ];

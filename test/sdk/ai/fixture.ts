@@ -1,58 +1,40 @@
-/** A model that follows a script, and the stream `ui` as the AI SDK reads it. */
-import { readUIMessageStream, simulateReadableStream, type UIMessage, type UIMessageChunk } from "ai";
-import { MockLanguageModelV4 } from "ai/test";
+/** A run on a test cluster, and the stream `ui` as the AI SDK reads it. */
+import { inspect } from "node:util";
+import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
+import { expect, onTestFinished } from "vitest";
 import type { Client } from "../../../sdk/client.js";
+import { process, type ProcessContext, type WorkerOptions } from "../../../sdk/sdk.js";
+import { createTestCluster } from "../../../testkit/testing.js";
+import { streamOf } from "./script.js";
 
-type Streamed = Awaited<ReturnType<MockLanguageModelV4["doStream"]>>["stream"];
-export type Part = Streamed extends ReadableStream<infer One> ? One : never;
-
-export const say = (...words: string[]): Part[] => [
-  { type: "text-start", id: "t" },
-  ...words.map((delta): Part => ({ type: "text-delta", id: "t", delta })),
-  { type: "text-end", id: "t" },
-];
-
-export function call(toolCallId: string, toolName: string, input: unknown = {}): Part & { type: "tool-call" } {
-  return { type: "tool-call", toolCallId, toolName, input: typeof input === "string" ? input : JSON.stringify(input) };
-}
-
-export const finish = (unified: "stop" | "tool-calls" | "length"): Part => ({
-  type: "finish",
-  finishReason: { unified, raw: unified },
-  usage: {
-    inputTokens: { total: 10, noCache: 10, cacheRead: 0, cacheWrite: 0 },
-    outputTokens: { total: 3, text: 3, reasoning: 0 },
-  },
-});
-
-/** Gives the answers in order after each message of the user, so a repeated call gets the same one. */
-export function scripted(...answers: readonly (readonly Part[])[]): MockLanguageModelV4 {
-  return new MockLanguageModelV4({
-    doStream: ({ prompt }) => {
-      const turn = prompt.slice(prompt.findLastIndex(({ role }) => role === "user"));
-      const parts = answers[turn.filter(({ role }) => role === "assistant").length] ?? [];
-      const reason = parts.some(({ type }) => type === "tool-call") ? "tool-calls" : "stop";
-      const chunks = parts.at(-1)?.type === "finish" ? [...parts] : [...parts, finish(reason)];
-      return Promise.resolve({ stream: streamOf(chunks) });
-    },
+/** Starts `code` as a run that is replayed at every wake-up. The guard must stay silent. */
+export async function started<T>(
+  code: (p: ProcessContext) => Promise<T>,
+  more: Pick<WorkerOptions, "activities"> = {},
+) {
+  const cluster = createTestCluster({ alwaysReplay: true });
+  const { client } = cluster;
+  const logs: string[] = [];
+  const log = (...line: unknown[]) => void logs.push(inspect(line, { depth: null }));
+  onTestFinished(async () => {
+    await cluster.close();
+    expect(logs.filter((line) => /every replay|not awaited/.test(line))).toEqual([]);
   });
+  const agent = process("agent", { version: 1 }, code);
+  cluster.worker({ processes: [agent], logger: { debug: log, info: log, warn: log, error: log }, ...more });
+  await client.start(agent, undefined, { id: "1" });
+  const id = "agent/1";
+  const result = () => cluster.complete(client.result<T>(id));
+  const chunks = () => Promise.allSettled([result()]).then(() => cluster.complete(chunksOf(client, id)));
+  /** Time stands still while a step runs, and a worker looks for a cancellation only after a while. */
+  const cancel = () => client.cancel(id).then(() => void cluster.time.step(cluster.time.now() + 1000));
+  return { cluster, client, id, logs, result, chunks, cancel };
 }
 
-export function streamOf<T>(chunks: T[]): ReadableStream<T> {
-  return simulateReadableStream({ chunks, initialDelayInMs: null, chunkDelayInMs: null });
-}
-
-/** Reads until the run ends. @param onChunk may answer it */
-export async function chunksOf(
-  client: Client,
-  id: string,
-  onChunk?: (chunk: UIMessageChunk) => unknown,
-): Promise<UIMessageChunk[]> {
+/** Reads until the run ends. */
+export async function chunksOf(client: Client, id: string): Promise<UIMessageChunk[]> {
   const chunks: UIMessageChunk[] = [];
-  for await (const { value } of client.subscribe<UIMessageChunk>(id, "ui")) {
-    chunks.push(value);
-    await onChunk?.(value);
-  }
+  for await (const { value } of client.subscribe<UIMessageChunk>(id, "ui")) chunks.push(value);
   return chunks;
 }
 
