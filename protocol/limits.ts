@@ -8,8 +8,8 @@ import { parseDuration } from "./duration.js";
 import { longFingerprint } from "./fingerprint.js";
 import { partOf } from "./names.js";
 
-export const limitKinds = ["concurrency", "rate"] as const;
-export type LimitKind = (typeof limitKinds)[number];
+export const limitKinds: readonly LimitKind[] = ["concurrency", "rate"];
+export type LimitKind = "concurrency" | "rate";
 
 // -------------------------------------------------------------------------------------------------------------- values
 

@@ -1,5 +1,6 @@
 /** Limits change for runs that wait: by a deployment, by an operator, and from release 0.2.0 to today's. */
 import { expect, test } from "vitest";
+import type { LimitValues } from "../../../sdk/client.js";
 import { process, serve, type Limits, type ProcessContext } from "../../../sdk/sdk.js";
 import { startWorker } from "../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
@@ -71,7 +72,7 @@ test.for([
   quietWorker({ processes: [process("job", { version: 1, concurrency: 1 }, (p) => p.sleep(1))] });
   await cluster.untilQuiescent();
   const message = expect.stringContaining(text) as unknown;
-  expect(await failureOf(cluster.client.setLimit(name, values))).toMatchObject({ code, message });
+  expect(await failureOf(cluster.client.setLimit(name, values as LimitValues))).toMatchObject({ code, message });
   expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1", Keys: [] }]);
 });
 
