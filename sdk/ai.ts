@@ -5,3 +5,4 @@ export { runAgent } from "./ai/agent.js";
 export { activityTool, stepOf } from "./ai/tools.js";
 export type { ActivityToolOptions } from "./ai/tools.js";
 export type { AgentOptions, AgentResult, AgentUsage, ModelSettings, OpenToolCall } from "./ai/options.js";
+export { chatHandler } from "./ai/responses.js";

@@ -1,4 +1,5 @@
 /**
- * `slct/ai/chat`: the browser's side of an agent.
+ * `slct/ai/chat`: the browser's side of a durable chat. It needs nothing but `fetch`.
  */
-export {};
+export { DurableChatTransport } from "./transport.js";
+export type { DurableChatTransportOptions } from "./transport.js";

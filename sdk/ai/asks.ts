@@ -1,0 +1,80 @@
+/**
+ * Checks what a page has posted. Of a message it keeps only what a user can say: texts, and files with their content.
+ */
+import type { UIMessage } from "ai";
+import type { Decision, Post } from "./posts.js";
+
+/** A request that changes nothing. Its message is for the user. */
+export class Refusal extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+const bodyBytesMax = 256 * 1024;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export async function readPost(request: Request): Promise<Post> {
+  // A page of another site cannot send this type without the server's consent.
+  if (!/^application\/json\s*(;|$)/i.test(request.headers.get("content-type") ?? ""))
+    throw new Refusal(415, "The body must have the type application/json.");
+  const { action, turn: name, message, decisions } = fieldsOf(await readJson(request));
+  const turn = checkedName(name, "The name of a turn");
+  if (action === "ask") return { action, turn, message: messageOf(fieldsOf(message)) };
+  if (action === "decide") return { action, turn, decisions: listOf(decisions, "decisions").map(decisionOf) };
+  if (action === "stop") return { action, turn };
+  throw new Refusal(400, 'The action must be "ask", "decide" or "stop".');
+}
+
+export function checkedName(name: unknown, what: string): string {
+  if (typeof name === "string" && /^[\w-][\w.-]{0,99}$/.test(name)) return name;
+  throw new Refusal(400, `${what} must be 1 to 100 letters, digits, "_", "-" or ".", and not begin with ".".`);
+}
+
+async function readJson({ body }: Request): Promise<unknown> {
+  const reader = (body as ReadableStream<Uint8Array> | null)?.getReader();
+  const decoder = new TextDecoder();
+  let [text, bytes] = ["", 0];
+  for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
+    bytes += read.value.length;
+    if (bytes > bodyBytesMax) throw new Refusal(413, `A message can have at most ${bodyBytesMax} bytes.`);
+    text += decoder.decode(read.value, { stream: true });
+  }
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Refusal(400, "The body is not JSON.");
+  }
+}
+
+function messageOf({ id, role, parts }: Fields): UIMessage {
+  if (role !== "user") throw new Refusal(400, 'The role of a message must be "user".');
+  return { id: checkedName(id, "The ID of a message"), role, parts: listOf(parts, "parts").map(partOf) };
+}
+
+/** The worker would download a file with any other URL, from inside your network. */
+function partOf({ type, text, url, mediaType, filename }: Fields): UIMessage["parts"][number] {
+  if (type === "text" && typeof text === "string") return { type, text };
+  if (type === "file" && typeof url === "string" && url.startsWith("data:") && typeof mediaType === "string")
+    return { type, url, mediaType, ...(typeof filename === "string" && { filename }) };
+  throw new Refusal(400, "A part of a message must be a text, or a file with a data: URL.");
+}
+
+function decisionOf({ id, approved, reason }: Fields): Decision {
+  if (typeof id === "string" && typeof approved === "boolean" && (reason === undefined || typeof reason === "string"))
+    return { id, approved, reason };
+  throw new Refusal(400, "A decision has an id, approved as true or false, and perhaps a text as its reason.");
+}
+
+function listOf(value: unknown, name: string): Fields[] {
+  if (Array.isArray(value) && value.length > 0) return value.map(fieldsOf);
+  throw new Refusal(400, `The ${name} must be a list that is not empty.`);
+}
+
+function fieldsOf(value: unknown): Fields {
+  return typeof value === "object" && value !== null ? (value as Fields) : {};
+}

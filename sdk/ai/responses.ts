@@ -1,0 +1,100 @@
+/**
+ * The server's side of a durable chat: it turns the requests of posts.ts into calls of turns.ts. It keeps nothing in memory.
+ */
+import type { UIMessage } from "ai";
+import type { Client } from "../client.js";
+import { isSlctError } from "../values/errors.js";
+import type { ProcessRef } from "../values/reference.js";
+import type * as web from "../values/web.js";
+import { follow, type Turn } from "./answer.js";
+import { checkedName, readPost, Refusal } from "./asks.js";
+import { keepAliveMs, lastEvent, type Post } from "./posts.js";
+import { ask, decide, findTurn, readChat, stop, type Chat } from "./turns.js";
+
+const headers = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
+
+/**
+ * Makes the handler for the GET and POST requests of a `DurableChatTransport`. Each turn of a chat is one run of
+ * `workflow`, which gets the messages so far and calls `runAgent`.
+ *
+ * The handler checks no rights: a request can read and steer the chat with the key `chat`, and no other. So authenticate
+ * first, and make the user a part of the key. A key has up to 100 letters, digits, `_`, `-` and `.`.
+ *
+ * It throws errors that are neither the page's fault nor an outage of the cluster, such as `forbidden`.
+ */
+export function chatHandler(
+  client: Client,
+  workflow: ProcessRef<UIMessage[], unknown> | string,
+): (request: web.Request, chat: string) => Promise<web.Response> {
+  return async (request, key) => {
+    try {
+      return await respond(
+        { client, workflow, key: checkedName(key, "The key of a chat"), signal: request.signal },
+        request,
+      );
+    } catch (error) {
+      if (error instanceof Refusal) return new Response(error.message, { status: error.status, headers });
+      if (!request.signal.aborted && !isOutage(error)) throw error;
+      return new Response("The service is not available.", { status: 503, headers });
+    }
+  };
+}
+
+async function respond(chat: Chat, request: Request): Promise<Response> {
+  if (request.method === "POST") return Response.json({ from: await act(chat, await readPost(request)) }, { headers });
+  if (request.method !== "GET")
+    return new Response("Use GET or POST.", { status: 405, headers: { allow: "GET, POST" } });
+  const query = new URL(request.url).searchParams;
+  if (!query.has("turn")) return Response.json(await readChat(chat), { headers });
+  const from = query.get("from") ?? "0";
+  if (!/^\d{1,15}$/.test(from)) throw new Refusal(400, "The offset must be a whole number from 0.");
+  const turn = await findTurn(chat, checkedName(query.get("turn"), "The name of a turn"));
+  return new Response(events(chat, turn, Number(from)).pipeThrough(new TextEncoderStream()), {
+    headers: { ...headers, "content-type": "text/event-stream", "x-accel-buffering": "no" },
+  });
+}
+
+/** @returns the offset in the answer at which the page reads on */
+async function act(chat: Chat, post: Post): Promise<number> {
+  switch (post.action) {
+    case "ask":
+      return ask(chat, post.turn, post.message).then(() => 0);
+    case "decide":
+      return decide(chat, await findTurn(chat, post.turn), post.decisions);
+    case "stop":
+      return stop(chat, await findTurn(chat, post.turn)).then(() => 0);
+  }
+}
+
+/** It reads only as fast as the page does. A page that leaves ends the reading, and not the run. */
+function events({ client, signal: given }: Chat, turn: Turn, from: number): ReadableStream<string> {
+  const left = new AbortController();
+  const signal = AbortSignal.any([given, left.signal]);
+  const pieces = follow(client, turn, signal);
+  let offset = 0;
+  return new ReadableStream({
+    async pull(out) {
+      const keepAlive = setInterval(() => out.enqueue(":\n\n"), keepAliveMs);
+      const onLeft = () => clearInterval(keepAlive);
+      signal.addEventListener("abort", onLeft);
+      try {
+        let next = await pieces.next();
+        while (!next.done && offset++ < from) next = await pieces.next();
+        out.enqueue(`data: ${next.done ? lastEvent : JSON.stringify(next.value.chunk)}\n\n`);
+        if (next.done) out.close();
+      } catch (error) {
+        if (!signal.aborted && !isOutage(error)) throw error;
+        // Without the last event, the page connects again.
+        if (!left.signal.aborted) out.close();
+      } finally {
+        onLeft();
+        signal.removeEventListener("abort", onLeft);
+      }
+    },
+    cancel: () => left.abort(),
+  });
+}
+
+function isOutage(error: unknown): boolean {
+  return isSlctError(error) && (error.code === "unreachable" || [429, 503, 504].includes(error.status ?? 0));
+}
