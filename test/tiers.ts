@@ -89,7 +89,7 @@ export const tiers: readonly Tier[] = [
     name: "integrations",
     runs: "alone",
     paths: [
-      ...below("e2e", "cli/terminal", "clients/", "console/", "tls"),
+      ...below("e2e", "chat/page", "cli/terminal", "clients/", "console/", "tls"),
       ...below("deploy", "https", "monitoring", "nodes", "readers"),
     ],
   },
@@ -97,7 +97,7 @@ export const tiers: readonly Tier[] = [
     name: "e2e:isolated",
     runs: "isolated",
     paths: [
-      ...["cluster/store/store", "sdk/commonjs", "e2e/files", "e2e/systems/"],
+      ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
       ...below("e2e/cli", "errors", "messages", "search", "states", "why"),
       ...below("e2e/sdk", "places", "sdk-backend"),
     ],

@@ -1,0 +1,14 @@
+/**
+ * A worker to be killed: `node gated-worker.js <endpoint> [event]`. It prints each event of gated.ts, and hangs at the one
+ * that is named until it gets a line.
+ */
+import { once } from "node:events";
+import { worker } from "../../../sdk/sdk.js";
+import { gatedAgent } from "./gated.js";
+
+const [endpoint = "", held] = process.argv.slice(2);
+const agent = gatedAgent(async (event) => {
+  console.log(event);
+  if (event === held) await once(process.stdin, "data");
+});
+worker({ processes: [agent], endpoints: [endpoint], lease: "2s" });
