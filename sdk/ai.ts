@@ -6,3 +6,4 @@ export { activityTool, stepOf } from "./ai/tools.js";
 export type { ActivityToolOptions } from "./ai/tools.js";
 export type { AgentOptions, AgentResult, AgentUsage, ModelSettings, OpenToolCall } from "./ai/options.js";
 export { chatHandler } from "./ai/responses.js";
+export type { TurnOptions } from "./ai/turns.js";

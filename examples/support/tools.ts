@@ -35,6 +35,6 @@ export const tools = {
     description: "Pays the price of an order back",
     inputSchema,
     // A call that a crash interrupts is repeated with the same key. Give it to your bank, so that it pays once.
-    execute: ({ order }, call) => ({ order, refunded: find(order).euros, key: stepOf(call).idempotencyKey }),
+    execute: ({ order }, call) => ({ order, refunded: find(order).euros, reference: stepOf(call).idempotencyKey }),
   }),
 };

@@ -103,7 +103,8 @@ async function blocked(
 ): Promise<"blocked"> {
   const signal = AbortSignal.any(signals);
   let run = await client.getRun(turn.runId, { signal });
-  while (countOf(run) > count || !blockers.every((asking) => waitsFor(run, turn, asking)))
+  // A run that is cancelled keeps its waits until a worker takes it, but it is pending then.
+  while (run.Status !== "waiting" || countOf(run) > count || !blockers.every((asking) => waitsFor(run, turn, asking)))
     run = await client.getRun(turn.runId, { after: run.Version, wait: Infinity, signal });
   return "blocked";
 }

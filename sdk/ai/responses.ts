@@ -9,7 +9,7 @@ import type * as web from "../values/web.js";
 import { follow, type Turn } from "./answer.js";
 import { checkedName, readPost, Refusal } from "./asks.js";
 import { keepAliveMs, lastEvent, type Post } from "./posts.js";
-import { ask, decide, findTurn, readChat, stop, type Chat } from "./turns.js";
+import { ask, decide, findTurn, readChat, stop, type Chat, type TurnOptions } from "./turns.js";
 
 const headers = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
 
@@ -25,11 +25,11 @@ const headers = { "cache-control": "no-store, no-transform", "x-content-type-opt
 export function chatHandler(
   client: Client,
   workflow: ProcessRef<UIMessage[], unknown> | string,
-): (request: web.Request, chat: string) => Promise<web.Response> {
-  return async (request, key) => {
+): (request: web.Request, chat: string, options?: TurnOptions) => Promise<web.Response> {
+  return async (request, key, options = {}) => {
     try {
       return await respond(
-        { client, workflow, key: checkedName(key, "The key of a chat"), signal: request.signal },
+        { client, workflow, options, key: checkedName(key, "The key of a chat"), signal: request.signal },
         request,
       );
     } catch (error) {

@@ -35,8 +35,8 @@ const passingStatuses = [408, 429, 502, 503, 504];
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   readonly resumeStreamIsReplay = true;
   readonly #options: DurableChatTransportOptions;
-  /** The last turn that each chat shows. `posted` settles when the server has it, or has refused it. */
-  readonly #shown = new Map<string, { readonly turn: string; readonly posted?: Promise<unknown> }>();
+  /** The last turn that each chat shows. After a post, it is known when the server has answered. */
+  readonly #shown = new Map<string, Promise<string | null | undefined>>();
 
   constructor(options: DurableChatTransportOptions = {}) {
     this.#options = options;
@@ -52,7 +52,6 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
    * An answer that waits for an approval has no open stream: call `resumeStream` to show its end.
    */
   async stop(chatId: string): Promise<void> {
-    await this.#shown.get(chatId)?.posted;
     const turn = await this.#lastTurn({ chatId });
     if (turn !== null) await this.#json({ chatId }, { action: "stop", turn });
   }
@@ -62,9 +61,20 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     options: Parameters<ChatTransport<Message>["sendMessages"]>[0],
   ): Promise<ReadableStream<UIMessageChunk>> {
     const post = postOf(options.messages, options.trigger === "regenerate-message" || options.messageId !== undefined);
-    const posted = this.#json<{ from: number }>(options, post);
-    this.#shown.set(options.chatId, { turn: post.turn, posted: posted.catch(() => undefined) });
-    return this.#answer(options, post.turn, (await posted).from);
+    const { chatId, headers, abortSignal } = options;
+    // A disconnect does not abort the post, so that `stop` knows its outcome.
+    const posted = this.#json<{ from: number }>({ chatId, headers }, post);
+    const before = this.#shown.get(chatId);
+    const shown = posted.then(
+      () => post.turn,
+      (error) => (error instanceof Refused ? before : post.turn),
+    );
+    this.#shown.set(chatId, shown);
+    const { from } = await new Promise<{ from: number }>((resolve, reject) => {
+      abortSignal?.addEventListener("abort", () => reject(abortSignal.reason as Error));
+      posted.then(resolve, reject);
+    });
+    return this.#answer(options, post.turn, from);
   }
 
   /** Called by `useChat`. Gives the last answer from its beginning. */
@@ -77,13 +87,12 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
 
   async #load(call: Call): Promise<ChatOut> {
     const chat = await this.#json<ChatOut>(call);
-    if (chat.turn === null) this.#shown.delete(call.chatId);
-    else this.#shown.set(call.chatId, { turn: chat.turn });
+    this.#shown.set(call.chatId, Promise.resolve(chat.turn));
     return chat;
   }
 
   async #lastTurn(call: Call): Promise<string | null> {
-    return this.#shown.get(call.chatId)?.turn ?? (await this.#load(call)).turn;
+    return (await this.#shown.get(call.chatId)) ?? (await this.#load(call)).turn;
   }
 
   async #json<T>(call: Call, post?: Post): Promise<T> {

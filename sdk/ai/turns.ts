@@ -6,17 +6,21 @@
  */
 import type { UIMessage } from "ai";
 import { isEnd } from "../../protocol/summary.js";
-import type { Client } from "../client.js";
+import type { Client, RunOut, StartOptions } from "../client.js";
 import { unless } from "../values/errors.js";
 import type { ProcessRef } from "../values/reference.js";
 import { follow, inboxOf, readAnswer, waitsFor, type Turn } from "./answer.js";
 import { Refusal } from "./asks.js";
 import type { ChatOut, Decision } from "./posts.js";
 
+/** Options for the run that a request starts, if it starts one. */
+export type TurnOptions = Pick<StartOptions, "callback" | "headers" | "labels" | "priority" | "timeout">;
+
 export interface Chat {
   readonly client: Client;
   readonly workflow: ProcessRef<UIMessage[], unknown> | string;
   readonly key: string;
+  readonly options: TurnOptions;
   readonly signal: AbortSignal;
 }
 
@@ -34,8 +38,8 @@ const stopMsMax = 10_000;
 export async function readChat(chat: Chat): Promise<ChatOut> {
   const last = (await turnsOf(chat)).at(-1);
   if (last === undefined) return { turn: null, messages: [] };
-  const { Input } = await chat.client.getRun(last.runId, { signal: chat.signal });
-  return { turn: last.name, messages: Input as unknown as UIMessage[] };
+  const run = await chat.client.getRun(last.runId, { signal: chat.signal });
+  return { turn: last.name, messages: messagesOf(run) };
 }
 
 export async function findTurn(chat: Chat, name: string): Promise<Turn> {
@@ -57,9 +61,14 @@ export async function ask(chat: Chat, name: string, message: UIMessage): Promise
   const messages = [...(replaced < 0 ? before : before.slice(0, replaced)), message];
   if (new TextEncoder().encode(JSON.stringify(messages)).length > historyBytesMax)
     throw new Refusal(413, `A chat can have at most ${historyBytesMax} bytes. Begin a new one.`);
-  const options = { id: `${key}/${String(number).padStart(digits, "0")}`, labels: { turn: name }, signal };
+  const options = {
+    ...chat.options,
+    id: `${key}/${String(number).padStart(digits, "0")}`,
+    labels: { ...chat.options.labels, turn: name },
+    signal,
+  };
   const { created } = await client.start(workflow as ProcessRef<UIMessage[], unknown>, messages, options);
-  if (!created && (await turnsOf(chat, options.labels)).length === 0)
+  if (!created && (await turnsOf(chat, { turn: name })).length === 0)
     throw new Refusal(409, "Another message has arrived in this chat at the same time.");
 }
 
@@ -101,7 +110,14 @@ async function endTurn(chat: Chat, turn: Turn): Promise<UIMessage[]> {
     run = await client.getRun(turn.runId, { until: "ended", wait: stopMsMax, signal });
   }
   if (!isEnd(run.Status)) throw new Refusal(409, "The last answer has not stopped yet. Try again later.");
-  return [...(run.Input as unknown as UIMessage[]), await readAnswer(client, turn, signal)];
+  return [...messagesOf(run), await readAnswer(client, turn, signal)];
+}
+
+function messagesOf({ ID, Input }: RunOut): UIMessage[] {
+  if (Array.isArray(Input)) return Input as unknown as UIMessage[];
+  throw new TypeError(
+    `chatHandler: cannot read the messages in ${ID}. Its workflow must not have keep: "result", and the client needs its codec`,
+  );
 }
 
 /** In order. The first ones may be deleted by now. */

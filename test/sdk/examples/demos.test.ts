@@ -3,7 +3,6 @@
  */
 import { expect, test } from "vitest";
 import type { Example } from "../../../examples/run.js";
-import * as agent from "../../../examples/agent.js";
 import * as approval from "../../../examples/approval.js";
 import * as barrier from "../../../examples/barrier.js";
 import * as collecting from "../../../examples/collecting.js";
@@ -70,16 +69,6 @@ test("F1 trip", async () => {
 });
 
 test.each<[string, Example, string[]]>([
-  [
-    "agent",
-    agent,
-    [
-      "asks: book the night train",
-      "asks: book the day train",
-      "Done, the day train is booked.",
-      "I could not: nobody answered: do without.",
-    ],
-  ],
   [
     "approval",
     approval,
