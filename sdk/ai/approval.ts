@@ -19,7 +19,7 @@ const reasonLengthMax = 2000;
 
 export async function askPerson(p: ProcessContext, call: Call, timeout: Duration = "1 day"): Promise<Verdict> {
   const { shownId, toolName, input, approval } = call;
-  rememberAsked(p, shownId);
+  rememberAsked(p, call);
   const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...approval } as const;
   await announce(p, [request], { name: agentSteps.ask + toolName, result: { toolCallId: shownId, input } });
   const said = p.inbox(approvalInbox + shownId);

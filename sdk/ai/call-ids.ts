@@ -17,9 +17,13 @@ function askedIn({ vars }: ProcessContext): readonly string[] {
   return (vars[variable] as readonly string[] | undefined) ?? [];
 }
 
-export function rememberAsked(p: ProcessContext, id: string): void {
+/** An ID with a suffix never comes again. */
+export function rememberAsked(
+  p: ProcessContext,
+  { toolCallId: id, shownId }: { readonly toolCallId: string; readonly shownId: string },
+): void {
   const asked = askedIn(p);
-  if (asked.length < askedMax && !asked.includes(id)) p.vars[variable] = [...asked, id];
+  if (id === shownId && asked.length < askedMax && !asked.includes(id)) p.vars[variable] = [...asked, id];
 }
 
 /** The IDs of one attempt of a model call. */
