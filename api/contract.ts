@@ -263,6 +263,7 @@ export const answerSchemas = {
   Ready: Type.Object({ Ready: yes }),
   MetricsText: text,
   EventStream: Type.String({ description: "Server-sent events. `data` is an Event, `id` its index." }),
+  StreamEvents: Type.String({ description: "Server-sent events. `data` is one of the Values of a Stream." }),
   Archive: Type.String({ contentMediaType: "application/octet-stream" }),
   Document: Type.Unsafe({ type: "object" }),
   Problem,

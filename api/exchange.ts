@@ -111,8 +111,8 @@ export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion }:
   if (res.destroyed) return;
   const head: (string | number)[] = ["X-Content-Type-Options", "nosniff", "Cache-Control", cache];
   head.push("Slct-Cluster-Version", clusterVersion);
-  // It would have to be the length of the state: RFC 9110, section 8.6.
-  if (status !== 304) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
+  // For 304 it would have to be the length of the state, and 204 has none: RFC 9110, section 8.6.
+  if (status !== 304 && status !== 204) head.push("Content-Type", type, "Content-Length", Buffer.byteLength(body));
   for (const name in headers) head.push(name, headers[name] ?? "");
   res.writeHead(status, head as OutgoingHttpHeader[]);
   res.end(body);

@@ -18,6 +18,7 @@ import { cancelRun, changeByFilter, forkRun, getRun, getRuns, getTimeline, putRu
 import { retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
+import { readStream } from "./handlers/streams.js";
 import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
@@ -77,6 +78,7 @@ export const routes: readonly Route[] = [
   })),
   { path: "/run/:id", right: "names", methods: { GET: overStates(getRun), PUT: overStates(putRun) } },
   { path: "/run/:id/timeline", right: "names", methods: { GET: overStates(getTimeline) } },
+  { path: "/run/:id/stream/:name", right: "names", methods: { GET: overStates(readStream) } },
   { path: "/run/:id/tell", right: "names", methods: { POST: overStates(tellRun) } },
   { path: "/run/:id/cancel", right: "names", methods: { POST: overStates(cancelRun) } },
   { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },

@@ -9,6 +9,7 @@ import { invariant } from "../protocol/invariant.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
 import type { Request, Service } from "../runs/service.js";
+import { lengthOf, type Stream } from "../runs/streams.js";
 import { visibleTo } from "./access/rights.js";
 import { freshnessOf, reachMinIndex, signalOf, type Exchange, type Reply } from "./exchange.js";
 import { openInner, type InnerRoutes } from "./inner.js";
@@ -34,7 +35,17 @@ export async function openService(whole: Exchange, routes: InnerRoutes): Promise
     newSeed: () => randomBytes(16).toString("hex"),
     workers: (prefix) => workersOf(whole, prefix),
     holder: (id) => holderOf(whole, id),
+    streamLength: (id, name, known) => lengthOf(streamOf(whole, id, name), known),
   };
+}
+
+/** As this node has applied it. */
+export function streamOf({ api }: Exchange, id: string, name: string): Stream {
+  const closedWith = async (chan: string) => {
+    const value = (await api.node.chan(chan, { stale: true, minIndex: 0 })).record?.chan.closed?.value;
+    return value && decoder.decode(value);
+  };
+  return { id, name, closedWith };
 }
 
 /** Undefined if they are not known, which hides only a problem of a run. */

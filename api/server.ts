@@ -193,5 +193,5 @@ function noRoute(req: IncomingMessage): SlctError {
 
 /** More parts than a route has. */
 const namedPath = /^\/(state|channel|run)\/(.+\/.+)$/;
-const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork)$/;
+const runEnd = /\/(timeline|tell|cancel|terminate|retry|fork|stream\/[^/]+)$/;
 const emptyName = /^\/(state|channel|run)\/(\/|$)/;

@@ -10,6 +10,7 @@ import { layouts, repairSelect, startSelect, type JournalEntry, type RunningData
 import { shortError } from "./shorten.js";
 import type { AgainOut } from "./runs.js";
 import { interruption, startNow } from "./start.js";
+import { withVoids } from "./streams.js";
 import type { Seen } from "./summary.js";
 
 export interface FailedRun {
@@ -48,7 +49,7 @@ export function planRetry(run: FailedRun, from: string | undefined): RetryPlan |
 
 /** @param children says for each of `plan.children` whether it goes on. If not, the run starts another one. */
 export function retriedData(
-  { run: { data: old, undone, error }, from, rollback: { at, journal, loops } }: RetryPlan,
+  { run: { data: old, undone, error }, from, rollback: { at, journal, loops, removed } }: RetryPlan,
   children: Readonly<Record<string, boolean>>,
   {
     nowMs,
@@ -57,6 +58,9 @@ export function retriedData(
   }: { readonly nowMs: number; readonly newSeed: () => string; readonly request?: string | undefined },
 ): RunningData {
   const { round = 0, keys = 0, forkOf } = old.retried ?? {};
+  // The code may take another way now, so readers cannot count on new attempts of these.
+  const voided = removed.filter(({ op, is }) => /^(step|loop)\b/.test(is) && !(op in loops)).map(({ op }) => op);
+  const voids = withVoids(old.publishing?.voids, Object.keys(old.streams ?? {}), voided);
   return {
     ...old,
     ...(old.slct === layouts.whole && { slct: layouts.extended }),
@@ -74,6 +78,7 @@ export function retriedData(
       ...(request !== undefined && { request }),
       ...(forkOf !== undefined && { forkOf }),
     },
+    ...(old.streams && { publishing: { ...old.publishing, voids } }),
     gaps: { at, children },
   };
 }

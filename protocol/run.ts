@@ -67,10 +67,11 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
   readonly timeoutMs?: number;
-  /** How many values each stream has. */
+  /** The offset of the next value in each stream. For an open one see `offsetAfterGap` in streams.ts. */
   readonly streams?: { readonly [name: string]: number };
   /** The highest attempt in its streams. */
   readonly lastAttempt?: number;
+  readonly publishing?: Publishing | undefined;
   readonly retried?: Retried;
   /**
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
@@ -456,12 +457,25 @@ export function letterOf(sent: Json | undefined = null): Letter {
 /** The most unread messages of one inbox. */
 export const lettersMax = 10_000;
 
-/** Values of a stream that are stored together. */
+/** Values of a stream that are stored together. Without `by`, a value has the step of the one before it. */
 export type Batch = (readonly [value: Json, attempt: number, dates?: readonly Path[], by?: Publisher])[];
 
+/** The step that has published a value. SDKs up to 0.2 neither write nor read it. */
 export interface Publisher {
   readonly op: string;
   readonly name: string;
+  /** Operations of other steps and of loops whose earlier values in this stream are void. */
+  readonly voids?: readonly string[];
+}
+
+/** What the next worker must know to continue the streams of a run. Workers up to 0.2 drop it. */
+export interface Publishing {
+  /** Steps that have not ended, by operation: the last attempt that has published, and its streams. */
+  readonly steps?: { readonly [op: string]: readonly [attempt: number, ...streams: string[]] };
+  /** The lengths of the streams that may have grown since. */
+  readonly open?: { readonly [stream: string]: number };
+  /** The `voids` of the next value of each stream. */
+  readonly voids?: { readonly [stream: string]: readonly string[] };
 }
 
 /** A batch begins at each multiple of this, so a reader can begin there. */

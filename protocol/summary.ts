@@ -98,7 +98,6 @@ export function valuesOf({ state: { Vars }, space, run, done }: Seen): Partial<R
     ...(result && ("error" in result ? { Error: errorOut(result.error) } : !result.none && { Output: result.value })),
     ...(Vars && Object.keys(Vars).length > 0 && { Vars }),
     ...(forkOf !== undefined && { ForkOf: space + forkOf }),
-    ...(run?.streams && { Streams: run.streams }),
   };
 }
 

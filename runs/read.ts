@@ -24,7 +24,16 @@ export async function readRun(service: Service, id: string, wait: Wait = {}): Pr
   const seen = await withInput(service, await awaited(service, id, wait));
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
-  return { ...summary, ...valuesOf(seen), ...(holder?.worker !== undefined && { Worker: holder.worker }), Now };
+  const worker = holder?.worker !== undefined && { Worker: holder.worker };
+  return { ...summary, ...valuesOf(seen), ...(await streamsOf(service, seen)), ...worker, Now };
+}
+
+async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<RunOut, "Streams">> {
+  if (run?.streams === undefined) return {};
+  const lengths = new Map(Object.entries(run.streams));
+  for (const [name, known] of Object.entries(run.publishing?.open ?? {}))
+    lengths.set(name, (await service.streamLength?.(state.ID, name, known)) ?? known);
+  return { Streams: Object.fromEntries(lengths) };
 }
 
 /** What a node knows of a run besides its state. */

@@ -39,4 +39,6 @@ export interface Service {
   workers?(prefix: string): Promise<WorkersOut | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */
   holder?(id: string): Promise<Holder | undefined>;
+  /** The offset of the next value of a stream that has at least `known` values. */
+  streamLength?(id: string, name: string, known: number): Promise<number>;
 }

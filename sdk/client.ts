@@ -95,6 +95,7 @@ export type {
 } from "../protocol/runs.js";
 export type { RunOptions, Started } from "./values/start.js";
 export type { Published, SubscribeOptions } from "./client/streams.js";
+export { supersedes, type Provenance } from "../protocol/streams.js";
 export type { CallOptions, MutationOptions, ReadOptions } from "./client/request.js";
 export type { Fetch } from "./client/exchange.js";
 export type { RetryOptions, TransportOptions } from "./client/transport.js";

@@ -39,6 +39,7 @@ export type {
   Sending,
   Settled,
   SpawnOptions,
+  PublishOptions,
   StepContext,
   StepOptions,
   Timer,

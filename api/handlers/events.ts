@@ -4,13 +4,11 @@
  * Several events can have the same log index. Only the last of them carries an `id`, so a client that resumes misses
  * none.
  */
-import { once } from "node:events";
-import type { ServerResponse } from "node:http";
 import type { Event } from "../../cluster/node.js";
-import { freshen, json, signalOf, standingHeaders, waitMsOf } from "../exchange.js";
+import { beginEvents, errorText, wantsEvents, writeEvents } from "../event-stream.js";
+import { freshen, json, signalOf, waitMsOf } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { SlctError } from "../../protocol/errors.js";
-import { toProblem } from "../problem.js";
 import { wholeOf } from "../wire/query.js";
 import { eventOut } from "../wire/answers.js";
 import { namePrefix, refuse } from "../wire/values.js";
@@ -19,10 +17,9 @@ const pageMax = 1000;
 const anyIndex = { min: 0, max: Number.MAX_SAFE_INTEGER } as const;
 
 export async function readEvents(exchange: Exchange): Promise<Reply | undefined> {
-  const { api, req, query } = exchange;
+  const { api, query } = exchange;
   const prefix = namePrefix(query.get("prefix") ?? "", "prefix", api.rules.limits.idBytesMax);
-  const streams = req.method !== "HEAD" && req.headers.accept?.includes("text/event-stream");
-  if (streams) return streamEvents(exchange, prefix);
+  if (wantsEvents(exchange)) return streamEvents(exchange, prefix);
   const after = query.has("after") ? wholeOf(query, "after", { ...anyIndex, default: 0 }) : undefined;
   const waitMs = waitMsOf(exchange);
   const limit = wholeOf(query, "limit", { min: 1, max: pageMax, default: pageMax });
@@ -65,18 +62,10 @@ async function streamEvents(exchange: Exchange, prefix: string): Promise<undefin
     });
   // If this fails, the client gets a problem document, so nothing may be written before.
   let text = await (req.headers["last-event-id"] ? readOn(0) : read(0));
-  res.writeHead(200, {
-    "Content-Type": "text/event-stream",
-    "Cache-Control": "no-store",
-    "X-Content-Type-Options": "nosniff",
-    // Otherwise nginx holds the events back.
-    "X-Accel-Buffering": "no",
-    ...standingHeaders(api.node),
-  });
-  res.flushHeaders();
+  beginEvents(exchange);
   try {
     while (!signal.aborted) {
-      await write(res, text, signal);
+      await writeEvents(exchange, text, signal);
       text = await readOn(api.heartbeatMs);
     }
   } catch (error) {
@@ -109,10 +98,6 @@ function checkStart({ api, query }: Exchange, after: number): void {
   throw new SlctError("compacted", message, { Floor: index });
 }
 
-function errorText(error: unknown): string {
-  return `event: error\ndata: ${JSON.stringify(toProblem(error))}\n`;
-}
-
 function eventText(events: readonly Event[]): string {
   let out = "";
   events.forEach((event, i) => {
@@ -120,9 +105,4 @@ function eventText(events: readonly Event[]): string {
     out += `event: ${event.type}\ndata: ${JSON.stringify(eventOut(event))}\n\n`;
   });
   return out;
-}
-
-/** Waits for a slow client (backpressure). */
-async function write(res: ServerResponse, text: string, signal: AbortSignal): Promise<void> {
-  if (!res.write(text)) await once(res, "drain", { signal });
 }

@@ -18,7 +18,7 @@ import { afterOf, filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } 
 import { forkOf, letterOf, pointOf, selectionOf, startOf, statusFilters, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
 
-export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply>;
+export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;
 
 const untils = [...runStatuses, "ended"] as const;
 

@@ -87,6 +87,7 @@ function pathErrors(path: string): ErrorCode[] {
 const mediaTypes: Readonly<Record<string, string>> = {
   MetricsText: "text/plain",
   EventStream: "text/event-stream",
+  StreamEvents: "text/event-stream",
   Archive: "application/octet-stream",
 };
 
@@ -107,6 +108,8 @@ function answers(doc: RouteDoc): Record<string, object> {
   });
   const unchanged = { description: "It still has the version of If-None-Match.", headers };
   if (doc.parameters?.includes("IfNoneMatch")) given.push(["304", unchanged]);
+  if (doc.parameters?.includes("LastValueId"))
+    given.push(["204", { description: "Last-Event-ID is that of the event end.", headers }]);
   return Object.fromEntries(given);
 }
 

@@ -104,6 +104,9 @@ export const parameters = {
   cursor: query("cursor", text, "From the page before."),
   limit: query("limit", { type: "integer", minimum: 1, maximum: 1000 }, "Items of a page at most."),
   from: query("from", index, "Position of the first entry; default 0."),
+  streamName: { name: "name", in: "path", required: true, description: "Name of the stream, percent-encoded.", schema: text },
+  offset: query("from", index, "Offset of the first value; default 0."),
+  streamRun: query("run", text, "Run of the page before. If another run has the ID by now, the answer is not_found."),
   force: query("force", { type: "boolean" }, "Delete without holding the lock."),
   delay: query("delay", ranged("number", ranges.delay), "Seconds until it is pending again."),
   queue: {
@@ -131,4 +134,5 @@ export const parameters = {
   SlctWorker: header("Slct-Worker", text, "The name of the worker in the history of a state; default its address."),
   SlctMinIndex: header("Slct-Min-Index", index, "Wait until this node has applied this index."),
   LastEventId: header("Last-Event-ID", index, "Resumes a stream."),
+  LastValueId: header("Last-Event-ID", text, "Resumes server-sent events. It goes before from and run."),
 } satisfies Record<string, Parameter>;

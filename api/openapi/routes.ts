@@ -76,6 +76,12 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Timeline" },
     errors: ["not_found", "encoded"],
   },
+  "GET /run/{id}/stream/{name}": {
+    summary: "Read what the steps of a run publish; with Accept: text/event-stream as server-sent events.",
+    parameters: ["runId", "streamName", "offset", "streamRun", "wait", "limit", "LastValueId", ...read],
+    answers: { 200: ["Stream", "StreamEvents"] },
+    errors: ["not_found"],
+  },
   "POST /run/{id}/tell": {
     summary: "Send a message to an inbox of a run. With Start, a run that does not exist is started with it.",
     parameters: runMutation,

@@ -120,6 +120,26 @@ const RunRecord = Type.Object({
   Limit: limit,
 });
 
+const StreamValue = Type.Object({
+  Offset: whole,
+  Value: Type.Unsafe<Json>({}),
+  Dates: maybe(list(list(Type.Union([text, whole])))),
+  Step: Type.String({ description: "The Op of the step. Empty if a worker of release 0.2.0 has published the value." }),
+  StepName: text,
+  Attempt: Type.Integer({ description: "The values of earlier attempts of this step are void." }),
+  Run: text,
+  Voids: maybe(list(Type.String({ description: "The Op of a step or a loop whose earlier values are void." }))),
+});
+
+const Stream = Type.Object({
+  Run: Type.String({ description: "Tells this run from others with its ID. Pass it as run." }),
+  Values: list(StreamValue),
+  Batches: maybe(list(Type.Object({ Offset: whole, Encoded: Type.Object({ codec: text, bytes: text }) }))),
+  Next: Type.Integer({ description: "Pass it as from." }),
+  More: yes,
+  Ended: yes,
+});
+
 const { Op, Kind, Name, Status, Child } = RunRecord.properties;
 const again = list(Type.Object({ ID: text, Op, Kind, Name, Status, Child, Keys: Type.Enum(["same", "new"]) }));
 
@@ -137,6 +157,7 @@ export const runSchemas = {
     Version: whole,
     Cursor: cursor,
   }),
+  Stream,
   Tasks: list(
     Type.Object({
       ...{ ID: text, Activity: text, Input: Type.Unsafe<Json>({}), Attempt: whole, IdempotencyKey: text },

@@ -88,7 +88,7 @@ const startAndTell: KindsOf<StartAndTellOptions> = {
   ...runKinds,
   ...call,
 };
-const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), ...call };
+const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), run: text, follow: flag, ...call };
 const getRun: KindsOf<GetRunOptions> = { until: oneOf(...runStatuses, "ended"), after: whole, ...result };
 const timeline: KindsOf<TimelineOptions> = {
   cursor: anyText,

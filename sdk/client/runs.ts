@@ -17,6 +17,7 @@ import { changeRuns } from "../../runs/bulk.js";
 import { fork } from "../../runs/fork.js";
 import { isReached, readRun } from "../../runs/read.js";
 import { retry } from "../../runs/retry.js";
+import type { Service } from "../../runs/service.js";
 import { readTimeline } from "../../runs/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
@@ -26,6 +27,7 @@ import { inLegs, pages, type CallOptions, type MutationOptions, type Page, type 
 import { pageMax } from "../../protocol/paths.js";
 import type { RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
+import { streamCalls, streamLength } from "./streams.js";
 
 /** The ID of a run, or what `start` has returned. */
 export type RunRef = string | { readonly id: string };
@@ -117,9 +119,13 @@ function reads(access: Access) {
       });
       const { Codec, Worker, Problem } = found;
       if (Codec === undefined || codecs.length === 0) return found;
+      const service: Service = {
+        ...serviceOf(access, options),
+        streamLength: (id, name, from) => streamLength(streamCalls(access), id, name, { ...options, from }),
+      };
       return {
         ...(Worker && { Worker }),
-        ...(await readRun(serviceOf(access, options), run as string)),
+        ...(await readRun(service, run as string)),
         ...(Problem && { Problem }),
       };
     },

@@ -1,29 +1,25 @@
 /**
- * Reads what the steps of a process publish.
- *
- * A stream is a row of channels that belong to the process. Each is closed with some values, and named after the offset of the
- * first one. A closed channel gives its value to every receiver, so readers need no registration.
+ * Reads what the steps of a run publish. protocol/streams.ts has the format.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { Access } from "./access.js";
+import { partOf, resultChannel, streamChannel } from "../../protocol/names.js";
+import { batchMax, type Batch } from "../../protocol/run.js";
+import { isSameRun, offsetAfterGap, replacedText, runMark, valuesIn } from "../../protocol/streams.js";
+import type { Provenance, StreamOut, StreamValueOut } from "../../protocol/streams.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
-import { unless } from "../values/errors.js";
+import { SlctError, unless } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
-import { resultChannel, streamChannel } from "../../protocol/names.js";
+import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
-import { type Batch, batchMax } from "../../protocol/run.js";
 
-/** A value of a stream. */
-export interface Published<T> {
+/** A value of a stream. The values of earlier attempts stay in the stream: {@link supersedes} tells which are void. */
+export interface Published<T> extends Provenance {
   /** Its position, from 0. */
   readonly offset: number;
   readonly value: T;
-  /** The attempt of the step that published it. The values of earlier attempts stay in the stream. */
-  readonly attempt: number;
-  /** The operation of that step, and its name. Empty if a worker of release 0.2.0 has published the value. */
-  readonly step: string;
+  /** The name of its step. */
   readonly stepName: string;
   /** Tells this run from others that had or will have its ID. */
   readonly run: string;
@@ -33,40 +29,109 @@ export interface Published<T> {
 export interface SubscribeOptions extends CallOptions {
   /** The offset of the first value. Default 0. */
   readonly from?: number;
+  /** The `run` of the values that the reader has already. If another run has the ID by now, the call throws `not_found`. */
+  readonly run?: string | undefined;
+  /** False: it ends after the values that are stored now. Default true. */
+  readonly follow?: boolean;
 }
 
-/** After this silence a reader checks that the process still exists. */
+interface Question {
+  readonly id: string;
+  readonly name: string;
+  readonly from: number;
+  readonly run: string | undefined;
+  readonly waitMs: number;
+  readonly options: CallOptions;
+}
+
+/** The wait of one request. */
 const silenceMs = 40_000;
 
-export function streamCalls({ calls, codecs }: Access) {
+export function streamCalls(access: Access) {
   return {
     /**
-     * Follows a stream of a process: each value once, in order. Ends when the process has ended and all values are read.
-     * @throws SlctError `not_found`; the reason of `signal` when it aborts
+     * Follows a stream of a run: each value once, in order. Ends when the run has ended and all values are read.
+     * @throws SlctError `not_found`, also if the run is deleted or replaced meanwhile; the reason of `signal` when it aborts
      */
     async *subscribe<T = Json>(
       id: string,
       name: Topic<never, T>,
       given: SubscribeOptions = {},
     ): AsyncGenerator<Published<T>> {
-      const { from = 0, ...options } = given;
+      const { from = 0, run: expected, follow = true, ...options } = given;
       if (!Number.isSafeInteger(from) || from < 0) throw new RangeError(`not an offset: ${from}`);
-      const run = String((await calls.getState(id, { ...options, journal: false })).CreatedAt);
-      for (let offset = from - (from % batchMax), wait = 0; ; wait = silenceMs) {
-        const cases = { batch: recv(streamChannel(id, topicName(name), offset)), ended: recv(resultChannel(id)) };
-        const next = (wait: number) =>
-          calls.select(cases, { ...options, choice: "order", wait }).catch(unless("not_ready"));
-        let found = await next(wait);
-        // A close wakes many readers in several steps, so the end can overtake the last batch.
-        if (found?.tag === "ended") found = await next(0);
-        if (found?.tag === "ended") return;
-        if (found === undefined) await calls.getState(id, { ...options, journal: false });
-        for (const [value, attempt, dates, by] of ((await decode(codecs, found?.value)) ?? []) as Batch) {
-          const origin = { attempt, step: by?.op ?? "", stepName: by?.name ?? "", run };
-          if (offset >= from) yield { offset, value: await validateStored(name, { value, dates }), ...origin };
-          offset += 1;
-        }
+      const question = { id, name: topicName(name), from, run: expected, waitMs: follow ? silenceMs : 0, options };
+      for await (const one of valuesFrom(access, question)) {
+        const { Offset: offset, Attempt: attempt, Step: step, StepName: stepName, Run: run, Voids: voids } = one;
+        if (offset < from) continue;
+        options.signal?.throwIfAborted();
+        const value = await validateStored(name, { value: one.Value, dates: one.Dates });
+        yield { offset, value, attempt, step, stepName, run, ...(voids && { voids }) };
       }
     },
   };
+}
+
+/** The offset of the next value of a stream that has at least `from` values. */
+export async function streamLength(
+  calls: ReturnType<typeof streamCalls>,
+  id: string,
+  name: string,
+  options: CallOptions & { readonly from: number },
+): Promise<number> {
+  let length = options.from;
+  for await (const { offset } of calls.subscribe(id, name, { ...options, follow: false })) length = offset + 1;
+  return length;
+}
+
+/** It may begin before `from`: only a node can begin within a batch, and only if it is not encoded. */
+async function* valuesFrom(access: Access, first: Question): AsyncGenerator<StreamValueOut> {
+  const fromBatch = (question: Question) => ({ ...question, from: question.from - (question.from % batchMax) });
+  // No URL can have these names.
+  let hasRoute = !/^\.\.?$/.test(first.name);
+  let question = hasRoute && access.codecs.length === 0 ? first : fromBatch(first);
+  for (let seen = 0; ; ) {
+    const page = await (hasRoute ? askRoute(access, question).catch(unless("not_ready")) : receive(access, question));
+    if (page === undefined) {
+      [hasRoute, question] = [false, fromBatch(question)];
+      continue;
+    }
+    const run = question.run ?? page.Run;
+    const values = [...page.Values];
+    for (const { Offset, Encoded } of page.Batches ?? [])
+      values.push(...valuesIn((await decode(access.codecs, { ...Encoded })) as unknown as Batch, Offset, run));
+    for (const value of values) if (value.Offset >= seen) yield { ...value, Run: run };
+    if (page.Ended || (!page.More && question.waitMs === 0)) return;
+    const next = Math.max(page.Next, (values.at(-1)?.Offset ?? -1) + 1);
+    [seen, question] = [Math.max(seen, next), { ...question, from: next, run }];
+  }
+}
+
+/** @throws SlctError `not_ready` if all nodes are of release 0.2.0 */
+function askRoute({ requester }: Access, { id, name, from, run, waitMs, options }: Question): Promise<StreamOut> {
+  const path = `/run/${encodeURIComponent(id)}/stream/${encodeURIComponent(partOf(name))}`;
+  return requester.call("GET", path, options, { query: { from, run }, waitMs: waitMs || undefined });
+}
+
+/** One batch, from a node without the route. A closed channel gives its value to every receiver, but each receive is a write. */
+async function receive({ calls, codecs }: Access, question: Question): Promise<StreamOut> {
+  const { id, name, from, waitMs, options } = question;
+  const runNow = async (expected: string | undefined) => {
+    const Run = runMark((await calls.getState(id, { ...options, journal: false })).CreatedAt);
+    if (expected === undefined || isSameRun(expected, Run)) return Run;
+    throw new SlctError("not_found", replacedText(id), { status: 404, details: { Run } });
+  };
+  const expected = question.run ?? (await runNow(undefined));
+  const at = (offset: number) => recv(streamChannel(id, name, offset));
+  const cases = { batch: at(from), afterGap: at(offsetAfterGap(from)), ended: recv(resultChannel(id)) };
+  const next = (wait: number) => calls.select(cases, { ...options, choice: "order", wait }).catch(unless("not_ready"));
+  let found = await next(waitMs);
+  // A close wakes many readers in several steps, so a later one can overtake the batch.
+  if (found && found.tag !== "batch") found = await next(0);
+  const Run = await runNow(expected);
+  if (found === undefined || found.tag === "ended")
+    return { Run, Values: [], Next: from, More: false, Ended: found !== undefined };
+  const first = found.tag === "batch" ? from : offsetAfterGap(from);
+  const Values = valuesIn(((await decode(codecs, found.value)) ?? []) as unknown as Batch, first, Run);
+  return { Run, Values, Next: first + Values.length, More: true, Ended: false };
 }

@@ -18,7 +18,7 @@ import { runNotes } from "./notes.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
-export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt"> {
+export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
   readonly published: ReadonlyMap<string, Batch>;
 }
 
@@ -153,6 +153,7 @@ function runningData(run: Run, outgoing: Outgoing): RunningData {
     ...(retried && { retried }),
     ...(admission && !isOver(run) && { admission }),
     ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),
+    ...(outgoing.publishing && { publishing: outgoing.publishing }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,
     journal: [...journal.entries],

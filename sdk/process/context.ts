@@ -126,10 +126,10 @@ export interface StepContext {
   holdQueue(pause: Duration, limit?: string): void;
   /**
    * Appends a value to a stream of the process, for `client.subscribe`. Resolves when it is stored, or the worker has lost the
-   * process. Values that are not awaited are stored together, at the latest with the result of the step.
+   * process. Values that are not awaited are collected for 50 ms, and stored at the latest with the result of the step.
    * @throws SlctError `too_large` if too much is not stored yet
    */
-  readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T) => Promise<void>;
+  readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
   /** Those of the process. */
   readonly headers: Readonly<ProcessHeaders>;
   /** Writes to the `logger` of the worker, in every attempt. */
@@ -280,4 +280,10 @@ export interface ProcessContext {
    * put-back can come twice, after a crash or a pause.
    */
   readonly log: Log;
+}
+
+/** Options of `step.publish`. */
+export interface PublishOptions {
+  /** The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service. */
+  readonly buffered?: boolean;
 }

@@ -1,24 +1,51 @@
 /**
- * What steps have published and the service does not have yet. It is stored with the process, under its lock.
+ * What steps have published and the service does not have yet. It is stored under the lock of the run.
+ *
+ * The first value of an attempt in a stream is stored with `Data`, which names the attempt and opens the stream. Further values
+ * need no `Data`, because the next worker looks for the end of each open stream.
  */
-import { SlctError } from "../values/errors.js";
-import { batchMax, type Stored, type RunningData, type Batch, type Publisher } from "../../protocol/run.js";
 import { streamChannel } from "../../protocol/names.js";
+import { batchMax, type Batch, type Publisher, type Publishing } from "../../protocol/run.js";
+import type { Stored, StoredData } from "../../protocol/run.js";
+import { offsetAfterGap, withVoids } from "../../protocol/streams.js";
 import type { Outgoing } from "../interpreter/commit.js";
+import { SlctError } from "../values/errors.js";
+
+/** An attempt of a step, with the number that readers see. */
+export interface Author extends Pick<Publisher, "op" | "name"> {
+  readonly attempt: number;
+}
+
+/** Values on their way to the service. */
+export interface Delivery extends Outgoing {
+  /** False: the stored `Data` says all that the next worker must know of them. */
+  readonly needsData: boolean;
+  readonly lengths: ReadonlyMap<string, number>;
+  readonly count: number;
+}
+
+/** What has become of a step. `waiting`: it will have another attempt. */
+export type StateOfStep = (op: string) => "running" | "waiting" | "ended";
 
 interface Unsent {
   readonly stream: string;
-  readonly item: Batch[number];
+  readonly stored: Stored;
+  readonly author: Author;
   readonly length: number;
   readonly resolve: () => void;
 }
 
 const streamsMax = 100;
 const unsentMax = { values: 10_000, length: 512 * 1024 } as const;
-const nothing: Outgoing = { published: new Map() };
+/** So much is worth a write at once. */
+const full = { values: 1000, length: 64 * 1024 } as const;
+const nothing: Delivery = { published: new Map(), needsData: true, lengths: new Map(), count: 0 };
 
 export class Outbox {
-  #streams: RunningData["streams"];
+  #lengths: ReadonlyMap<string, number>;
+  #publishing: Publishing;
+  /** The streams that `Data` leaves open, as this outbox has stored it. */
+  #open: ReadonlySet<string> = new Set();
   readonly #names: Set<string>;
   readonly #unsent: Unsent[] = [];
   #length = 0;
@@ -26,52 +53,87 @@ export class Outbox {
   /** After a retry a step counts its attempts from 1 again. Readers must see them go up. */
   readonly #attemptsBefore: number;
 
-  constructor({ streams, lastAttempt = 0, retried }: Pick<RunningData, "streams" | "lastAttempt" | "retried">) {
+  /** @param lengths the offset of the next value in each stream */
+  constructor({ publishing = {}, lastAttempt = 0, retried }: StoredData, lengths: ReadonlyMap<string, number>) {
     this.#lastAttempt = lastAttempt;
     this.#attemptsBefore = retried?.attempts ?? 0;
-    this.#streams = streams;
-    this.#names = new Set(Object.keys(streams ?? {}));
+    this.#publishing = publishing;
+    this.#lengths = lengths;
+    this.#names = new Set(lengths.keys());
   }
 
   get size(): number {
     return this.#unsent.length;
   }
 
-  /** @throws SlctError `too_large` */
-  add(stream: string, { value, dates }: Stored, stepAttempt: number, by: Publisher): Promise<void> {
-    const { length } = JSON.stringify(value);
+  get isFull(): boolean {
+    return this.size >= full.values || this.#length >= full.length;
+  }
+
+  /**
+   * An attempt begins, so the values of earlier ones are void. Its number is higher than theirs even if nobody has counted a
+   * lost attempt, as after a resume.
+   */
+  begin({ op, name, attempt }: Author): Author {
+    const { steps, voids } = this.#publishing;
+    const [last = 0, ...streams] = steps?.[op] ?? [];
+    if (streams.length > 0) this.#publishing = { steps: { ...steps, [op]: [last] }, voids: withVoids(voids, streams, [op]) };
+    return { op, name, attempt: Math.max(this.#attemptsBefore + attempt, last + 1) };
+  }
+
+  /** Whether {@link add} would refuse a value only because of others that wait. */
+  lacksRoom(length: number): boolean {
+    return this.size > 0 && (this.size >= unsentMax.values || this.#length + length > unsentMax.length);
+  }
+
+  /** @param length of the value as JSON. @returns resolves when it is stored. @throws SlctError `too_large` */
+  add(value: Omit<Unsent, "resolve">): Promise<void> {
+    const { stream, length, author } = value;
     if (!this.#names.has(stream) && this.#names.size >= streamsMax)
       throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
-    if (this.size >= unsentMax.values || this.#length + length > unsentMax.length) {
+    if (length > unsentMax.length)
+      throw new SlctError("too_large", `a published value has at most ${unsentMax.length} characters of JSON`);
+    if (this.lacksRoom(length)) {
       const most = `${unsentMax.values} values with ${unsentMax.length} characters`;
-      throw new SlctError("too_large", `at most ${most} can wait to be stored: await publish`);
+      throw new SlctError("too_large", `at most ${most} can wait to be stored: await publish with { buffered: true }`);
     }
     this.#names.add(stream);
     this.#length += length;
-    const attempt = this.#attemptsBefore + stepAttempt;
-    this.#lastAttempt = Math.max(this.#lastAttempt, attempt);
-    const item: Unsent["item"] = [value, attempt, dates ?? [], by];
-    return new Promise((resolve) => this.#unsent.push({ stream, item, length, resolve }));
+    this.#lastAttempt = Math.max(this.#lastAttempt, author.attempt);
+    return new Promise((resolve) => this.#unsent.push({ ...value, resolve }));
   }
 
-  outgoing(id: string): Outgoing {
+  /** Changes nothing: {@link stored} does. */
+  outgoing(id: string, stateOf: StateOfStep): Delivery {
     if (this.#names.size === 0) return nothing;
-    const before = new Map(Object.entries(this.#streams ?? {}));
-    const counts = new Map(before);
+    const steps = new Map(Object.entries(this.#publishing.steps ?? {}));
+    const voids = new Map(Object.entries(this.#publishing.voids ?? {}));
+    const lengths = new Map(this.#lengths);
     const published = new Map<string, Batch>();
-    for (const { stream, item } of this.#unsent) {
-      const offset = counts.get(stream) ?? 0;
-      const chan = streamChannel(id, stream, Math.max(before.get(stream) ?? 0, offset - (offset % batchMax)));
-      published.set(chan, [...(published.get(chan) ?? []), item]);
-      counts.set(stream, offset + 1);
+    const authors = new Map<Batch, Author>();
+    let needsData = false;
+    for (const { stream, stored, author } of this.#unsent) {
+      const [first, offset] = [this.#lengths.get(stream) ?? 0, lengths.get(stream) ?? 0];
+      const chan = streamChannel(id, stream, Math.max(first, offset - (offset % batchMax)));
+      const batch = published.get(chan) ?? [];
+      batch.push(itemOf(stored, author, authors.get(batch) !== author, voids.get(stream)));
+      published.set(chan, batch);
+      authors.set(batch, author);
+      lengths.set(stream, offset + 1);
+      const [, ...used] = steps.get(author.op) ?? [];
+      if (!used.includes(stream)) steps.set(author.op, [author.attempt, ...used, stream]);
+      const isCovered = this.#open.has(stream) && offset + 1 < offsetAfterGap(first);
+      if (voids.delete(stream) || !used.includes(stream) || !isCovered) needsData = true;
     }
-    return { published, streams: Object.fromEntries(counts), lastAttempt: this.#lastAttempt };
+    const data = dataOf({ steps, voids, lengths }, stateOf);
+    return { published, ...data, lastAttempt: this.#lastAttempt, needsData, lengths, count: this.size };
   }
 
   /** To be called when the service has stored them. */
-  stored({ published, streams }: Outgoing): void {
-    this.#streams = streams;
-    for (const batch of published.values()) this.release(batch.length);
+  stored({ lengths, count, publishing = {} }: Delivery, how: { readonly withData: boolean }): void {
+    this.#lengths = lengths;
+    if (how.withData) [this.#publishing, this.#open] = [publishing, new Set(Object.keys(publishing.open ?? {}))];
+    this.release(count);
   }
 
   /** Lets the steps go on that wait for the first values. */
@@ -81,4 +143,33 @@ export class Outbox {
       resolve();
     }
   }
+}
+
+function itemOf({ value, dates }: Stored, author: Author, isNew: boolean, ops: readonly string[] = []): Batch[number] {
+  const { op, name, attempt } = author;
+  // Its attempt says so for its own step.
+  const voids = ops.filter((one) => one !== op);
+  if (isNew || voids.length > 0) return [value, attempt, dates ?? [], { op, name, ...(voids.length > 0 && { voids }) }];
+  return dates ? [value, attempt, dates] : [value, attempt];
+}
+
+interface Notes {
+  readonly steps: ReadonlyMap<string, NonNullable<Publishing["steps"]>[string]>;
+  readonly voids: ReadonlyMap<string, readonly string[]>;
+  readonly lengths: ReadonlyMap<string, number>;
+}
+
+function dataOf({ steps, voids, lengths }: Notes, stateOf: StateOfStep): Pick<Outgoing, "streams" | "publishing"> {
+  const left = [...steps].filter(([op]) => stateOf(op) !== "ended");
+  const names = new Set(left.flatMap(([op, [, ...streams]]) => (stateOf(op) === "running" ? streams : [])));
+  const open = [...lengths].filter(([name]) => names.has(name));
+  const publishing = {
+    ...(left.length > 0 && { steps: Object.fromEntries(left) }),
+    ...(open.length > 0 && { open: Object.fromEntries(open) }),
+    ...(voids.size > 0 && { voids: Object.fromEntries(voids) }),
+  };
+  return {
+    streams: Object.fromEntries([...lengths, ...open.map(([name, length]) => [name, offsetAfterGap(length)] as const)]),
+    publishing: left.length + voids.size > 0 ? publishing : undefined,
+  };
 }

@@ -275,7 +275,7 @@ export class Held implements Asker {
       const answer = outcome.answer as PutAnswerOut | StateOut;
       this.#tell({ kind: "stored", ...(answer.Status === "waiting" && { waitsAt: answer.Version }) });
       if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
-      this.#data = store.patch.Data;
+      this.#data = store.patch.Data ?? this.#data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));
       this.#watch.checkpointed(answer.Version);
       return this.#enter({ is: "working" });

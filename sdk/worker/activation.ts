@@ -7,14 +7,14 @@
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, storedData, type Stored } from "../../protocol/run.js";
+import { isProcessData, storedData } from "../../protocol/run.js";
 import { withMark, type Labels } from "../../protocol/labels.js";
 import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type OpenStep } from "../interpreter/run.js";
 import type { DueStep } from "../interpreter/steps.js";
-import { Outbox } from "../process/outbox.js";
+import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { decode, encode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
@@ -25,7 +25,8 @@ import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
 import { endedAgain, mended, open } from "./opening.js";
-import { explained, warnOfSize, batchesOf, patchOf } from "./patch.js";
+import { explained, warnOfSize, closesOf, patchOf } from "./patch.js";
+import { openOutbox, Pacer } from "./publishing.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
 import { begunOf } from "../interpreter/notes.js";
@@ -46,9 +47,10 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
   const life = `${state.CreatedAt} ${data.seed}`;
+  const outbox = await openOutbox(state.ID, admitted.data, holder);
   const runner =
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
-  return new Activation(admitted, runner, holder, runtime).run(life);
+  return new Activation({ ...admitted, outbox }, runner, holder, runtime).run(life);
 }
 
 interface Running {
@@ -61,6 +63,7 @@ class Activation {
   readonly #holder: Holder;
   readonly #runtime: Runtime;
   readonly #outbox: Outbox;
+  readonly #pacer: Pacer;
   readonly #notices: Notices;
   /** After a refusal another one takes its place. */
   #runner: Runner;
@@ -75,10 +78,11 @@ class Activation {
   /** As they are stored. */
   #labels: Labels | undefined;
 
-  constructor(admitted: Admitted, runner: Runner, holder: Holder, runtime: Runtime) {
+  constructor(admitted: Admitted & { readonly outbox: Outbox }, runner: Runner, holder: Holder, runtime: Runtime) {
     this.#state = admitted.state;
     this.#labels = admitted.state.Labels;
-    this.#outbox = new Outbox(admitted.data);
+    this.#outbox = admitted.outbox;
+    this.#pacer = new Pacer(admitted.outbox, runtime.clock, () => holder.wake());
     this.#notices = new Notices(admitted, runtime);
     this.#runner = runner;
     this.#holder = holder;
@@ -105,12 +109,13 @@ class Activation {
       throw error;
     } finally {
       this.#abortSteps();
+      this.#pacer.taken();
       this.#outbox.release();
     }
   }
 
   get #hasOutput(): boolean {
-    return this.#outbox.size + this.#notices.size > 0;
+    return this.#pacer.isDue || this.#notices.size > 0;
   }
 
   #abortSteps(): void {
@@ -123,11 +128,11 @@ class Activation {
     if (this.#begun.size === 0) return undefined;
     const { codecs } = this.#runtime;
     const isWhole = !this.#isTooMuch;
-    const { published, ...streams } = this.#outbox.outgoing(this.#state.ID);
-    const batches = published.size > 0 && { Close: await batchesOf(published, codecs), Own: [...published.keys()] };
+    const { published, streams, lastAttempt = 0, publishing } = this.#outbox.outgoing(this.#state.ID, () => "waiting");
+    const batches = published.size > 0 && (await closesOf(published, codecs));
     const data = {
       ...rescued(this.#runner.run, [...this.#begun.values()], isWhole ? undefined : []),
-      ...(isWhole && streams),
+      ...(isWhole && streams && { streams, lastAttempt, publishing }),
     };
     return { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
   }
@@ -177,11 +182,10 @@ class Activation {
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
     const report = (details: Json) => this.#holder.send({ kind: "heartbeat", op: step.op, details });
     const controller = new AbortController();
-    const publish = (stream: string, value: Stored) => {
-      const isOver = controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller;
-      this.#holder.wake();
-      return isOver ? Promise.resolve() : this.#outbox.add(stream, value, attempt, { op: step.op, name: step.name });
-    };
+    const publish = this.#pacer.publishFor(
+      this.#outbox.begin({ op: step.op, name: step.name, attempt }),
+      () => controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller,
+    );
     const hold = (ms: number, limit: string | undefined) => {
       this.#notices.hold(this.#runner.run.data, ms, limit);
       this.#holder.wake();
@@ -206,16 +210,41 @@ class Activation {
   /** @returns false if the service has refused the commit, and the run has another one to offer */
   async #store(keepsLock: boolean): Promise<boolean> {
     const { run } = this.#runner;
+    const outgoing = this.#outgoing(keepsLock);
+    const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
+    if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
     const { client } = this.#holder;
     if (client && needsJournal(run) && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
       step(run, { kind: "journalMoved" });
-    const outgoing = this.#outbox.outgoing(this.#state.ID);
     const commit = commitOf(run, outgoing);
-    if (!(await this.#send(commit, keepsLock))) return false;
+    if (!(await this.#send(commit, keepsLock))) {
+      this.#pacer.hurry();
+      return false;
+    }
     this.#isTooMuch = this.#isTold = false;
     for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
     this.#runner.stored(commit);
-    this.#outbox.stored(outgoing);
+    this.#outbox.stored(outgoing, { withData: true });
+    return true;
+  }
+
+  #outgoing(keepsLock: boolean): Delivery {
+    const { open } = this.#runner.run;
+    this.#pacer.taken();
+    return this.#outbox.outgoing(this.#state.ID, (op) =>
+      !open.has(op) ? "ended" : keepsLock && this.#steps.has(op) ? "running" : "waiting",
+    );
+  }
+
+  /** Stores published values and nothing else. @returns false if the service has refused them: a commit has the remedies */
+  async #sendValues(outgoing: Delivery): Promise<boolean> {
+    try {
+      await this.#holder.store(await closesOf(outgoing.published, this.#runtime.codecs), true);
+    } catch (error) {
+      if (isLasting(error) || isSlctError(error, "closed")) return false;
+      throw error;
+    }
+    this.#outbox.stored(outgoing, { withData: false });
     return true;
   }
 

@@ -7,7 +7,6 @@ import { Failure, SlctError } from "../values/errors.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
-import type { Stored } from "../../protocol/run.js";
 import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
@@ -15,6 +14,7 @@ import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "..
 import type { NextAttempt, StepResult } from "../interpreter/steps.js";
 import type { Span } from "../interpreter/notes.js";
 import type { Subject } from "./logger.js";
+import type { Publish } from "./publishing.js";
 import type { Attempted } from "./reports.js";
 import type { Runtime } from "./runtime.js";
 import { idempotencyKey } from "../../protocol/attempts.js";
@@ -37,7 +37,7 @@ export interface Attempt {
   /** Sends the details of a heartbeat. */
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
-  readonly publish: (stream: string, value: Stored) => Promise<void>;
+  readonly publish: Publish;
   readonly hold: (ms: number, limit: string | undefined) => void;
 }
 
@@ -96,10 +96,10 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       retryAfter(pause);
       given.hold(durationMs(pause), limit);
     };
-    const publish: StepContext["publish"] = (stream, value) => {
+    const publish: StepContext["publish"] = (stream, value, options = {}) => {
       const stored = store(value, "what is published", "not_durable");
       checkPlain(stored.value, "what is published");
-      return given.publish(topicName(stream), stored);
+      return given.publish(topicName(stream), stored, options);
     };
     const more = {
       idempotencyKey: idempotencyKey(runner.run.data, step.op),

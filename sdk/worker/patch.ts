@@ -17,8 +17,9 @@ import type { Runtime } from "./runtime.js";
 const sentMax = 512;
 
 /** Each batch of a stream is the value with which a channel is closed. */
-export function batchesOf(published: Commit["published"], codecs: Codecs) {
-  return Promise.all([...published].map(async ([Chan, batch]) => ({ Chan, Value: await encode(codecs, batch) })));
+export async function closesOf(published: Commit["published"], codecs: Codecs) {
+  const closes = [...published].map(async ([Chan, batch]) => ({ Chan, Value: await encode(codecs, batch) }));
+  return { Close: await Promise.all(closes), Own: [...published.keys()] };
 }
 
 export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs: Codecs): Promise<Patch> {
@@ -26,7 +27,7 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const { data, journal } = commit.spilled ?? commit;
   const make = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const close = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
-  if (commit.published.size > 0) close.push(...(await batchesOf(commit.published, codecs)));
+  if (commit.published.size > 0) close.push(...(await closesOf(commit.published, codecs)).Close);
   if ("result" in data) close.push({ Chan: resultChannel(ID), Value: await encode(codecs, data.result) });
   close.push(...bound.map((id) => ({ Chan: cancelChannel(id), Value: "who called it has ended" })));
   const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [effect.spawn] : []));

@@ -74,6 +74,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /queues": ["/queues?prefix=NAME", readers],
   "GET /run": ["/run?prefix=NAME", readers],
   "GET /run/:id": ["/run/NAME", readers],
+  "GET /run/:id/stream/:name": ["/run/NAME/stream/words", readers],
   "GET /run/:id/timeline": ["/run/NAME/timeline", readers],
   "PUT /run/:id": ["/run/NAME%2Frun", writers, { StartAt: "2100-01-01T00:00Z" }],
   "POST /run/:id/tell": ["/run/NAME/tell", writers, { Inbox: "a" }],

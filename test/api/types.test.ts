@@ -9,6 +9,7 @@ import type { inspectionSchemas } from "../../api/openapi/inspection.js";
 import type { runSchemas } from "../../api/openapi/runs.js";
 import type * as inspection from "../../protocol/inspection.js";
 import type * as runs from "../../protocol/runs.js";
+import type { StreamOut } from "../../protocol/streams.js";
 
 interface Bodies {
   Case: requests.CaseBody;
@@ -66,6 +67,7 @@ interface Runs {
   RunRecord: runs.RecordOut;
   Runs: runs.RunsOut;
   Timeline: runs.TimelineOut;
+  Stream: StreamOut;
   Retried: runs.RetryOut;
   Tasks: readonly runs.TaskOut[];
   Heartbeat: runs.HeartbeatOut;

@@ -38,6 +38,7 @@ const routes = {
   "GET /waits": "listWaits",
   "GET /timers": "listTimers",
   "GET /run/{id}": "getRun",
+  "GET /run/{id}/stream/{name}": "subscribe",
   "GET /run/{id}/timeline": "getTimeline",
   "POST /run/{id}/terminate": "terminate",
   "GET /run": "listRuns",
@@ -99,6 +100,7 @@ const calls: Record<Route, (client: Client) => Promise<unknown>> = {
   "GET /waits": (client) => client.listWaits(),
   "GET /timers": (client) => client.listTimers(),
   "GET /run/{id}": (client) => client.getRun("a"),
+  "GET /run/{id}/stream/{name}": (client) => client.subscribe("a", "words").next(),
   "GET /run/{id}/timeline": (client) => client.getTimeline("a"),
   "POST /run/{id}/terminate": (client) => client.terminate("a"),
   "GET /run": (client) => client.listRuns(),
@@ -131,7 +133,7 @@ test.each(Object.entries(calls))("%s is asked for", async (route, call) => {
   // Only what is asked counts here: some cannot read this answer.
   await call(createClient({ endpoints: "http://nowhere", fetch, retry: { timeoutMs: 0 } })).catch(() => undefined);
   expect(
-    asked.replace("/a", "/{id}").replace("/c/", "/{chan}/").replace(/\/c$/, "/{chan}").replace("n9", "{node}"),
+    asked.replace("/a", "/{id}").replace("/c/", "/{chan}/").replace(/\/c$/, "/{chan}").replace("n9", "{node}").replace("words", "{name}"),
   ).toBe(route);
 });
 

@@ -19,7 +19,7 @@ test("a reader gets a value while the step runs", async () => {
     ),
   );
   const reader = cluster.client.subscribe(id, "words");
-  expect((await reader.next()).value).toEqual({ offset: 0, value: "你好", attempt: 1 });
+  expect((await reader.next()).value).toMatchObject({ offset: 0, value: "你好", attempt: 1 });
   goOn();
   expect((await reader.next()).done).toBe(true);
 });

@@ -1,0 +1,95 @@
+/**
+ * `step.publish` in a worker: where the streams of a run go on, and when published values are written.
+ *
+ * A value that somebody awaits is written at once. Others are collected, so that a fast model causes few writes.
+ */
+import type { Stored, StoredData } from "../../protocol/run.js";
+import type { Clock } from "../client/clock.js";
+import { streamLength } from "../client/streams.js";
+import type { PublishOptions } from "../process/context.js";
+import { Outbox, type Author } from "../process/outbox.js";
+import type { Holder } from "./holder.js";
+
+export type Publish = (stream: string, value: Stored, options: PublishOptions) => Promise<void>;
+
+/** The time between two writes of values that nobody awaits. */
+const collectMs = 50;
+
+/** The last holder may have stored more than `Data` says. Without a client, the run goes on behind a gap. */
+export async function openOutbox(id: string, data: StoredData, { client, signal }: Holder): Promise<Outbox> {
+  const lengths = new Map(Object.entries(data.streams ?? {}));
+  for (const [name, from] of Object.entries(data.publishing?.open ?? {}))
+    if (client) lengths.set(name, await streamLength(client, id, name, { from, signal }));
+  return new Outbox(data, lengths);
+}
+
+export class Pacer {
+  readonly #outbox: Outbox;
+  readonly #clock: Clock;
+  readonly #wake: () => void;
+  #isDue = false;
+  #writtenMs = -Infinity;
+  #cancelTimer: (() => void) | undefined;
+  /** Resolves when all values so far are stored. */
+  #last: Promise<void> = Promise.resolve();
+
+  /** @param wake is called when values become due */
+  constructor(outbox: Outbox, clock: Clock, wake: () => void) {
+    this.#outbox = outbox;
+    this.#clock = clock;
+    this.#wake = wake;
+  }
+
+  get isDue(): boolean {
+    return this.#isDue && this.#outbox.size > 0;
+  }
+
+  /** To be called when all waiting values are taken for a write, or given up. */
+  taken(): void {
+    this.#cancelTimer?.();
+    [this.#isDue, this.#cancelTimer] = [false, undefined];
+    if (this.#outbox.size > 0) this.#writtenMs = this.#clock.now();
+  }
+
+  /** @param isOver the attempt has ended, and its values are dropped */
+  publishFor(author: Author, isOver: () => boolean): Publish {
+    const outbox = this.#outbox;
+    const publish: Publish = (stream, stored, options) => {
+      if (isOver()) return Promise.resolve();
+      const { length } = JSON.stringify(stored.value);
+      if (options.buffered && outbox.lacksRoom(length)) {
+        this.hurry();
+        return this.#last.then(() => publish(stream, stored, options));
+      }
+      const written = (this.#last = outbox.add({ stream, stored, author, length }));
+      this.#schedule();
+      if (options.buffered) return outbox.isFull ? written : Promise.resolve();
+      return watched(written, () => this.hurry());
+    };
+    return publish;
+  }
+
+  #schedule(): void {
+    const sinceMs = this.#clock.now() - this.#writtenMs;
+    // A clock that has not moved since the last write may be that of a test, whose timers do not fire during a step.
+    if (this.#outbox.isFull || sinceMs <= 0 || sinceMs >= collectMs) return this.hurry();
+    if (!this.#isDue) this.#cancelTimer ??= this.#clock.after(collectMs - sinceMs, () => this.hurry());
+  }
+
+  /** The values that wait are due now. */
+  hurry(): void {
+    if (this.#outbox.size === 0) return;
+    this.#isDue = true;
+    this.#wake();
+  }
+}
+
+/** A promise that tells when somebody waits for it. `await` calls `then` only of an object that is no native promise. */
+function watched(promise: Promise<void>, onAwait: () => void): Promise<void> {
+  return {
+    then: (onResolved, onRejected) => (onAwait(), promise.then(onResolved, onRejected)),
+    finally: (onSettled) => (onAwait(), promise.finally(onSettled)),
+    catch: (onRejected) => watched(promise.catch(onRejected) as Promise<void>, onAwait),
+    [Symbol.toStringTag]: "Promise",
+  };
+}
