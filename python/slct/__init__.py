@@ -4,6 +4,7 @@ from ._answers import Attempt, ChannelInfo, Problem, Record, Repeated, RetryPlan
 from ._cases import Case, Received, Selected, after, at, otherwise, recv, send
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._errors import Failure, SlctError
+from ._streams import Published
 from ._task import Task
 from ._worker import Worker
 
@@ -18,6 +19,7 @@ __all__ = [
     "Client",
     "Failure",
     "Problem",
+    "Published",
     "Received",
     "Record",
     "Repeated",

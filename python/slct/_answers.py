@@ -79,6 +79,7 @@ class RunInfo:
     output: Any = None
     error: Failure | None = None
     vars: Mapping[str, Any] = field(default_factory=dict)
+    streams: Mapping[str, int] = field(default_factory=dict)
     now: Sequence[Record] = ()
     problem: Problem | None = None
     paused_reason: str | None = None

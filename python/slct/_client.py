@@ -4,7 +4,7 @@ import asyncio
 import functools
 import inspect
 import os
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
@@ -13,6 +13,7 @@ from ._errors import SlctError
 from ._request import Answer, Call, Duration, Namespace, seconds
 from ._runs import Started
 from ._settings import Verify, read_settings
+from ._streams import Published, Reader
 from ._transport import Transport
 
 P = ParamSpec("P")
@@ -166,6 +167,18 @@ class Run:
         """
         return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
 
+    def subscribe(
+        self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> Iterator[Published[Any]]:
+        """Yields the values of a stream from the offset `from_` on, as the type `returns`, until the run has ended.
+
+        With `follow=False` it ends after the values that are stored now. To continue, also pass the `run` of the last
+        value. Raises `not_found` if that run is gone, and `encoded` if it has a codec.
+        """
+        reader = Reader(self.client._namespace, self.id, name, from_, run, follow)
+        while not reader.is_over:
+            yield from self.client._drive(reader.page(returns))
+
     def fork(self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None) -> "Run":
         """Starts a new run of the same workflow, which has the results before `from_`. `id` is as for `start`."""
         started = self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
@@ -262,6 +275,15 @@ class AsyncRun:
     async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """As `Run.result`."""
         return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
+
+    async def subscribe(
+        self, name: str, returns: Any = Any, *, from_: int = 0, run: str | None = None, follow: bool = True
+    ) -> AsyncIterator[Published[Any]]:
+        """As `Run.subscribe`."""
+        reader = Reader(self.client._namespace, self.id, name, from_, run, follow)
+        while not reader.is_over:
+            for published in await self.client._drive(reader.page(returns)):
+                yield published
 
     async def fork(
         self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None

@@ -64,6 +64,23 @@ def test_an_event_waits_for_its_window(client, name):
     assert [(one.name, one.output) for one in records if one.status == "unread"] == [("event", {"n": 1})]
 
 
+@pytest.mark.parametrize("stream", ["a/b ü", ".."])
+def test_a_stream_is_followed_and_continued(cluster, client, stream):
+    run = client.start("talk", stream)
+    values = list(run.subscribe(stream, Decimal))
+    assert [(one.offset, one.step_name, one.attempt) for one in values] == [(n, "talk", n // 2 + 1) for n in range(4)]
+    assert [one.value for one in values if not values[-1].supersedes(one)] == [Decimal(21), Decimal(22)]
+    assert run.get().streams == {stream: 4}
+    with raises(slct.SlctError, "not_found", "a new run"):
+        next(run.subscribe(stream, from_=3, run="1-1"))
+
+    async def rest():
+        async with slct.AsyncClient(cluster.endpoints, namespace="test") as other:
+            return [one async for one in other.run(run.id).subscribe(stream, from_=3, run=values[0].run, follow=False)]
+
+    assert asyncio.run(rest()) == values[3:]
+
+
 def test_a_timeline_has_all_its_pages(client):
     run = client.start("large", 5)
     run.result(timeout=PATIENCE)

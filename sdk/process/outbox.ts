@@ -76,7 +76,7 @@ export class Outbox {
    */
   begin({ op, name, attempt }: Author): Author {
     const { steps, voids } = this.#publishing;
-    const [last = 0, ...streams] = steps?.[op] ?? [];
+    const [last, ...streams] = steps?.[op] ?? [0];
     if (streams.length > 0) this.#publishing = { steps: { ...steps, [op]: [last] }, voids: withVoids(voids, streams, [op]) };
     return { op, name, attempt: Math.max(this.#attemptsBefore + attempt, last + 1) };
   }
@@ -120,7 +120,7 @@ export class Outbox {
       published.set(chan, batch);
       authors.set(batch, author);
       lengths.set(stream, offset + 1);
-      const [, ...used] = steps.get(author.op) ?? [];
+      const [, ...used] = steps.get(author.op) ?? [0];
       if (!used.includes(stream)) steps.set(author.op, [author.attempt, ...used, stream]);
       const isCovered = this.#open.has(stream) && offset + 1 < offsetAfterGap(first);
       if (voids.delete(stream) || !used.includes(stream) || !isCovered) needsData = true;

@@ -25,6 +25,7 @@ slct run ls --type order --status retrying
 slct run ls --label tenant=acme --since 1h
 slct run show order/17 --watch
 slct run show order/17 --children --full
+slct run stream answer/1 words
 slct run tell order/17 approve '{"yes":true}'
 slct run cancel order/17 --reason 'out of stock'
 slct run cancel --type order --label tenant=acme --dry-run

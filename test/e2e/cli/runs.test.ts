@@ -57,6 +57,34 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
   expect(await slct("cancel nap/none")).toEqual({ code: 1, out: "nap/none\n", err: "" });
 });
 
+test.concurrent("stream prints text, and tells what is void and which streams there are", async () => {
+  const talk = durable("talk", { version: 1 }, (p) =>
+    p.step(
+      "ask",
+      async ({ publish, attempt }) => {
+        for (const word of attempt === 1 ? ["Al", "as"] : ["All is", " well", { done: true }]) await publish("words", word);
+        if (attempt === 1) throw new Error("cut off");
+      },
+      { retry: { first: 1 } },
+    ),
+  );
+  deploy({ processes: [talk], warn: () => undefined });
+  await client().start(talk, null, { id: "1" });
+  expect(await slct("run stream talk/1 words")).toEqual({
+    code: 0,
+    out: 'Alas\nAll is well\n{"done":true}\n',
+    err: 'slct: a retry voids the 2 values that attempt 1 of step "ask" has published above\n',
+  });
+  const [last, names, wrong] = await Promise.all([
+    outputOf("run stream talk/1 words --from 4 -o json"),
+    outputOf("run stream talk/1"),
+    slct("run stream talk/1 word"),
+  ]);
+  expect(JSON.parse(last)).toMatchObject({ Offset: 4, Value: { done: true }, StepName: "ask", Attempt: 2 });
+  expect(names).toBe("NAME VALUES\nwords 5\n");
+  expect([wrong.code, wrong.err]).toEqual([66, expect.stringContaining('no stream "word". It has: words')]);
+});
+
 test.concurrent("retry continues a run, and fork copies it", async () => {
   const done: string[] = [];
   const bill = durable("bill", { version: 1 }, async (p) => {

@@ -51,6 +51,16 @@ const processes = [
     );
     return (await runAgent(p, { model, prompt: "Read it", tools: { scan } })).messages;
   }),
+  durable("talk", { version: 1 }, (p, stream: string) =>
+    p.step(
+      "talk",
+      async ({ publish, attempt }) => {
+        for (const n of [1, 2]) await publish(stream, 10 * attempt + n);
+        if (attempt === 1) throw new Error("cut off");
+      },
+      { retry: { first: 1 } },
+    ),
+  ),
   durable("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
 ];
 

@@ -1,0 +1,195 @@
+/** What a value of a stream costs, where the next worker goes on, and which values are void. */
+import { expect, test } from "vitest";
+import { encrypted, supersedes, type Fetch, type Published } from "../../../sdk/client.js";
+import { activity, Failure, implement, process, type StepContext } from "../../../sdk/sdk.js";
+import { pass, startWorker, work } from "../../runs/fixture.js";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
+import type { Release } from "../takeover/stories.js";
+
+useTestCluster({ namespace: undefined });
+
+const released = (await import(new URL("../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Release;
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+
+function valid<T>(values: readonly Published<T>[]): T[] {
+  return values.filter((one, at) => !values.slice(at).some((later) => supersedes(later, one))).map(({ value }) => value);
+}
+
+/** @returns the bodies of the writes with values from now on */
+function writes(): string[] {
+  const bodies: string[] = [];
+  cluster.onRequest = ({ body }) => void (body?.includes("~out") && bodies.push(body));
+  return bodies;
+}
+
+/** A client that finds only nodes of 0.2.0. */
+function atOldNodes() {
+  const headers = { "content-type": "application/problem+json" };
+  const fetch: Fetch = (url, init) =>
+    url.includes("/run/")
+      ? Promise.resolve(new Response('{"code":"not_found"}', { status: 404, headers }))
+      : cluster.fetch(url, init);
+  return cluster.newClient({ fetch });
+}
+
+/** Its first attempt publishes 0 to `count` - 1 and then hangs. The next ones publish -1 and -2. */
+function hanging(count: number) {
+  const talker = {
+    hangs: false,
+    talk: async ({ publish }: Pick<StepContext, "publish">) => {
+      const isFirst = !talker.hangs;
+      for (const n of isFirst ? numbers(count) : [-1, -2]) await publish("n", n);
+      talker.hangs = true;
+      if (isFirst) await new Promise(() => undefined);
+    },
+  };
+  const workflow = (define = process) => define("talk", { version: 1 }, (p) => p.step("talk", talker.talk));
+  return Object.assign(talker, { workflow });
+}
+
+test("only the first value of an attempt is stored with Data", async () => {
+  const bodies = writes();
+  const { result } = await start((p) =>
+    p.step("talk", async ({ publish }) => {
+      for (const word of "abc") await publish("words", word);
+    }),
+  );
+  await result();
+  const members = bodies.map((body) => Object.keys(JSON.parse(body) as object).sort());
+  expect(members).toEqual([expect.arrayContaining(["Data"]), ...numbers(2).map(() => ["Close", "Hold", "Lock", "Own"])]);
+});
+
+test("values that nobody awaits are collected, and an awaited one does not wait for the timer", async () => {
+  const bodies = writes();
+  const talk = process("talk", { version: 1 }, (p) =>
+    p.step("talk", async ({ publish }) => {
+      for (const n of numbers(40)) await work(5, void publish("n", n));
+      const before = cluster.time.now();
+      for (const n of [40, 41]) await work(1).then(() => publish("n", n));
+      return cluster.time.now() - before;
+    }),
+  );
+  startWorker({ processes: [talk] });
+  expect(await cluster.complete(cluster.client.result(await cluster.client.start(talk)))).toBe(2);
+  expect(bodies.length).toBeLessThanOrEqual(7);
+});
+
+test("a buffered source waits instead of failing, and other steps go on meanwhile", async () => {
+  const bodies = writes();
+  let count = 0;
+  const { id, result } = await start(async (p) => {
+    const talk = p.go((p) =>
+      p.step("talk", async ({ publish }) => {
+        for (; count < 12_000; count++) await publish("n", count, { buffered: true });
+      }),
+    );
+    await p.step("first", () => 0);
+    const seen = await p.step("second", () => count);
+    await talk;
+    return seen;
+  });
+  expect(await result()).toBeLessThan(5000);
+  expect([bodies.length <= 14, (await cluster.client.getRun(id)).Streams]).toEqual([true, { n: 12_000 }]);
+});
+
+test.for([
+  ["a crash", []],
+  ["a crash with a codec", [encrypted(new Uint8Array(16))]],
+  ["a resume, which forgets the crash", []],
+] as const)("after %s the stream goes on at its end, with a higher attempt", async ([how, codec]) => {
+  const [talker, client] = [hanging(123), cluster.newClient({ codec })];
+  const first = quietWorker({ processes: [talker.workflow()], codec });
+  const { id } = await client.start(talker.workflow());
+  await until(() => talker.hangs);
+  first.kill();
+  expect((await client.getRun(id)).Streams).toEqual({ n: 123 });
+  await cluster.advance("1m");
+  if (how.startsWith("a resume")) await client.pauseState(id).then(() => client.resumeState(id));
+  quietWorker({ processes: [talker.workflow()], codec });
+  const values = await cluster.complete(listOf(client.subscribe(id, "n")));
+  expect([values.map(({ offset }) => offset), valid(values)]).toEqual([numbers(125), [-1, -2]]);
+  expect((await client.getRun(id)).Streams).toEqual({ n: 125 });
+});
+
+test("so it does for a task, at nodes of 0.2.0, and for a reader of 0.2.0", async () => {
+  const [talker, say] = [hanging(3), activity<null, void>("queue", "say")];
+  const activities = [implement(say, (_, context) => talker.talk(context))];
+  const first = quietWorker({ activities });
+  const { result } = await start((p) => p.call(say, null));
+  await until(() => talker.hangs);
+  first.kill();
+  quietWorker({ activities });
+  await cluster.complete(result());
+  const id = (await cluster.client.listRuns({ type: "queue" })).Runs[0]?.ID ?? "";
+  const old = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
+  for (const client of [cluster.client, atOldNodes(), old]) {
+    const values = await listOf(client.subscribe(id, "n", { from: 2 }));
+    expect(values.map(({ value, attempt }) => `${value}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
+  }
+  const resumed = listOf(atOldNodes().subscribe(id, "n", { from: 2, run: "1" }));
+  await expect(resumed).rejects.toMatchObject({ code: "not_found" });
+});
+
+test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
+  const talker = hanging(3);
+  const first = quietWorker({ processes: [talker.workflow()] });
+  const { id } = await cluster.client.start(talker.workflow());
+  await until(() => talker.hangs);
+  first.kill();
+  const read = () => Promise.all([cluster.client, atOldNodes()].map((client) => listOf(client.subscribe(id, "n"))));
+  const live = read();
+  startWorker({ processes: [talker.workflow(released.process)] }, released.worker);
+  await pass(60_000);
+  for (const values of [...(await live), ...(await read())]) {
+    expect(values.map(({ offset }) => offset)).toEqual([0, 1, 2, 100_000, 100_001]);
+    expect(valid(values)).toEqual([-1, -2]);
+  }
+});
+
+test("a terminated run tells the true length of its stream", async () => {
+  const talker = hanging(3);
+  quietWorker({ processes: [talker.workflow()] });
+  const { id } = await cluster.client.start(talker.workflow());
+  await until(() => talker.hangs);
+  await cluster.client.terminate(id);
+  expect((await cluster.client.getRun(id)).Streams).toEqual({ n: 3 });
+  expect(await listOf(cluster.client.subscribe(id, "n"))).toHaveLength(3);
+});
+
+test("a retry voids the values of its step alone, also if the next attempt publishes nothing", async () => {
+  const say = (first: string, second?: string) => async (step: StepContext) => {
+    const word = step.attempt === 1 ? first : second;
+    if (word !== undefined) await step.publish("words", word);
+    if (word?.startsWith("void")) throw new Error("cut off");
+  };
+  const { id } = await start(
+    async (p) => {
+      await Promise.all([p.step("say", say("a")), p.step("say", say("void b", "b"))]);
+      await p.step("say", say("void silence"));
+      await p.step("say", say("c"));
+    },
+    { warn: () => undefined },
+  );
+  expect(valid(await cluster.complete(listOf(cluster.client.subscribe(id, "words"))))).toEqual(["a", "b", "c"]);
+});
+
+test("a retry of the run voids the steps and loops that it goes back before", async () => {
+  let isMended = false;
+  const { id, result } = await start(
+    async (p) => {
+      await p.step("greet", ({ publish }) => publish("words", "hello"));
+      if (await p.step("choose", () => isMended)) return p.step("short", ({ publish }) => publish("words", "bye"));
+      await p.step("long", ({ publish }) => publish("words", "well"));
+      await p.loop(0, async (p, n) => {
+        await p.step("count", ({ publish }) => publish("words", n));
+        return n === 1 ? p.done(null) : n + 1;
+      });
+      throw new Failure("too long");
+    },
+    { warn: () => undefined },
+  );
+  await failureOf(result());
+  isMended = true;
+  await cluster.client.retry(id, { from: "choose" });
+  expect(valid(await listOf(cluster.client.subscribe(id, "words")))).toEqual(["hello", "bye"]);
+});
