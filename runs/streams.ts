@@ -65,7 +65,7 @@ export async function lengthOf(stream: Stream, known: number): Promise<number> {
 
 async function* batchesFrom(stream: Stream, from: number): AsyncGenerator<Found> {
   let found = await batchAt(stream, from);
-  for (let offset = from; found === undefined && offset % batchMax > 0; ) found = await batchAt(stream, --offset);
+  for (let offset = from; found === undefined && offset % batchMax > 0;) found = await batchAt(stream, --offset);
   found ??= await batchAt(stream, offsetAfterGap(from));
   for (; found; found = await batchAfter(stream, found)) if (endOf(found) > from) yield found;
 }
@@ -73,7 +73,8 @@ async function* batchesFrom(stream: Stream, from: number): AsyncGenerator<Found>
 async function batchAfter(stream: Stream, before: Found): Promise<Found | undefined> {
   let offset = endOf(before);
   let found = await batchAt(stream, offset);
-  while (found === undefined && isEnvelope(before.batch) && offset % batchMax > 0) found = await batchAt(stream, ++offset);
+  while (found === undefined && isEnvelope(before.batch) && offset % batchMax > 0)
+    found = await batchAt(stream, ++offset);
   return found ?? batchAt(stream, offsetAfterGap(before.offset));
 }
 

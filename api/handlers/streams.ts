@@ -73,7 +73,7 @@ function positionOf({ req, query }: Exchange): Position & { readonly hasSeenEnd:
 async function follow(reader: Reader, first: StreamOut, limit: number): Promise<void> {
   const { exchange, signal } = reader;
   const { node, heartbeatMs } = exchange.api;
-  for (let page = first; ; ) {
+  for (let page = first; ;) {
     await writeEvents(exchange, eventsOf(page), signal);
     if (page.Ended) return;
     const sinceMs = node.nowMs();
@@ -90,7 +90,7 @@ async function awaitPage(reader: Reader, position: Position, waitMs: number): Pr
   const { exchange, id, signal } = reader;
   const { node } = exchange.api;
   const endMs = node.nowMs() + waitMs;
-  for (let { run } = position, before = -1; ; ) {
+  for (let { run } = position, before = -1; ;) {
     const state = await stateOf(reader, run);
     run = markOf(state);
     const page = await sharedPage(reader, state, position);

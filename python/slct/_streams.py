@@ -40,7 +40,9 @@ class Reader:
 
     def __init__(self, namespace: Namespace, id: str, name: str, from_: int, run: str | None, follow: bool) -> None:
         # httpx would resolve dots as in a file system.
-        self._path = namespace.path("run", id, "stream/" + quote(Namespace("").whole(name), safe="").replace(".", "%2E"))
+        self._path = namespace.path(
+            "run", id, "stream/" + quote(Namespace("").whole(name), safe="").replace(".", "%2E")
+        )
         self._id = id
         self._query = {"from": from_, **given(run=run)}
         self._follows = follow

@@ -90,7 +90,7 @@ async function* valuesFrom(access: Access, first: Question): AsyncGenerator<Stre
   // No URL can have these names.
   let hasRoute = !/^\.\.?$/.test(first.name);
   let question = hasRoute && access.codecs.length === 0 ? first : fromBatch(first);
-  for (let seen = 0; ; ) {
+  for (let seen = 0; ;) {
     const page = await (hasRoute ? askRoute(access, question).catch(unless("not_ready")) : receive(access, question));
     if (page === undefined) {
       [hasRoute, question] = [false, fromBatch(question)];

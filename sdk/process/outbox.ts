@@ -77,7 +77,8 @@ export class Outbox {
   begin({ op, name, attempt }: Author): Author {
     const { steps, voids } = this.#publishing;
     const [last, ...streams] = steps?.[op] ?? [0];
-    if (streams.length > 0) this.#publishing = { steps: { ...steps, [op]: [last] }, voids: withVoids(voids, streams, [op]) };
+    if (streams.length > 0)
+      this.#publishing = { steps: { ...steps, [op]: [last] }, voids: withVoids(voids, streams, [op]) };
     return { op, name, attempt: Math.max(this.#attemptsBefore + attempt, last + 1) };
   }
 

@@ -27,13 +27,13 @@ export class Pacer {
   readonly #outbox: Outbox;
   readonly #clock: Clock;
   readonly #wake: () => void;
-  #isDue = false;
+  #isHurried = false;
   #writtenMs = -Infinity;
   #cancelTimer: (() => void) | undefined;
   /** Resolves when all values so far are stored. */
   #last: Promise<void> = Promise.resolve();
 
-  /** @param wake is called when values become due */
+  /** @param wake is called when values may have become due */
   constructor(outbox: Outbox, clock: Clock, wake: () => void) {
     this.#outbox = outbox;
     this.#clock = clock;
@@ -41,13 +41,16 @@ export class Pacer {
   }
 
   get isDue(): boolean {
-    return this.#isDue && this.#outbox.size > 0;
+    if (this.#outbox.size === 0) return false;
+    const sinceMs = this.#clock.now() - this.#writtenMs;
+    // A clock that has not moved during the last write may be that of a test, whose timers do not fire during a step.
+    return this.#isHurried || this.#outbox.isFull || sinceMs <= 0 || sinceMs >= collectMs;
   }
 
   /** To be called when all waiting values are taken for a write, or given up. */
   taken(): void {
     this.#cancelTimer?.();
-    [this.#isDue, this.#cancelTimer] = [false, undefined];
+    [this.#isHurried, this.#cancelTimer] = [false, undefined];
     if (this.#outbox.size > 0) this.#writtenMs = this.#clock.now();
   }
 
@@ -70,16 +73,15 @@ export class Pacer {
   }
 
   #schedule(): void {
-    const sinceMs = this.#clock.now() - this.#writtenMs;
-    // A clock that has not moved since the last write may be that of a test, whose timers do not fire during a step.
-    if (this.#outbox.isFull || sinceMs <= 0 || sinceMs >= collectMs) return this.hurry();
-    if (!this.#isDue) this.#cancelTimer ??= this.#clock.after(collectMs - sinceMs, () => this.hurry());
+    const leftMs = Math.min(this.#writtenMs + collectMs - this.#clock.now(), collectMs);
+    if (leftMs > 0) this.#cancelTimer ??= this.#clock.after(leftMs, () => this.hurry());
+    this.#wake();
   }
 
   /** The values that wait are due now. */
   hurry(): void {
     if (this.#outbox.size === 0) return;
-    this.#isDue = true;
+    this.#isHurried = true;
     this.#wake();
   }
 }

@@ -44,7 +44,10 @@ export async function ask(request: string, body?: object | string, init: Request
   const route =
     bare in document.paths
       ? bare
-      : bare.replace(/^\/run\/[^/]+/, "/run/{id}").replace(/\/stream\/[^/]+$/, "/stream/{name}").replace(/^\/queue\/[^/]+/, "/queue/{queue}");
+      : bare
+          .replace(/^\/run\/[^/]+/, "/run/{id}")
+          .replace(/\/stream\/[^/]+$/, "/stream/{name}")
+          .replace(/^\/queue\/[^/]+/, "/queue/{queue}");
   if (route in document.paths && status !== 403) {
     const type = answer.ok ? "application/json" : "application/problem+json";
     const parts = ["paths", route, method.toLowerCase(), "responses", String(status), "content", type, "schema"];

@@ -9,7 +9,7 @@ useTestCluster({ namespace: "shop" });
 
 /** It publishes each list of words that it is told in one step, until the list is empty. */
 const talk = process("talk", { version: 1 }, async (p) => {
-  for (let words: string[]; (words = await p.inbox<string[]>("say")).length > 0; )
+  for (let words: string[]; (words = await p.inbox<string[]>("say")).length > 0;)
     await p.step("say", async ({ publish }) => {
       for (const word of words) await publish("words", word, { buffered: true });
     });
@@ -22,7 +22,7 @@ async function say(words: string[], client = cluster.client): Promise<void> {
 }
 
 async function page(query = ""): Promise<StreamOut> {
-  return (await ask(`GET ${path}?${query}`)).body as StreamOut;
+  return (await ask(`GET ${path}?${query}`)).body as unknown as StreamOut;
 }
 
 function events(lastId?: string): Promise<Response> {
@@ -38,10 +38,13 @@ test("pages have limits, wait for a value, and write nothing", async () => {
   await say(Array.from({ length: 1200 }, (_, n) => `${n}`));
   await say(Array.from({ length: 5 }, () => "x".repeat(400_000)));
   const index = async () => (await ask(`GET ${path}?limit=1`)).headers.get("slct-index");
+  await cluster.advance("10s");
   const before = await index();
   const outline = ({ Values, Next, More, Ended }: StreamOut) => [Values[0]?.Offset, Next, More, Ended];
   const queries = ["", "from=155&limit=2", "from=1200", "from=1203", "from=5000", "from=1205&wait=1"];
-  expect((await cluster.complete(Promise.all(queries.map(page)))).map(outline)).toEqual([
+  const pages = Promise.all(queries.map(page));
+  await cluster.advance("2s");
+  expect((await pages).map(outline)).toEqual([
     [0, 1000, true, false],
     [155, 157, true, false],
     [1200, 1203, true, false],

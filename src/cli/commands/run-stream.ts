@@ -22,7 +22,9 @@ export function addStream(run: Command): void {
     .option("--from <offset>", "begin with this value (default: 0)", whole(0))
     .option("--run <run>", "fail unless it is still the run whose values had this Run in -o json")
     .option("--no-follow", "end after the values that are stored now")
-    .action(act((shell, id, name, options) => (name === undefined ? list(shell, id) : print(shell, id, name, options))));
+    .action(
+      act((shell, id, name, options) => (name === undefined ? list(shell, id) : print(shell, id, name, options))),
+    );
 }
 
 async function list({ client, out, signal }: Shell, id: string): Promise<void> {
@@ -47,7 +49,8 @@ async function print(shell: Shell, id: string, name: string, options: Options): 
   const { client, out, signal } = shell;
   // A node of release 0.2.0 serves the values, but not the run.
   const getRun = () => client.getRun(id, { signal }).catch(unless("not_ready"));
-  const lacks = (run: RunOut | undefined): run is RunOut => run !== undefined && !Object.hasOwn(run.Streams ?? {}, name);
+  const lacks = (run: RunOut | undefined): run is RunOut =>
+    run !== undefined && !Object.hasOwn(run.Streams ?? {}, name);
   const before = await getRun();
   if (options.follow && lacks(before) && before.EndedAt === undefined && before.Streams)
     process.stderr.write(noteOf(`waiting, because ${absence(before, name, " yet")}`));
@@ -59,7 +62,8 @@ async function print(shell: Shell, id: string, name: string, options: Options): 
     await text.endLine();
   }
   const after = await getRun().catch(unless("not_found"));
-  if (text.isEmpty && lacks(after)) throw new SlctError("not_found", absence(readable(after), name, ""), { status: 404 });
+  if (text.isEmpty && lacks(after))
+    throw new SlctError("not_found", absence(readable(after), name, ""), { status: 404 });
   if (after?.Error) process.stderr.write(noteOf(`${id} is ${after.Status}: ${after.Error.Message}`));
 }
 

@@ -19,7 +19,9 @@ import { addList, addShow } from "./run-views.js";
 const priorityMax = 999_999_999;
 
 export function addRuns(program: Command): void {
-  const run = program.command("run").description("start, list, show, follow, tell, cancel, terminate, retry and fork runs");
+  const run = program
+    .command("run")
+    .description("start, list, show, follow, tell, cancel, terminate, retry and fork runs");
   addStart(run);
   for (const add of [addList, addShow, addResult, addStream, addTell]) add(run);
   for (const action of ["cancel", "terminate", "retry"] as const) addChange(run, action);

@@ -62,7 +62,8 @@ test.concurrent("stream prints text, and tells what is void and which streams th
     p.step(
       "ask",
       async ({ publish, attempt }) => {
-        for (const word of attempt === 1 ? ["Al", "as"] : ["All is", " well", { done: true }]) await publish("words", word);
+        for (const word of attempt === 1 ? ["Al", "as"] : ["All is", " well", { done: true }])
+          await publish("words", word);
         if (attempt === 1) throw new Error("cut off");
       },
       { retry: { first: 1 } },

@@ -133,7 +133,12 @@ test.each(Object.entries(calls))("%s is asked for", async (route, call) => {
   // Only what is asked counts here: some cannot read this answer.
   await call(createClient({ endpoints: "http://nowhere", fetch, retry: { timeoutMs: 0 } })).catch(() => undefined);
   expect(
-    asked.replace("/a", "/{id}").replace("/c/", "/{chan}/").replace(/\/c$/, "/{chan}").replace("n9", "{node}").replace("words", "{name}"),
+    asked
+      .replace("/a", "/{id}")
+      .replace("/c/", "/{chan}/")
+      .replace(/\/c$/, "/{chan}")
+      .replace("n9", "{node}")
+      .replace("words", "{name}"),
   ).toBe(route);
 });
 

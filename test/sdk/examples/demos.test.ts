@@ -127,7 +127,11 @@ test.each<[string, Example, string[]]>([
   ["queues", queues, ["shop: orders", "shop: taxes", "shop: archive"]],
   ["refund", refund, ["30 EUR paid back for order 17"]],
   ["retry", retry, ["account A7 is closed", "invoice 1 is paid"]],
-  ["streaming", streaming, ["live: All is well with the cluster", "continued after word 4: All is well with the cluster"]],
+  [
+    "streaming",
+    streaming,
+    ["live: All is well with the cluster", "continued after word 4: All is well with the cluster"],
+  ],
   [
     "tracing",
     tracing,

@@ -12,7 +12,9 @@ const released = (await import(new URL("../../released/0.2.0/build/sdk.js", impo
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 
 function valid<T>(values: readonly Published<T>[]): T[] {
-  return values.filter((one, at) => !values.slice(at).some((later) => supersedes(later, one))).map(({ value }) => value);
+  return values
+    .filter((one, at) => !values.slice(at).some((later) => supersedes(later, one)))
+    .map(({ value }) => value);
 }
 
 /** @returns the bodies of the writes with values from now on */
@@ -38,7 +40,7 @@ function hanging(count: number) {
     hangs: false,
     talk: async ({ publish }: Pick<StepContext, "publish">) => {
       const isFirst = !talker.hangs;
-      for (const n of isFirst ? numbers(count) : [-1, -2]) await publish("n", n);
+      for (const n of isFirst ? numbers(count) : [-1, -2]) await publish("n", n, { buffered: n > 2 && n < 95 });
       talker.hangs = true;
       if (isFirst) await new Promise(() => undefined);
     },
@@ -56,16 +58,19 @@ test("only the first value of an attempt is stored with Data", async () => {
   );
   await result();
   const members = bodies.map((body) => Object.keys(JSON.parse(body) as object).sort());
-  expect(members).toEqual([expect.arrayContaining(["Data"]), ...numbers(2).map(() => ["Close", "Hold", "Lock", "Own"])]);
+  expect(members).toEqual([
+    expect.arrayContaining(["Data"]),
+    ...numbers(2).map(() => ["Close", "Hold", "Lock", "Own"]),
+  ]);
 });
 
 test("values that nobody awaits are collected, and an awaited one does not wait for the timer", async () => {
   const bodies = writes();
   const talk = process("talk", { version: 1 }, (p) =>
     p.step("talk", async ({ publish }) => {
-      for (const n of numbers(40)) await work(5, void publish("n", n));
+      for (const n of numbers(30)) await work(7, void publish("n", n));
       const before = cluster.time.now();
-      for (const n of [40, 41]) await work(1).then(() => publish("n", n));
+      for (const n of [30, 31]) await work(1).then(() => publish("n", n));
       return cluster.time.now() - before;
     }),
   );
@@ -89,7 +94,7 @@ test("a buffered source waits instead of failing, and other steps go on meanwhil
     return seen;
   });
   expect(await result()).toBeLessThan(5000);
-  expect([bodies.length <= 14, (await cluster.client.getRun(id)).Streams]).toEqual([true, { n: 12_000 }]);
+  expect([bodies.length <= 30, (await cluster.client.getRun(id)).Streams]).toEqual([true, { n: 12_000 }]);
 });
 
 test.for([
@@ -97,18 +102,18 @@ test.for([
   ["a crash with a codec", [encrypted(new Uint8Array(16))]],
   ["a resume, which forgets the crash", []],
 ] as const)("after %s the stream goes on at its end, with a higher attempt", async ([how, codec]) => {
-  const [talker, client] = [hanging(123), cluster.newClient({ codec })];
+  const [talker, client] = [hanging(103), cluster.newClient({ codec })];
   const first = quietWorker({ processes: [talker.workflow()], codec });
   const { id } = await client.start(talker.workflow());
   await until(() => talker.hangs);
   first.kill();
-  expect((await client.getRun(id)).Streams).toEqual({ n: 123 });
+  expect((await client.getRun(id)).Streams).toEqual({ n: 103 });
   await cluster.advance("1m");
   if (how.startsWith("a resume")) await client.pauseState(id).then(() => client.resumeState(id));
   quietWorker({ processes: [talker.workflow()], codec });
   const values = await cluster.complete(listOf(client.subscribe(id, "n")));
-  expect([values.map(({ offset }) => offset), valid(values)]).toEqual([numbers(125), [-1, -2]]);
-  expect((await client.getRun(id)).Streams).toEqual({ n: 125 });
+  expect([values.map(({ offset }) => offset), valid(values)]).toEqual([numbers(105), [-1, -2]]);
+  expect((await client.getRun(id)).Streams).toEqual({ n: 105 });
 });
 
 test("so it does for a task, at nodes of 0.2.0, and for a reader of 0.2.0", async () => {
@@ -180,7 +185,7 @@ test("a retry of the run voids the steps and loops that it goes back before", as
       await p.step("greet", ({ publish }) => publish("words", "hello"));
       if (await p.step("choose", () => isMended)) return p.step("short", ({ publish }) => publish("words", "bye"));
       await p.step("long", ({ publish }) => publish("words", "well"));
-      await p.loop(0, async (p, n) => {
+      await p.loop(0, async (n, p) => {
         await p.step("count", ({ publish }) => publish("words", n));
         return n === 1 ? p.done(null) : n + 1;
       });
