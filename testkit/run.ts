@@ -2,7 +2,7 @@
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
 import { isDoneData, isProcessData } from "../protocol/run.js";
-import type { ProcessContext } from "../sdk/process/context.js";
+import type { ProcessContext, StepContext } from "../sdk/process/context.js";
 import { extended } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
@@ -73,7 +73,7 @@ export class Run {
   #contextOf<P extends ProcessContext>(p: P): P {
     const own: Pick<ProcessContext, "step" | "go" | "scope" | "loop"> = {
       step: (name, run, ...options) =>
-        p.step(name, (step) => this.#attempt(p.info.id, name, async () => run(step)), ...options),
+        p.step(name, (step) => this.#attempt(p.info.id, name, step, async (own) => run(own)), ...options),
       go: (run) => p.go((inner) => run(this.#contextOf(inner))),
       scope: (run, options) => p.scope((inner) => run(this.#contextOf(inner)), options),
       loop: (carry, body) => p.loop(carry, (next, inner) => body(next, this.#contextOf(inner))),
@@ -81,15 +81,16 @@ export class Run {
     return extended(p, own);
   }
 
-  async #attempt<T>(id: string, name: string, run: () => Promise<T>): Promise<T> {
+  async #attempt<T>(id: string, name: string, step: StepContext, run: (step: StepContext) => Promise<T>): Promise<T> {
     const what = `"step ${name}" of ${id}`;
     const { failSteps } = this.#options;
     const mayFail = typeof failSteps === "boolean" || failSteps.includes(name);
     const code = this.#next((this.#attempts += 1), mayFail ? "sfe" : "s", what);
     if (code === "e") this.#failing.add(what);
     if (code === "f" || this.#failing.has(what)) throw new Error(`${what} fails in this exploration`);
-    const other = code === "s" ? run().catch(() => undefined) : undefined;
-    const value = await run().finally(() => other);
+    // A worker that was taken for dead has lost its lock, so nothing that it publishes is stored.
+    const other = code === "s" ? run({ ...step, publish: () => Promise.resolve() }).catch(() => undefined) : undefined;
+    const value = await run(step).finally(() => other);
     this.#done.set(id, `step ${name}`);
     return value;
   }

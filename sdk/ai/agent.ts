@@ -40,17 +40,16 @@ export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefin
 async function reply(p: ProcessContext, options: Round["options"]): Promise<AgentResult<unknown>> {
   const { messageId = p.uuid() } = options;
   await announce(p, [{ type: "start", messageId }, { type: "start-step" }]);
-  let result: AgentResult<unknown>;
   try {
-    result = await converse(p, options);
+    const result = await converse(p, options);
+    await announce(p, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
+    return result;
   } catch (thrown) {
     if (p.signal.aborted) await announce(p, [{ type: "abort" }], { name: agentSteps.abort });
     else if (isOutcome(thrown))
       await announce(p, [{ type: "error", errorText: "The agent could not answer." }], { name: agentSteps.error });
     throw thrown;
   }
-  await announce(p, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
-  return result;
 }
 
 async function converse(p: ProcessContext, options: Round["options"]): Promise<AgentResult<unknown>> {

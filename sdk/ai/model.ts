@@ -10,7 +10,7 @@ import { checkPlain, toJson } from "../values/json.js";
 import type { CallIds } from "./call-ids.js";
 import { modelError } from "./model-errors.js";
 import { settingsOf, type AgentOptions, type AgentUsage } from "./options.js";
-import { plain, writerOf } from "./ui.js";
+import { plain, write } from "./ui.js";
 
 /** An agent at one of its model calls. */
 export interface Round {
@@ -68,8 +68,7 @@ export async function callModel(round: Round, ids: CallIds, step: StepContext): 
 async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abortSignal: AbortSignal): Promise<Answer> {
   const { options, number } = round;
   const { model, output, prepareStep, tools = {} } = options;
-  const write = writerOf(step);
-  if (step.attempt > 1) await write({ type: "reset-step" });
+  if (step.attempt > 1) await write(step, { type: "reset-step" });
   const result = streamText({
     ...settingsOf(options),
     ...(prepareStep && { prepareStep: (given) => prepareStep({ ...given, stepNumber: number }) }),
@@ -87,7 +86,7 @@ async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abort
     if (part.type === "tool-call" && !part.providerExecuted) ids.begin(part.toolCallId, true);
     if (part.type === "tool-call") shownIds.push(ids.of(part.toolCallId));
     const chunk = isLive(part) ? toUIMessageChunk(part, { tools, sendSources: true }) : undefined;
-    if (chunk) await write("toolCallId" in chunk ? { ...chunk, toolCallId: ids.of(chunk.toolCallId) } : chunk);
+    if (chunk) await write(step, "toolCallId" in chunk ? { ...chunk, toolCallId: ids.of(chunk.toolCallId) } : chunk);
   }
   const last = await result.finalStep;
   const { finishReason, rawFinishReason } = last;

@@ -11,13 +11,11 @@ import type { ProcessContext, StepContext } from "../process/context.js";
 import { isUnsafe } from "../values/excerpt.js";
 
 const stream = "ui";
-/** A model that is this far ahead of the service waits. The outbox holds four times as much, for all steps of a run. */
-const aheadMax = { chunks: 2000, length: 128 * 1024 } as const;
 /** Characters of a tool's output or error that the stream shows. The model gets longer ones too. */
 const shownLengthMax = 256 * 1024;
 
 /**
- * Publishes chunks once. The step does not wait, so they are stored with its result.
+ * Publishes chunks. A crash can repeat them.
  * @param step its name, and a result for the timeline
  */
 export async function announce(
@@ -31,20 +29,9 @@ export async function announce(
   });
 }
 
-/** A function that publishes a chunk. It waits only if too many are not stored yet. */
-export function writerOf({ publish }: StepContext): (chunk: UIMessageChunk) => Promise<void> {
-  let ahead = { chunks: 0, length: 0 };
-  let last = Promise.resolve();
-  return async (chunk) => {
-    const value = plain(chunk);
-    const { length } = JSON.stringify(value);
-    if (ahead.chunks >= aheadMax.chunks || ahead.length + length > aheadMax.length) {
-      await last;
-      ahead = { chunks: 0, length: 0 };
-    }
-    ahead = { chunks: ahead.chunks + 1, length: ahead.length + length };
-    last = publish(stream, value);
-  };
+/** Publishes a chunk of a model call. It waits only if the model is far ahead of the service. */
+export function write({ publish }: StepContext, chunk: UIMessageChunk): Promise<void> {
+  return publish(stream, plain(chunk), { buffered: true });
 }
 
 /** `value`, or a note if it is too long for the stream. */
