@@ -18,7 +18,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ["{protocol,raft,select}/**/*.ts", "sdk/{interpreter,session}/**/*.ts"],
+    files: ["{protocol,raft,select}/**/*.ts", "sdk/{interpreter,limits,session}/**/*.ts"],
     rules: {
       "no-restricted-globals": [
         "error",

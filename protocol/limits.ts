@@ -9,6 +9,7 @@ import { longFingerprint } from "./fingerprint.js";
 import { partOf } from "./names.js";
 
 export const limitKinds: readonly LimitKind[] = ["concurrency", "rate"];
+/** A limit counts the runs that have not ended, or the starts in a period. */
 export type LimitKind = "concurrency" | "rate";
 
 // -------------------------------------------------------------------------------------------------------------- values
@@ -135,6 +136,10 @@ export interface Rule extends LimitName {
   readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;
   /** When it last became stricter. A run that had passed before, and has not started, must pass again. */
   readonly loweredAt?: number;
+}
+
+export function ruleIn(data: unknown): Rule | undefined {
+  return (data as Partial<Rule> | null | undefined)?.format === 1 ? (data as Rule) : undefined;
 }
 
 export interface DeclaredRule {

@@ -10,6 +10,7 @@ import {
   parseBound,
   ruleChannel,
   ruleId,
+  ruleIn,
   rulePrefix,
 } from "../protocol/limits.js";
 import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
@@ -26,14 +27,10 @@ export async function listRules(service: Service): Promise<Rule[]> {
   const rules: Rule[] = [];
   for (let cursor: string | null | undefined; cursor !== null;) {
     const page: StatesOut = await get(service, "/state", { prefix: rulePrefix, data: true, limit: pageMax, cursor });
-    rules.push(...page.States.flatMap((state) => ruleIn(state) ?? []));
+    rules.push(...page.States.flatMap((state) => ruleIn(state.Data) ?? []));
     cursor = page.Cursor;
   }
   return rules;
-}
-
-export function ruleIn({ Data }: StateOut): Rule | undefined {
-  return (Data as Partial<Rule> | null | undefined)?.format === 1 ? (Data as unknown as Rule) : undefined;
 }
 
 export function limitOut({ name, kind, isKeyed, declared, set, keys = [] }: Rule): LimitOut {

@@ -6,13 +6,12 @@
  */
 import type { ChannelsOut, StateOut } from "../protocol/answers.js";
 import type { WhyOut } from "../protocol/inspection.js";
-import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId } from "../protocol/limits.js";
+import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId, ruleIn } from "../protocol/limits.js";
 import type { Bound, Gate, Ticket } from "../protocol/limits.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { LimitWaitOut } from "../protocol/runs.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { atGate, gateAt, limitWaitOut, placesMax, type AtGate, type LimitFacts } from "../protocol/waiting.js";
-import { ruleIn } from "./limits.js";
 import type { Service } from "./service.js";
 import { get, unless } from "./states.js";
 
@@ -42,7 +41,7 @@ export async function readLimit(
     readWhy(service, seen.state.ID),
   ]);
   const gate = isGate(state?.Data) ? state.Data : undefined;
-  const rule = ruleState && ruleIn(ruleState);
+  const rule = ruleIn(ruleState?.Data);
   const bound = rule ? boundOf(rule, at.limit.key) : (gate?.bound ?? (state && ticketBound(at)));
   const wait = why?.Waits.find(({ Select, Chan }) => Select === at.select.ID && gateAt(Chan) === at.gate);
   const holders = wait?.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID })) ?? [];

@@ -1,6 +1,6 @@
 /** The queues of runs, their limits, and the workers that poll them. */
 import type { StatesOut } from "../../protocol/answers.js";
-import { boundText, rulePrefix, type Bound, type Rule } from "../../protocol/limits.js";
+import { boundText, ruleIn, rulePrefix, type Bound, type Rule } from "../../protocol/limits.js";
 import { namespaceOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
@@ -49,9 +49,8 @@ async function readLimits(get: Get, names: readonly string[]) {
   const limits = pages
     .flatMap(({ States }) => States)
     .flatMap(({ ID, Data }): LimitRow[] => {
-      const space = namespaceOf(ID);
-      const rule = Data as unknown as Rule | undefined;
-      if (rule?.format !== 1) return [];
+      const [space, rule] = [namespaceOf(ID), ruleIn(Data)];
+      if (rule === undefined) return [];
       const keys = (rule.keys ?? []).map(([key, bound]) => ({ space, rule, key, bound }));
       return [{ space, rule, bound: rule.set ?? rule.declared }, ...keys];
     })

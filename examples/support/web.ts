@@ -13,7 +13,7 @@ import { chatHandler } from "slct/ai";
 import type { Client } from "slct/client";
 
 /** This file runs in dist/, and the page is not copied there. */
-const source = (name: string) => fileURLToPath(new URL(`../../../examples/support/${name}`, import.meta.url));
+const source = (name: string) => fileURLToPath(new URL(`../../../examples/support/page/${name}`, import.meta.url));
 
 /** Listens on loopback only, because the example has no login. @returns the address of the page */
 export async function serveChat(client: Client, port: number): Promise<string> {
@@ -47,7 +47,7 @@ export async function serveChat(client: Client, port: number): Promise<string> {
 async function pageFiles(): Promise<Map<string, { text: string; type: string }>> {
   const jsx = { jsx: "automatic", jsxImportSource: "preact" } as const;
   const { outputFiles } = await build({
-    entryPoints: [source("page.jsx")],
+    entryPoints: [source("page.tsx")],
     bundle: true,
     minify: true,
     write: false,

@@ -94,7 +94,7 @@ export const matrix: readonly Row[] = [
       builtin,
       /^slct\/(client|sdk|otel|ai|ai\/chat|schedules|testing)$/,
       /^(vitest|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
-      /^(ai|ai\/test|zod|esbuild|@ai-sdk\/openai-compatible)$/,
+      /^(ai|ai\/test|zod|esbuild|preact|@ai-sdk\/openai-compatible)$/,
     ],
     isClosed: true,
   },

@@ -2,14 +2,16 @@
  * The chat page, in Preact. With React, `useChat` of @ai-sdk/react replaces the class `Chat`.
  */
 import { AbstractChat, getToolName, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
+import type { ChatInit, ChatState, DynamicToolUIPart, ToolUIPart, UIMessage } from "ai";
 import { render } from "preact";
 import { DurableChatTransport } from "slct/ai/chat";
 
 /** The AI SDK's chat, with a state that draws the page after each change. */
-class Chat extends AbstractChat {
-  constructor(options) {
-    const fields = {
+class Chat extends AbstractChat<UIMessage> {
+  constructor(options: ChatInit<UIMessage>) {
+    const fields: ChatState<UIMessage> = {
       status: "ready",
+      error: undefined,
       messages: [],
       snapshot: (value) => structuredClone(value),
       pushMessage: (message) => (state.messages = [...state.messages, message]),
@@ -20,7 +22,7 @@ class Chat extends AbstractChat {
     super({ ...options, state });
   }
 
-  fail = (error) => this.setStatus({ status: "error", error });
+  fail = (error: Error): void => this.setStatus({ status: "error", error });
 }
 
 // The ID is in the address, so a reload finds the same chat.
@@ -30,21 +32,25 @@ history.replaceState(null, "", `?chat=${encodeURIComponent(id)}`);
 const transport = new DurableChatTransport({ api: "/api/chat" });
 const chat = new Chat({ id, transport, sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithApprovalResponses });
 const suggestions = ["Where is order 1043?", "Please refund order 1042"];
-const toolTitles = { lookUpOrder: "Look up order", trackParcel: "Track the parcel of order", refund: "Refund order" };
-const toolStates = {
+const toolTitles: Record<string, string> = {
+  lookUpOrder: "Look up order",
+  trackParcel: "Track the parcel of order",
+  refund: "Refund order",
+};
+const toolStates: Record<string, string> = {
   "approval-requested": "needs approval",
   "output-available": "done",
   "output-error": "failed",
   "output-denied": "denied",
 };
 let isLoading = true;
-let frame;
+let frame: number | undefined;
 
 const isBusy = () => isLoading || chat.status === "submitted" || chat.status === "streaming";
-const focusInput = () => document.querySelector("input").focus();
+const focusInput = () => document.querySelector("input")?.focus();
 
 /** Shows what the server has: the earlier turns, and the last answer as far as it is. */
-async function load() {
+async function load(): Promise<void> {
   try {
     chat.messages = await transport.load(id);
   } finally {
@@ -53,12 +59,12 @@ async function load() {
   if (chat.messages.length > 0) await chat.resumeStream();
 }
 
-async function send(text) {
+async function send(text: string): Promise<void> {
   if (isBusy() || text.trim() === "") return;
-  document.querySelector("form").reset();
+  document.querySelector("form")?.reset();
   focusInput();
   // A new message cancels an answer that waits for an approval. This page shows that first.
-  if (chat.lastMessage?.parts.some(({ state }) => state === "approval-requested")) {
+  if (chat.lastMessage?.parts.some((part) => isToolUIPart(part) && part.state === "approval-requested")) {
     await transport.stop(id);
     await chat.resumeStream();
   }
@@ -66,9 +72,9 @@ async function send(text) {
 }
 
 function Page() {
-  const onSubmit = (event) => {
+  const onSubmit = (event: Event) => {
     event.preventDefault();
-    send(event.currentTarget.elements.text.value).catch(chat.fail);
+    send(document.querySelector("input")?.value ?? "").catch(chat.fail);
   };
   return (
     <>
@@ -92,7 +98,7 @@ function Page() {
         <form onSubmit={onSubmit}>
           <input name="text" aria-label="Your message" placeholder="Ask about an order" autocomplete="off" autofocus />
           {isBusy() && !isLoading ? (
-            <button key="stop" type="button" onClick={() => transport.stop(id).then(focusInput, chat.fail)}>
+            <button key="stop" type="button" onClick={() => void transport.stop(id).then(focusInput, chat.fail)}>
               Stop
             </button>
           ) : (
@@ -112,13 +118,13 @@ function Welcome() {
       <h2>How can we help?</h2>
       <p>Reload the page or kill the worker at any time. The answer goes on.</p>
       {suggestions.map((text) => (
-        <button onClick={() => send(text).catch(chat.fail)}>{text}</button>
+        <button onClick={() => void send(text).catch(chat.fail)}>{text}</button>
       ))}
     </section>
   );
 }
 
-function Message({ role, parts }) {
+function Message({ role, parts }: UIMessage) {
   return (
     <article class={role} aria-label={role === "user" ? "You" : "Agent"}>
       {parts.map((part) => (part.type === "text" ? <p>{part.text}</p> : isToolUIPart(part) && <ToolCall {...part} />))}
@@ -126,16 +132,17 @@ function Message({ role, parts }) {
   );
 }
 
-function ToolCall(part) {
+function ToolCall(part: ToolUIPart | DynamicToolUIPart) {
   const name = getToolName(part);
-  const decide = (approved) => () => {
-    void chat.addToolApprovalResponse({ id: part.approval.id, approved });
+  const decide = (approved: boolean) => () => {
+    if (part.approval) void chat.addToolApprovalResponse({ id: part.approval.id, approved });
     focusInput();
   };
   return (
     <div class={`tool ${part.state}`}>
       <span>
-        {Object.hasOwn(toolTitles, name) ? toolTitles[name] : name} {String(part.input?.order ?? "")}
+        {Object.hasOwn(toolTitles, name) ? toolTitles[name] : name}{" "}
+        {String((part.input as { order?: number } | undefined)?.order ?? "")}
       </span>
       <b>{toolStates[part.state] ?? "running"}</b>
       {part.state === "approval-requested" && chat.status === "ready" && (
@@ -150,7 +157,7 @@ function ToolCall(part) {
   );
 }
 
-function drawSoon() {
+function drawSoon(): void {
   frame ??= requestAnimationFrame(() => {
     frame = undefined;
     const isAtEnd = innerHeight + scrollY >= document.documentElement.scrollHeight - 40;
