@@ -219,6 +219,7 @@ export class Transport {
       if (isServed) this.#liveness?.served(endpoint);
       const tooOld = oldNode(call.path, answer);
       if (tooOld) return new Retryable(tooOld, "old node");
+      this.#warn(answer);
       if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
       if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
       // Only a `Response` has a body that is still to be read.
@@ -262,6 +263,9 @@ export class Transport {
   #see(head: Head): void {
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
+  }
+
+  #warn(head: Head): void {
     // The service percent-encodes the names in a warning, so they have no space.
     const warnings = this.#onWarning && head.headers.get("slct-warning")?.split(", ");
     // Nodes up to 0.2.0 say so to every poll of a worker, and the user can do nothing about it.

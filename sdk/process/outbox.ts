@@ -1,8 +1,9 @@
 /**
  * What steps have published and the service does not have yet. It is stored under the lock of the run.
  *
- * The first value of an attempt in a stream is stored with `Data`, which names the attempt and opens the stream. Further values
- * need no `Data`, because the next worker looks for the end of each open stream.
+ * The first two writes of an attempt to a stream have `Data`. One names the attempt, and the next opens the stream. Further ones
+ * need no `Data`, because the next worker looks for the end of each open stream. A step that publishes once opens nothing, so a
+ * worker of release 0.2.0 can follow it without a gap.
  */
 import { streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch, type Publisher, type Publishing } from "../../protocol/run.js";
@@ -126,7 +127,9 @@ export class Outbox {
       const isCovered = this.#open.has(stream) && offset + 1 < offsetAfterGap(first);
       if (voids.delete(stream) || !used.includes(stream) || !isCovered) needsData = true;
     }
-    const data = dataOf({ steps, voids, lengths }, stateOf);
+    const before = Object.entries(this.#publishing.steps ?? {});
+    const opened = new Set(before.flatMap(([op, [, ...streams]]) => (stateOf(op) === "running" ? streams : [])));
+    const data = dataOf({ steps, voids, lengths, opened }, stateOf);
     return { published, ...data, lastAttempt: this.#lastAttempt, needsData, lengths, count: this.size };
   }
 
@@ -158,12 +161,15 @@ interface Notes {
   readonly steps: ReadonlyMap<string, NonNullable<Publishing["steps"]>[string]>;
   readonly voids: ReadonlyMap<string, readonly string[]>;
   readonly lengths: ReadonlyMap<string, number>;
+  readonly opened: ReadonlySet<string>;
 }
 
-function dataOf({ steps, voids, lengths }: Notes, stateOf: StateOfStep): Pick<Outgoing, "streams" | "publishing"> {
+function dataOf(
+  { steps, voids, lengths, opened }: Notes,
+  stateOf: StateOfStep,
+): Pick<Outgoing, "streams" | "publishing"> {
   const left = [...steps].filter(([op]) => stateOf(op) !== "ended");
-  const names = new Set(left.flatMap(([op, [, ...streams]]) => (stateOf(op) === "running" ? streams : [])));
-  const open = [...lengths].filter(([name]) => names.has(name));
+  const open = [...lengths].filter(([name]) => opened.has(name));
   const publishing = {
     ...(left.length > 0 && { steps: Object.fromEntries(left) }),
     ...(open.length > 0 && { open: Object.fromEntries(open) }),

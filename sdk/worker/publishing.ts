@@ -4,11 +4,11 @@
  * A value that somebody awaits is written at once. Others are collected, so that a fast model causes few writes.
  */
 import type { Stored, StoredData } from "../../protocol/run.js";
+import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { streamLength } from "../client/streams.js";
 import type { PublishOptions } from "../process/context.js";
 import { Outbox, type Author } from "../process/outbox.js";
-import type { Holder } from "./holder.js";
 
 export type Publish = (stream: string, value: Stored, options: PublishOptions) => Promise<void>;
 
@@ -16,7 +16,11 @@ export type Publish = (stream: string, value: Stored, options: PublishOptions) =
 const collectMs = 50;
 
 /** The last holder may have stored more than `Data` says. Without a client, the run goes on behind a gap. */
-export async function openOutbox(id: string, data: StoredData, { client, signal }: Holder): Promise<Outbox> {
+export async function openOutbox(
+  id: string,
+  data: StoredData,
+  { client, signal }: { readonly client: Client | undefined; readonly signal: AbortSignal },
+): Promise<Outbox> {
   const lengths = new Map(Object.entries(data.streams ?? {}));
   for (const [name, from] of Object.entries(data.publishing?.open ?? {}))
     if (client) lengths.set(name, await streamLength(client, id, name, { from, signal }));

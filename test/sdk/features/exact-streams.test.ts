@@ -49,17 +49,17 @@ function hanging(count: number) {
   return Object.assign(talker, { workflow });
 }
 
-test("only the first value of an attempt is stored with Data", async () => {
+test("only the first two values of an attempt are stored with Data", async () => {
   const bodies = writes();
   const { result } = await start((p) =>
     p.step("talk", async ({ publish }) => {
-      for (const word of "abc") await publish("words", word);
+      for (const word of "abcd") await publish("words", word);
     }),
   );
   await result();
   const members = bodies.map((body) => Object.keys(JSON.parse(body) as object).sort());
   expect(members).toEqual([
-    expect.arrayContaining(["Data"]),
+    ...numbers(2).map(() => expect.arrayContaining(["Data"]) as unknown),
     ...numbers(2).map(() => ["Close", "Hold", "Lock", "Own"]),
   ]);
 });
@@ -149,6 +149,21 @@ test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
     expect(values.map(({ offset }) => offset)).toEqual([0, 1, 2, 100_000, 100_001]);
     expect(valid(values)).toEqual([-1, -2]);
   }
+});
+
+test("a worker that takes its lost lease again goes on with the same attempt", async () => {
+  const { id } = await start((p) =>
+    p.step("talk", async ({ publish }) => {
+      for (const n of numbers(4)) {
+        await publish("n", n);
+        const laterMs = cluster.time.now() + 60_000;
+        // As if the step blocked its program: all timers are overdue at once.
+        if (n === 2) while (cluster.time.step(laterMs));
+      }
+    }),
+  );
+  const values = await cluster.complete(listOf(cluster.client.subscribe(id, "n")));
+  expect(values.map(({ value, attempt }) => [value, attempt])).toEqual(numbers(4).map((n) => [n, 1]));
 });
 
 test("a terminated run tells the true length of its stream", async () => {
