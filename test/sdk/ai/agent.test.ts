@@ -33,7 +33,7 @@ describe("what the model and the browser learn of a tool call", () => {
     yields: doing(async function* () {
       yield* await Promise.resolve(["soon", "done"]);
     }),
-    short: { ...doing(() => "whole"), toModelOutput: () => Promise.resolve({ type: "text", value: "short" }) },
+    short: { ...doing(() => "whole"), toModelOutput: () => Promise.resolve({ type: "text", value: "short" } as const) },
     scan: activityTool(broken, { inputSchema }),
   };
   test.each<[string, Part[], RegExp, RegExp]>([
@@ -149,7 +149,10 @@ test.each(["the model", "a tool", "an approval"])("a cancellation during %s ends
   const model = where === "the model" ? silent : scripted([call("c", "slow")], say("booked"));
   const slow = tool({
     inputSchema,
-    execute: (_, { abortSignal }) => (begin(abortSignal), once(abortSignal as AbortSignal, "abort").then(thrower)),
+    execute: (_, { abortSignal }) => (
+      begin(abortSignal),
+      once(abortSignal as AbortSignal, "abort").then<string>(thrower)
+    ),
   });
   const toolApproval = where === "an approval" ? ({ slow: "user-approval" } as const) : {};
   const begun = once(events, "begun");

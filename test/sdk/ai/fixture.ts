@@ -22,7 +22,7 @@ export async function started<T>(
   });
   const agent = process("agent", { version: 1 }, code);
   cluster.worker({ processes: [agent], logger: { debug: log, info: log, warn: log, error: log }, ...more });
-  await client.start(agent, undefined, { id: "1" });
+  await client.start(agent, null, { id: "1" });
   const id = "agent/1";
   const result = () => cluster.complete(client.result<T>(id));
   const chunks = () => Promise.allSettled([result()]).then(() => cluster.complete(chunksOf(client, id)));

@@ -20,7 +20,7 @@ test("a late turn writes about as much as an early one", async () => {
   const cluster = createTestCluster();
   onTestFinished(() => cluster.close());
   cluster.worker({ processes: [chat] });
-  const id = await cluster.client.start(chat);
+  const { id } = await cluster.client.start(chat);
   await cluster.untilQuiescent();
   const written: number[] = [];
   const tokens: number[] = [];
@@ -39,9 +39,7 @@ test("a late turn writes about as much as an early one", async () => {
     tokens.push(forTokens);
   }
   expect(model.doStreamCalls.at(-1)?.prompt).toHaveLength(2 * turns - 1);
-  console.log(
-    [0, 20, 199].map((n) => [written[n], tokens[n]]),
-  );
+  console.log([0, 20, 199].map((n) => [written[n], tokens[n]]));
   expect((tokens.at(-1) ?? 0) / (tokens[0] ?? 0)).toBeLessThan(1.1);
   // In its first turns a run gathers the 2 KiB of records that a loop keeps. Every commit has them from then on.
   expect(Math.max(...written.slice(20)) / (written[20] ?? 0)).toBeLessThan(1.1);
