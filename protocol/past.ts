@@ -1,7 +1,7 @@
 /**
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
-import { isAgentsOwn } from "./agent.js";
+import { isAgentsOwn, modelCallOf } from "./agent.js";
 import { errorOf } from "./rollback.js";
 import type { Past, PastEntry } from "./run.js";
 import { shortError } from "./shorten.js";
@@ -17,10 +17,14 @@ const busy = { spanMs: 10_000, entries: 1 } as const;
 export function withPast(past: Past | undefined, dropped: readonly PastEntry[]): Past {
   const added = dropped.filter((entry) => !isAgentsOwn(entry));
   const totals = { ...past?.totals };
-  for (const { is, ms = 0 } of added) {
+  for (const entry of added) {
+    const { is, ms = 0 } = entry;
     if (!is.startsWith("step ")) continue;
-    const [count, sum] = totals[is] ?? [0, 0];
-    if (count > 0 || Object.keys(totals).length < totalsMax) totals[is] = [count + 1, sum + ms];
+    const [count, sum, input = 0, output = 0] = totals[is] ?? [0, 0];
+    if (count === 0 && Object.keys(totals).length >= totalsMax) continue;
+    const { Input = 0, Output = 0 } = modelCallOf(entry)?.Tokens ?? {};
+    const tokens = [input + Input, output + Output] as const;
+    totals[is] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
   }
   const entries = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
   return { entries, totals };

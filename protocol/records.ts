@@ -4,7 +4,7 @@
  * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
  * and gives them with their namespace.
  */
-import { isAgentsOwn } from "./agent.js";
+import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
 import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, type CaseShape } from "./operation.js";
@@ -93,6 +93,7 @@ function stepRecord(entry: PastEntry, Name: string): Draft {
     Kind: "step",
     Name,
     ...end,
+    ...modelCallOf(entry),
     ...spanOf(entry),
     ...attemptsOf({ ...entry, ...(tries && { tries }) }),
   };

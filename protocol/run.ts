@@ -153,8 +153,8 @@ export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
 export interface Past {
   /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
   readonly entries: readonly PastEntry[];
-  /** The steps of those iterations, by label. */
-  readonly totals: { readonly [is: string]: readonly [count: number, ms: number] };
+  /** The steps of those iterations, by label. Model calls also have their tokens. */
+  readonly totals: { readonly [is: string]: readonly [count: number, ms: number, input?: number, output?: number] };
 }
 
 export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: string; readonly left: true } & Notes);

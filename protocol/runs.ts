@@ -195,6 +195,8 @@ export interface RecordOut {
   readonly Output?: Json;
   /** `Output` is only the beginning of the JSON text, which has so many characters. */
   readonly Cut?: number;
+  /** Of a model call of an agent. Its `Output` has the text and the tool calls. */
+  readonly Tokens?: TokensOut;
   readonly Error?: ErrorOut;
   /** It belongs to an iteration that has ended, so it has no values and is no place for a retry or a fork. */
   readonly Past?: true;
@@ -204,6 +206,12 @@ export interface RecordOut {
   readonly Problem?: RunProblemOut["Code"];
   /** Of the start, or of the next attempt of a task, while it waits for a limit. */
   readonly Limit?: LimitWaitOut;
+}
+
+/** What a model has read and written, as its provider has counted it. */
+export interface TokensOut {
+  readonly Input: number;
+  readonly Output: number;
 }
 
 /** An attempt of a step that has failed. */
@@ -227,7 +235,12 @@ export interface TimelineOut {
   readonly ID: string;
   readonly Records: readonly RecordOut[];
   /** The steps of all iterations that have ended, by name. Only on the page with the end of the timeline. */
-  readonly Totals?: readonly { readonly Name: string; readonly Count: number; readonly Ms: number }[];
+  readonly Totals?: readonly {
+    readonly Name: string;
+    readonly Count: number;
+    readonly Ms: number;
+    readonly Tokens?: TokensOut;
+  }[];
   /** What the run has not kept. */
   readonly Missing?: readonly ("times" | "steps")[];
   /** Of the run, as in {@link RunSummaryOut}. */

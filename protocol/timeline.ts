@@ -55,7 +55,9 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
     ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
-  const Totals = totals.map(([is, [Count, Ms]]) => ({ Name: is.replace(/^step /, ""), Count, Ms }));
+  const Totals = totals.map(([is, [Count, Ms, Input, Output = 0]]) => {
+    return { Name: is.replace(/^step /, ""), Count, Ms, ...(Input !== undefined && { Tokens: { Input, Output } }) };
+  });
   // The client writes the first entries of a message to an object.
   const isUntimed = entries.some(
     (entry) =>

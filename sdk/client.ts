@@ -90,6 +90,7 @@ export type {
   RunStatusFilter,
   RunSummaryOut,
   TimelineOut,
+  TokensOut,
   WorkerOut,
   WorkersOut,
 } from "../protocol/runs.js";

@@ -93,6 +93,8 @@ const Case = Type.Object({
   Chan: maybe(Type.Union([text, Type.Null()])),
 });
 
+const tokens = maybe(Type.Object({ Input: whole, Output: whole }, { description: "Of model calls of an agent." }));
+
 const RunRecord = Type.Object({
   Op: Type.String({ description: "Unique within the run. 3.2 is the second operation of the thread that 3 started." }),
   Kind: Type.Enum(recordKinds, { type: "string" }),
@@ -113,6 +115,7 @@ const RunRecord = Type.Object({
   SentAt: maybe(ms),
   Output: json("Of start: the input. Of a step that runs: its last heartbeat. Otherwise what the code got."),
   Cut: maybe(Type.Integer({ description: "Output is the beginning of a JSON text with so many characters." })),
+  Tokens: tokens,
   Error: maybe(error),
   Past: maybe(Type.Unsafe<true>({ const: true, description: "It belongs to an iteration that has ended." })),
   Iteration: maybe(whole),
@@ -152,7 +155,7 @@ export const runSchemas = {
   Timeline: Type.Object({
     ID: text,
     Records: records,
-    Totals: maybe(list(Type.Object({ Name: text, Count: whole, Ms: whole }))),
+    Totals: maybe(list(Type.Object({ Name: text, Count: whole, Ms: whole, Tokens: tokens }))),
     Missing: maybe(list(Type.Enum(["times", "steps"]))),
     Version: whole,
     Cursor: cursor,

@@ -1,5 +1,6 @@
 /** All that is known of one record of a timeline. */
 import { useState } from "preact/hooks";
+import { tokensText } from "../../protocol/agent.js";
 import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
 import { excerpt } from "../data/json.js";
@@ -68,6 +69,7 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
         in <Countdown at={DueAt} />
       </span>
     ),
+    Tokens: record.Tokens && tokensText(record.Tokens),
     Iteration,
     Worker,
     Run: Child && <Process id={Child} />,

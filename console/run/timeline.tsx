@@ -1,5 +1,6 @@
 /** The timeline of a run: one page of it as a waterfall, the chosen record beside it, and the values of the run below. */
 import { useRef } from "preact/hooks";
+import { tokensOf, tokensText } from "../../protocol/agent.js";
 import type { RunOut, TimelineOut } from "../../protocol/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { route, setQuery } from "../data/route.js";
@@ -51,6 +52,8 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
   if (rows.length === 0) return null;
   const timeline = timelines.get(run.ID);
   const { Cursor = null, Totals = [], Missing } = timeline && "Records" in timeline ? timeline : {};
+  const isWhole = Cursor === null && place.cursors.length === 0;
+  const tokens = isWhole && timeline && "Records" in timeline && tokensOf(timeline);
   return (
     <div class="columns timeline">
       <Section title="Timeline" more={pager(place, Cursor, go)}>
@@ -82,6 +85,7 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
             of={{ Input: run.Input, Output: run.Output, Variables: run.Vars, "Values in streams": run.Streams }}
           />
         </div>
+        {tokens && <p>Tokens of all model calls: {tokensText(tokens)}.</p>}
         {Totals.length > 0 && (
           <Section title="Steps of all finished iterations">
             <Table columns={totalColumns} items={Totals} />

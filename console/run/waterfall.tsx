@@ -1,5 +1,6 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { tokensText } from "../../protocol/agent.js";
 import { placeText } from "../../protocol/waiting.js";
 import { lengthOf, extentOf, isOpen, slicesOf, type Piece } from "../timeline/pieces.js";
 import type { Row } from "../timeline/rows.js";
@@ -20,6 +21,7 @@ type Props = {
 };
 
 const indentMax = 8;
+const brief = new Intl.NumberFormat("en", { notation: "compact" });
 const percent = (part: number) => `${(100 * part).toFixed(3)}%`;
 const within = ({ left, width }: { left: number; width: number }) => ({ left: percent(left), width: percent(width) });
 
@@ -103,7 +105,7 @@ function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & {
 }
 
 function label({ record }: RecordRow) {
-  const { Kind, Name, Status, Attempt = 1, Problem, Limit } = record;
+  const { Kind, Name, Status, Attempt = 1, Problem, Limit, Tokens } = record;
   const isMarked = Problem !== undefined && Problem !== "retrying";
   return (
     <span class="label" title={nameOf(record)}>
@@ -113,6 +115,8 @@ function label({ record }: RecordRow) {
         <small class="bad">{problemWords[Problem].brief}</small>
       ) : Limit ? (
         <small title={Limit.Message}>{["limit", placeText(Limit)].filter(Boolean).join(", ")}</small>
+      ) : Tokens && Attempt === 1 ? (
+        <small title={tokensText(Tokens)}>{brief.format(Tokens.Input + Tokens.Output)} tokens</small>
       ) : (
         <small>
           {Attempt > 1 ? `attempt ${Attempt}` : Status === "unread" ? Status : Name && Kind !== "step" && Kind}

@@ -21,7 +21,7 @@ export async function askPerson(p: ProcessContext, call: Call, timeout: Duration
   const { shownId, toolName, input, approval } = call;
   rememberAsked(p, call);
   const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...approval } as const;
-  await announce(p, [request], { name: agentSteps.ask + toolName, result: { toolCallId: shownId, input } });
+  await announce(p, [request], { name: agentSteps.ask + toolName, result: input });
   const said = p.inbox(approvalInbox + shownId);
   const got = await p.select({ said, ...(isLimit(timeout) && { late: p.after(timeout) }) }, { choice: "order" });
   const verdict = got?.tag === "said" ? verdictOf(got.value) : { approved: false, reason: "Nobody answered in time." };

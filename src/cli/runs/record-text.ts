@@ -1,6 +1,7 @@
 /**
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
+import { tokensText } from "../../../protocol/agent.js";
 import { inboxPrefix, isInboxOf, resultOwner } from "../../../protocol/names.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { writeJson } from "../json.js";
@@ -107,12 +108,15 @@ function durationOf(record: RecordOut, { nowMs }: Setting): string {
 type Note = string | false | undefined;
 
 function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
-  const { Kind, Status, Attempt = 1, DueAt, Child, From, Iteration, StartedAt } = record;
+  const { Kind, Status, Attempt = 1, DueAt, Child, From, Iteration, StartedAt, Tokens } = record;
   const due = DueAt !== undefined && (DueAt > nowMs ? `in ${ageText(DueAt - nowMs)}` : "now");
   switch (Kind) {
     case "step":
       if (Status === "retrying") return [due && `next attempt ${due}`];
-      return [Attempt > 1 ? `attempt ${Attempt}${onWorker(record)}` : workerOf(record)];
+      return [
+        Tokens && `tokens: ${tokensText(Tokens)}`,
+        Attempt > 1 ? `attempt ${Attempt}${onWorker(record)}` : workerOf(record),
+      ];
     case "start":
     case "sleep":
       return [Status === "waiting" && DueAt !== undefined && `until ${timeText(DueAt)}`];

@@ -1,6 +1,7 @@
 /**
  * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
  */
+import { tokensOf, tokensText } from "../../../protocol/agent.js";
 import type { RunOut, RunProblemOut } from "../../../protocol/runs.js";
 import { writeJson } from "../json.js";
 import type { Suggest } from "../suggestions.js";
@@ -70,8 +71,10 @@ function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
   const totals = (tree.root.Totals ?? []).map(({ Name, Count, Ms }, at): Field => {
     return [at === 0 ? "Loops" : "", `${Name}: ${countText(Count, "time")}, ${spanText(Ms)} in all`];
   });
+  const tokens = tree.root.Complete && tokensOf(tree.root);
   return [
     ...totals,
+    ["Tokens", tokens && tokensText(tokens)],
     [
       "Time",
       spent &&

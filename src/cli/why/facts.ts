@@ -3,6 +3,7 @@
  *
  * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
  */
+import { approvalInbox, askedCall } from "../../../protocol/agent.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { RunOut } from "../../../protocol/runs.js";
@@ -18,6 +19,8 @@ export interface Facts {
   readonly queues?: ReadonlyMap<string, WaitersOut["Waiters"]>;
   /** Of a run that waits for a message: its inboxes that have unread ones. */
   readonly unread?: readonly ChannelOut[];
+  /** Of an agent: the tool calls that wait for their approval, by the channel of their inbox. */
+  readonly asked?: ReadonlyMap<string, NonNullable<ReturnType<typeof askedCall>>>;
   readonly canRetry?: boolean;
 }
 
@@ -43,7 +46,19 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))
     : undefined;
   const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
-  return { why, run, others, unread, queues: new Map(queues), canRetry: plan !== undefined };
+  const asked = await readAsked(client, why, options);
+  return { why, run, others, unread, asked, queues: new Map(queues), canRetry: plan !== undefined };
+}
+
+async function readAsked(client: Client, { ID, Waits }: WhyOut, options: CallOptions) {
+  const waits = Waits.filter(({ Chan }) => Chan?.startsWith(inboxPrefix(ID) + approvalInbox));
+  const page = waits[0] && (await optional(client.getTimeline(ID, { ...options, order: "newest" })));
+  return new Map(
+    waits.flatMap(({ Chan, Select }) => {
+      const call = askedCall(page?.Records ?? [], Select);
+      return call && Chan ? [[Chan, call] as const] : [];
+    }),
+  );
 }
 
 function sharedChannel({ Chan, Of = 1 }: WaitOut): string[] {

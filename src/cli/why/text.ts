@@ -92,13 +92,20 @@ function statusLines({ why, run }: Facts): Line[] {
   ];
 }
 
-function waitLines(wait: WaitOut, { why, queues }: Facts): Line[] {
+function waitLines(wait: WaitOut, { why, queues, asked }: Facts): Line[] {
   const { Op, Chan, At = 0, Since, Place, Of, Buffer } = wait;
   if (Op === "time") return [`Waits for a timer: in ${until(At)}, at ${timeText(At)}`];
   const inbox = Chan && Op === "recv" && isInboxOf(why.ID, Chan) && Chan.slice(inboxPrefix(why.ID).length);
   const what = `Waits to ${Op === "recv" ? "receive from" : "send to"} ${Chan ?? (Chan === null ? "nil" : "(hidden)")}`;
   if (Since === undefined) return [At ? `${what}, not before ${timeText(At)}` : what];
-  if (inbox) return [`Waits for a message in its inbox ${inbox} for ${since(Since)}`, ...partnerLines(wait, why)];
+  if (inbox) {
+    const call = asked?.get(Chan);
+    const question = call && [
+      `  It asks to run the tool ${call.tool} with ${call.input}`,
+      "  Answer with true or false.",
+    ];
+    return [`Waits for a message in its inbox ${inbox} for ${since(Since)}`, ...(question ?? partnerLines(wait, why))];
+  }
   const place = `for ${since(Since)}, number ${Place ?? "?"} of ${Of} in line`;
   const queue = queueLine(wait, why.ID, queues);
   if (gateAt(Chan) !== undefined) return [`Waits at a concurrency or rate limit ${place}`, queue];

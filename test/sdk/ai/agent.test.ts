@@ -4,9 +4,12 @@ import { Output, tool, type ModelMessage, type ToolSet, type UIMessageChunk } fr
 import { MockLanguageModelV4 } from "ai/test";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { tokensOf } from "../../../protocol/agent.js";
 import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
 import type { Json } from "../../../sdk/client.js";
 import { activity, Failure, implement } from "../../../sdk/sdk.js";
+import { readFacts } from "../../../src/cli/why/facts.js";
+import { whyText } from "../../../src/cli/why/text.js";
 import { partsOf, started } from "./fixture.js";
 import { call, finish, say, scripted, streamOf, type Part } from "./script.js";
 
@@ -257,5 +260,28 @@ test("the timeline has the calls, and none of the steps that only publish", asyn
     "tool refund",
     "model",
   ]);
-  expect(Records[2]?.Output).toEqual({ toolCallId: "c", input: { n: 30 } });
+  expect(Records.slice(1, 3)).toMatchObject([
+    { Tokens: { Input: 10, Output: 3 }, Output: { calls: [{ tool: "refund", input: { n: 30 } }] } },
+    { Output: { n: 30 } },
+  ]);
+});
+
+test("`slct why` tells which call waits, and `slct run show` the tokens, also of finished turns and long answers", async () => {
+  const model = scripted([...say("x".repeat(2000)), call("c", "refund", { n: 30 })], say("ok"));
+  const tools = { refund: doing(() => "paid") };
+  const { client, cluster, id } = await started((p) =>
+    p.loop(null, (_, p) =>
+      runAgent(p, { model, prompt: "hi", tools, toolApproval: { refund: "user-approval" } }).then(() => null),
+    ),
+  );
+  await client.tell(id, "approve-c", true);
+  await cluster.advance("1s");
+  expect(whyText(await readFacts(client, id))).toMatch(
+    /run the tool refund with {"n":30}.*Next: slct tell agent.1 approve-c-/s,
+  );
+  const timeline = await client.getTimeline(id);
+  expect([timeline.Totals?.map(({ Name }) => Name), tokensOf(timeline)]).toEqual([
+    ["model", "ask to run refund", "tool refund"],
+    { Input: 30, Output: 9 },
+  ]);
 });
