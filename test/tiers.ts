@@ -43,6 +43,7 @@ export const tiers: readonly Tier[] = [
       ...below(
         "sdk",
         "schedules-crash",
+        "ai/agent-crash",
         "ai/long-chat",
         "examples/order",
         "features/limits-crash",

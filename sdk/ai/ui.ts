@@ -15,7 +15,7 @@ const stream = "ui";
 const shownLengthMax = 256 * 1024;
 
 /**
- * Publishes chunks. A crash can repeat them.
+ * Publishes chunks exactly once.
  * @param step its name, and a result for the timeline
  */
 export async function announce(
@@ -24,7 +24,7 @@ export async function announce(
   step: { readonly name: string; readonly result?: unknown } = { name: agentSteps.ui },
 ): Promise<void> {
   await p.step(step.name, ({ publish }) => {
-    for (const chunk of chunks) void publish(stream, plain(chunk));
+    for (const chunk of chunks) void publish(stream, plain(chunk), { withResult: true });
     return step.result;
   });
 }

@@ -286,4 +286,9 @@ export interface ProcessContext {
 export interface PublishOptions {
   /** The call resolves as soon as there is room for more values. Await it: then a fast source waits for a slow service. */
   readonly buffered?: boolean;
+  /**
+   * The value is stored in the same write as the result of the step, and not at all if the attempt fails or is lost. So it is in
+   * the stream exactly once. The call resolves at once.
+   */
+  readonly withResult?: boolean;
 }

@@ -28,11 +28,14 @@ export interface Delivery extends Outgoing {
 /** What has become of a step. `waiting`: it will have another attempt. */
 export type StateOfStep = (op: string) => "running" | "waiting" | "ended";
 
-interface Unsent {
+export interface Publication {
   readonly stream: string;
   readonly stored: Stored;
   readonly author: Author;
   readonly length: number;
+}
+
+interface Unsent extends Publication {
   readonly resolve: () => void;
 }
 
@@ -89,20 +92,38 @@ export class Outbox {
   }
 
   /** @param length of the value as JSON. @returns resolves when it is stored. @throws SlctError `too_large` */
-  add(value: Omit<Unsent, "resolve">): Promise<void> {
-    const { stream, length, author } = value;
-    if (!this.#names.has(stream) && this.#names.size >= streamsMax)
-      throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
+  add(value: Publication): Promise<void> {
+    const { stream, length } = value;
     if (length > unsentMax.length)
       throw new SlctError("too_large", `a published value has at most ${unsentMax.length} characters of JSON`);
     if (this.lacksRoom(length)) {
       const most = `${unsentMax.values} values with ${unsentMax.length} characters`;
       throw new SlctError("too_large", `at most ${most} can wait to be stored: await publish with { buffered: true }`);
     }
-    this.#names.add(stream);
-    this.#length += length;
-    this.#lastAttempt = Math.max(this.#lastAttempt, author.attempt);
+    this.#name(stream);
+    return this.append(value);
+  }
+
+  /** Checks a value that waits for the result of its step, with `before` others. @throws SlctError `too_large` */
+  admit({ stream, length }: Publication, before: { readonly values: number; readonly length: number }): void {
+    if (before.values >= unsentMax.values || before.length + length > unsentMax.length) {
+      const most = `${unsentMax.values} values with ${unsentMax.length} characters`;
+      throw new SlctError("too_large", `at most ${most} can wait for the result of a step`);
+    }
+    this.#name(stream);
+  }
+
+  /** As {@link add}, for a value that has passed {@link admit}. */
+  append(value: Publication): Promise<void> {
+    this.#length += value.length;
+    this.#lastAttempt = Math.max(this.#lastAttempt, value.author.attempt);
     return new Promise((resolve) => this.#unsent.push({ ...value, resolve }));
+  }
+
+  #name(stream: string): void {
+    if (!this.#names.has(stream) && this.#names.size >= streamsMax)
+      throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
+    this.#names.add(stream);
   }
 
   /** Changes nothing: {@link stored} does. */

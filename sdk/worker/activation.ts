@@ -153,6 +153,7 @@ class Activation {
     if (event === undefined) return;
     if ("op" in event) {
       this.#steps.delete(event.op);
+      this.#pacer.ended(event.op, "value" in event.result);
       this.#holder.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
     } else {
       await runner.deliver(await this.#decoded(event));

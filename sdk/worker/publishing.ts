@@ -8,7 +8,7 @@ import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { streamLength } from "../client/streams.js";
 import type { PublishOptions } from "../process/context.js";
-import { Outbox, type Author } from "../process/outbox.js";
+import { Outbox, type Author, type Publication } from "../process/outbox.js";
 
 export type Publish = (stream: string, value: Stored, options: PublishOptions) => Promise<void>;
 
@@ -31,6 +31,8 @@ export class Pacer {
   readonly #outbox: Outbox;
   readonly #clock: Clock;
   readonly #wake: () => void;
+  /** Values that wait for the result of the running attempt, by operation. */
+  readonly #kept = new Map<string, Publication[]>();
   #isHurried = false;
   #writtenMs = -Infinity;
   #cancelTimer: (() => void) | undefined;
@@ -61,19 +63,35 @@ export class Pacer {
   /** @param isOver the attempt has ended, and its values are dropped */
   publishFor(author: Author, isOver: () => boolean): Publish {
     const outbox = this.#outbox;
+    const kept: Publication[] = [];
+    let keptLength = 0;
+    this.#kept.set(author.op, kept);
     const publish: Publish = (stream, stored, options) => {
-      if (isOver()) return Promise.resolve();
       const { length } = JSON.stringify(stored.value);
+      const value = { stream, stored, author, length };
+      // An attempt that is aborted can still have a result.
+      if (options.withResult) {
+        outbox.admit(value, { values: kept.length, length: keptLength });
+        kept.push(value);
+        keptLength += length;
+      }
+      if (options.withResult || isOver()) return Promise.resolve();
       if (options.buffered && outbox.lacksRoom(length)) {
         this.hurry();
         return this.#last.then(() => publish(stream, stored, options));
       }
-      const written = (this.#last = outbox.add({ stream, stored, author, length }));
+      const written = (this.#last = outbox.add(value));
       this.#schedule();
       if (options.buffered) return outbox.isFull ? written : Promise.resolve();
       return watched(written, () => this.hurry());
     };
     return publish;
+  }
+
+  /** To be called right before the run gets the end of an attempt, so that the next commit has both. */
+  ended(op: string, hasResult: boolean): void {
+    for (const value of (hasResult && this.#kept.get(op)) || []) this.#last = this.#outbox.append(value);
+    this.#kept.delete(op);
   }
 
   #schedule(): void {
