@@ -48,7 +48,7 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
       ]);
       if (blockers.length > 0) arrived.abort();
       if (next === "blocked") return;
-      if (next === "paused") return yield { chunk: { type: "error", errorText: paused }, blockers: [] };
+      if (next === "paused") return void (yield { chunk: { type: "error", errorText: paused }, blockers: [] });
       if (next.done) break;
       const chunk = next.value.value;
       // An error ends the page's reading, so it comes last. A retry of the run can also make it void.

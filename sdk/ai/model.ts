@@ -74,7 +74,7 @@ async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abort
     ...(prepareStep && { prepareStep: (given) => prepareStep({ ...given, stepNumber: number }) }),
     ...(output && { output }),
     ...{ model, abortSignal, maxRetries: 0, messages: await modelMessagesOf(round) },
-    tools: Object.fromEntries(Object.entries(tools).map(([name, { execute: _, ...tool }]) => [name, tool])) as ToolSet,
+    tools: withoutCode(tools),
     // The default prints the error with the request.
     onError: () => undefined,
   });
@@ -101,6 +101,12 @@ async function streamAnswer(round: Round, ids: CallIds, step: StepContext, abort
   };
 }
 
+/** So that `streamText` runs none of them. */
+function withoutCode(tools: ToolSet): ToolSet {
+  const described = Object.entries(tools).map(([name, tool]) => [name, { ...tool, execute: undefined }]);
+  return Object.fromEntries(described) as ToolSet;
+}
+
 /** The conversion is asynchronous and calls `toModelOutput`, so only steps may do it. */
 export async function modelMessagesOf({ chat, options: { tools = {} } }: Round): Promise<ModelMessage[]> {
   const converted = chat.map(async (message) =>
@@ -121,7 +127,8 @@ function callsOf({ content, finishReason }: StepResult<ToolSet>, shownIds: reado
   const responses = content.filter((part) => part.type === "tool-approval-response");
   const calls = content.filter((part) => part.type === "tool-call");
   return calls.flatMap((call, at): Call[] => {
-    const { toolCallId, toolName, input, providerExecuted } = call;
+    const { toolCallId, toolName, providerExecuted } = call;
+    const input: unknown = call.input;
     const ofId = requests.filter(({ toolCall }) => toolCall.toolCallId === toolCallId);
     const request = ofId.find(({ toolCall }) => toolCall === call) ?? (providerExecuted ? ofId[0] : undefined);
     if (providerExecuted && request === undefined) return [];

@@ -114,7 +114,7 @@ async function endTurn(chat: Chat, turn: Turn): Promise<UIMessage[]> {
 }
 
 function messagesOf({ ID, Input }: RunOut): UIMessage[] {
-  if (Array.isArray(Input)) return Input as unknown as UIMessage[];
+  if (Array.isArray(Input)) return Input as UIMessage[];
   throw new TypeError(
     `chatHandler: cannot read the messages in ${ID}. Its workflow must not have keep: "result", and the client needs its codec`,
   );

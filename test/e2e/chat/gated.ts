@@ -38,5 +38,5 @@ export function gatedAgent(gate: Gate) {
     };
     return [name, { ...tool, execute }] as const;
   });
-  return supportAgent(model, Object.fromEntries(gatedTools) as typeof tools);
+  return supportAgent(model, Object.fromEntries(gatedTools));
 }

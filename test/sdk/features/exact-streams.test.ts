@@ -129,7 +129,7 @@ test("so it does for a task, at nodes of 0.2.0, and for a reader of 0.2.0", asyn
   const old = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
   for (const client of [cluster.client, atOldNodes(), old]) {
     const values = await listOf(client.subscribe(id, "n", { from: 2 }));
-    expect(values.map(({ value, attempt }) => `${value}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
+    expect(values.map(({ value, attempt }) => `${JSON.stringify(value)}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
   }
   const resumed = listOf(atOldNodes().subscribe(id, "n", { from: 2, run: "1" }));
   await expect(resumed).rejects.toMatchObject({ code: "not_found" });
