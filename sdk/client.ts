@@ -57,7 +57,7 @@ export type {
 export type { ProcessRef } from "./values/reference.js";
 export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/processes.js";
 export type { LimitValues } from "./client/limits.js";
-export type { LimitKind, LimitOut } from "../protocol/limits.js";
+export type { DeclaredRule, LimitKind, LimitOut } from "../protocol/limits.js";
 export type { StartAndTellOptions, TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
