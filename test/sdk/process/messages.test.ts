@@ -108,7 +108,7 @@ test("a message fails if what it changes cannot be stored, and the object goes o
         const refused = client.result(await client.start(handler, large));
         await expect(refused).rejects.toMatchObject({ name: "Failure", code: "too_large" });
       }
-      await expect(client.result(await client.start(count, null))).rejects.toMatchObject({ code: "too_many" });
+      await expect(client.result(await client.start(count, null))).rejects.toMatchObject({ code: "not_durable" });
       expect(await client.result(await client.start(say, "short"))).toBe(3);
       expect(await client.result(await client.start(clear, null))).toEqual([]);
       expect(await client.result(await client.start(list.of("a").read, null))).toEqual([]);
