@@ -1,8 +1,8 @@
 /**
- * `npm run bench`: measures a cluster of three nodes under load, checks every answer, prints tables, and writes the figures
+ * `npm run bench`: measures a cluster under load, checks every answer, prints tables, and writes the figures
  * as JSON. See docs/performance.md.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -28,9 +28,9 @@ import { security } from "../tools/bench/runs/security.js";
 import { steps } from "../tools/bench/runs/steps.js";
 import { soak } from "../tools/bench/runs/soak.js";
 import { suite } from "../tools/bench/runs/suite.js";
+import { workflows } from "../tools/bench/runs/workflows.js";
 import { SlctCluster, type SlctOptions } from "../tools/bench/slct.js";
-import { targetRows, updateRows } from "../tools/bench/targets.js";
-import { projectDir } from "../src/cli/local/project.js";
+import { judgedRows, targetRows } from "../tools/bench/targets.js";
 
 const hottestCount = 12;
 
@@ -39,7 +39,7 @@ async function main(options: BenchOptions): Promise<void> {
   const file = join(out, "figures.json");
   if (mode === "report") return report(readFigures(file));
   mkdirSync(out, { recursive: true });
-  const kind: Kind = mode !== "peer" ? mode : options.peer === "etcd" ? "etcd" : "restate";
+  const kind: Kind = mode !== "peer" ? mode : options.peers.includes("etcd") ? "etcd" : "restate";
   const figures: Figure[] = [];
   const found: Found = (name, values) => {
     const figure = { kind, name, at: new Date().toISOString(), command, values };
@@ -48,14 +48,14 @@ async function main(options: BenchOptions): Promise<void> {
     process.stderr.write(`${tables([figure])}\n`);
   };
   await measureAll(mode, options, found);
-  process.stdout.write(`${tables(figures)}\n`);
+  // The engines of one workload are measured minutes apart, but read together.
+  if (mode === "workflows") figures.sort((a, b) => a.name.localeCompare(b.name));
+  process.stdout.write(`${[tables(figures), ...judgedRows(figures)].join("\n")}\n`);
   if (options.cpuProf) process.stdout.write(`\n${profileText(out, hottestCount)}\n`);
 }
 
-/** Prints the targets and all figures, and writes the measured targets into docs/performance.md. */
+/** Prints the targets and all figures. */
 function report(figures: readonly Figure[]): void {
-  const page = join(projectDir, "docs/performance.md");
-  writeFileSync(page, updateRows(readFileSync(page, "utf8"), figures));
   process.stdout.write(`${targetRows(figures).join("\n")}\n\n${tables(figures)}\n`);
 }
 
@@ -65,6 +65,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
     case "load":
     case "open":
       return onCluster(options, (cluster) => suite(cluster, options, found));
+    case "workflows":
+      return inDirectory(options, (dir) => workflows(dir, options, found));
     case "peer":
       return onCluster(options, (cluster, dir) => comparePeer(cluster, dir, options, found));
     case "failover":
@@ -125,5 +127,6 @@ try {
   else await main(options);
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 1;
+  // Clients may still retry their requests to nodes that have ended.
+  process.exit(1);
 }

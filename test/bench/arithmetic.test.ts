@@ -4,7 +4,6 @@ import { bucketsOf, longest } from "../../tools/bench/load/histograms.js";
 import { spent } from "../../tools/bench/measure.js";
 import { parseOptions } from "../../tools/bench/options.js";
 import { sizesOf } from "../../tools/bench/runs/scale-scenarios.js";
-import { workerFigures } from "../../tools/bench/load/sdk.js";
 import { deviations } from "../../tools/bench/slct.js";
 import { metric } from "../../tools/bench/load/usage.js";
 import { compare } from "../../tools/bench/turns.js";
@@ -114,7 +113,7 @@ describe("the command line", () => {
     expect(parseOptions([])).toMatchObject({ mode: "load", connections: [1, 16, 64, 256], command: "npm run bench" });
     expect(parseOptions(["--peer", "etcd"])).toMatchObject({
       mode: "peer",
-      peer: "etcd",
+      peers: ["etcd"],
       connections: [64],
       rounds: 5,
     });
@@ -129,23 +128,6 @@ describe("the command line", () => {
   test.each([["--rate", "0"], ["--seconds", "x"], ["--large", "--guard"], ["--what"]])("refuses %s %s", (...argv) => {
     expect(() => parseOptions(argv)).toThrow();
   });
-});
-
-test("the figures of an SDK worker come from the second half of the run", () => {
-  const seen = [
-    { steps: 10, cpuSeconds: 1, gapsMs: [100] },
-    { steps: 20, cpuSeconds: 2, gapsMs: [100] },
-    { steps: 1020, cpuSeconds: 2.25, gapsMs: [3, 1] },
-    { steps: 2020, cpuSeconds: 2.5, gapsMs: [2, 9] },
-  ];
-  expect(workerFigures(seen)).toEqual({
-    stepsPerCoreSecond: 4000,
-    workerMicrosPerStep: 250,
-    p50Ms: 2,
-    p99Ms: 9,
-    maxMs: 9,
-  });
-  expect(workerFigures([]).stepsPerCoreSecond).toBeNaN();
 });
 
 test.each([

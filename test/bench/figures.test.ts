@@ -1,7 +1,6 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { mergeFigures, tables, type Figure } from "../../tools/bench/figures.js";
-import { targetRows, updateRows } from "../../tools/bench/targets.js";
+import { judgedRows, targetRows } from "../../tools/bench/targets.js";
 
 const of = (kind: Figure["kind"], name: string, values: Figure["values"]): Figure => ({
   kind,
@@ -19,11 +18,15 @@ describe("targets", () => {
 
   test("are in their order", () => {
     const ids = Array.from({ length: 15 }, (_, n) => `V${n + 1}`);
-    expect(targetRows([]).map((line) => line.split(" ")[1])).toEqual(ids);
+    expect(
+      targetRows([])
+        .slice(-15)
+        .map((line) => line.split(" ")[1]),
+    ).toEqual(ids);
   });
 
   test("without a figure are shown as not measured", () => {
-    expect(targetRows([])[0]).toBe(
+    expect(targetRows([]).at(-15)).toBe(
       "| V1 | PUT of a new state with one blocking select and 10 KB `Data` | × etcd's put ≥ 1.2 | not measured |  |  |  |  |",
     );
   });
@@ -66,12 +69,10 @@ describe("targets", () => {
     expect(row("V10", [of("failover", "leader killed, c=64", { p99Ms: 900, lost: 0 })])[5]).toBe("met");
   });
 
-  test("replace their rows in the page once they are measured", () => {
-    const page = readFileSync("docs/performance.md", "utf8");
-    expect(page.match(/^\| V\d+ \|/gm)).toHaveLength(15);
-    expect(updateRows(page, [])).toBe(page);
-    const figure = of("failover", "leader killed, c=64", { p99Ms: 901, lost: 0 });
-    expect(updateRows(page, [figure])).toBe(page.replace(/^\| V10 .*$/m, targetRows([figure])[9] ?? ""));
+  test("of workflows are judged only with a peer", () => {
+    const rows = (values: Figure["values"]) => judgedRows([of("workflows", "W1 one step, c=64, 3 nodes", values)]);
+    expect(rows({ perSecond: 200 })).toEqual([]);
+    expect(rows({ ratio: 2, peerPerSecond: 100 })).toEqual([expect.stringMatching(/W1, 3 nodes.*missed by 20 %/)]);
   });
 });
 

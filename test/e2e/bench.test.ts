@@ -1,8 +1,10 @@
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { promisify } from "node:util";
+import { expect, onTestFinished, test } from "vitest";
+import { readFigures } from "../../tools/bench/figures.js";
 import { childrenOf } from "../../tools/bench/load/usage.js";
 import { isAlive, waitFor } from "./harness.js";
 
@@ -15,6 +17,17 @@ const script = join(import.meta.dirname, "../../dist/scripts/bench.js");
 function hasProgram(pid: number): boolean {
   return !readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(script);
 }
+
+test("workflows are measured on a real node and worker", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "slct-bench-test-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const flags = "--only W2,signal,W5 --nodes 1 --connections 2 --rounds 1 --seconds 0.01 --warmup 0.01".split(" ");
+  await promisify(execFile)(process.execPath, [script, ...flags, "--data", dir, "--out", dir]);
+  const figures = readFigures(join(dir, "figures.json"));
+  expect(figures.map(({ name }) => name.split(",")[0])).toEqual(["W2 ten steps", "W4 signal", "W5 children"]);
+  for (const { values } of figures)
+    for (const name of ["perSecond", "requests", "entries", "syncs"]) expect(values[name], name).toBeGreaterThan(0);
+});
 
 test("a benchmark that is stopped while it waits for its nodes leaves no processes and no files", async () => {
   const dir = mkdtempSync(join(tmpdir(), "slct-bench-test-"));

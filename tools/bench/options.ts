@@ -2,13 +2,16 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { tenSteps, workflowLoads } from "./workflows/workloads.js";
 
 export const usage = `usage: npm run bench -- [what] [how]
 
 what, one of
-  (nothing)        every workload in a closed loop
+  (nothing)        every primitive in a closed loop
+  --workflows      ${workflowLoads.map(({ label, name }) => `${label} ${name}`).join(", ")};
+                   with --peer restate,dbos also on these; DBOS always has one PostgreSQL without a replica
   --rate N         an open loop: N operations begin per second, for every workload that can do this
-  --peer NAME      etcd or restate, alternately with slct; prints the ratio of the medians
+  --peer NAME      the primitives of etcd or restate, alternately with slct; prints the ratio of the medians
   --failover N     kills the leader N times under load
   --large          states of 100 KB, 1 MB and 4 MB
   --steps          large requests: how long does each block a node, and how long do small requests wait?
@@ -19,26 +22,27 @@ what, one of
   --budget         the CPU that each step of a PUT needs
   --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
   --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
-  --report         measures nothing: prints the targets from all figures so far, and updates docs/performance.md
+  --report         measures nothing: prints the targets from all figures so far
 
 how
-  --connections N,N  numbers of concurrent connections (1,16,64,256; 64 with one of the flags above)
-  --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get'
-  --seconds N        duration of each measurement (8; with --peer 3 per round)
-  --warmup N         seconds before each measurement that do not count (2; with --peer 1)
+  --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
+  --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
+  --nodes N,N        with --workflows: the sizes of the clusters (1,3)
+  --seconds N        duration of each measurement (8; with --peer and --workflows 3 per round)
+  --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
-  --rounds N         with --peer, --security, --steps and --scale (5)
+  --rounds N         with --peer, --security, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
-  --peer-cache DIR   where Restate is installed when needed (slct-peers in the directory for temporary files)
+  --peer-cache DIR   where Restate and DBOS are installed when needed (slct-peers in the directory for temporary files)
   --out DIR          for figures.json and profiles (bench-out)
-  --cpu-prof         a CPU profile of every node, and the functions that use the most CPU
+  --cpu-prof         a CPU profile of every node and the worker, and the functions that use the most CPU; also --profile
 `;
 
 /** The mode that each flag selects. */
 const modes = {
   rate: "open",
-  peer: "peer",
+  workflows: "workflows",
   failover: "failover",
   large: "large",
   steps: "steps",
@@ -51,13 +55,20 @@ const modes = {
   guard: "guard",
   report: "report",
 } as const;
-export type Mode = "load" | (typeof modes)[keyof typeof modes];
+export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
+
+/** Where a mode differs from the others. */
+const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
+  peer: { seconds: "3", warmup: "1" },
+  workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
+};
 
 export interface BenchOptions {
   readonly mode: Mode;
   /** The number given with `--rate`, `--failover`, `--scale`, `--soak` or `--process`. */
   readonly count: number;
-  readonly peer: string;
+  readonly peers: readonly string[];
+  readonly nodes: readonly number[];
   readonly connections: readonly number[];
   readonly only: readonly string[];
   readonly seconds: number;
@@ -80,29 +91,58 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   const flags = (Object.keys(modes) as (keyof typeof modes)[]).filter((flag) => values[flag] !== undefined);
   if (flags.length > 1) throw new Error("only one thing can be measured at a time: see --help");
   const [flag] = flags;
-  const mode = flag === undefined ? "load" : modes[flag];
-  const inRounds = mode === "peer";
+  const peers = values.peer?.flatMap((one) => one.split(",")) ?? [];
+  // "create 10 KB, c=64" is one name, as the tables print it. Version 0.2.0 calls its one workflow "SDK steps by one worker".
+  const only = values.only?.split(/,(?! )/).map((one) => one.replace(/^SDK[^,]*/, tenSteps.name)) ?? [];
+  const mode = flag === undefined ? impliedMode(peers, only) : modes[flag];
+  assertPeers(mode, peers);
+  if (values.nodes !== undefined && mode !== "workflows") throw new Error("--nodes needs --workflows");
+  const usual = { seconds: "8", warmup: "2", rounds: "5", nodes: "3", ...defaults[mode] };
   const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process ?? values.deployments;
   return {
     mode,
     count: count === undefined ? 0 : positive(`--${flag}`, count),
-    peer: values.peer ?? "",
+    peers,
+    nodes: (values.nodes ?? usual.nodes).split(",").map(clusterSize),
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
       .split(",")
       .map((one) => positive("--connections", one)),
-    // "create 10 KB, c=64" is one name, as the tables print it.
-    only: values.only?.split(/,(?! )/) ?? [],
-    seconds: positive("--seconds", values.seconds ?? (inRounds ? "3" : "8")),
-    warmupSeconds: positive("--warmup", values.warmup ?? (inRounds ? "1" : "2")),
+    only,
+    seconds: positive("--seconds", values.seconds ?? usual.seconds),
+    warmupSeconds: positive("--warmup", values.warmup ?? usual.warmup),
     stepMs: values["step-ms"] === undefined ? 0 : positive("--step-ms", values["step-ms"]),
-    rounds: positive("--rounds", values.rounds ?? "5"),
+    rounds: positive("--rounds", values.rounds ?? usual.rounds),
     runs: positive("--runs", values.runs ?? "1"),
     data: values.data,
     peerCache: values["peer-cache"] ?? join(tmpdir(), "slct-peers"),
     out: values.out ?? "bench-out",
-    cpuProf: values["cpu-prof"] ?? false,
+    cpuProf: values["cpu-prof"] ?? values.profile ?? false,
     command: ["npm run bench", ...(argv.length > 0 ? ["--", ...argv.map(quoted)] : [])].join(" "),
   };
+}
+
+/** DBOS and the name of a workflow need no `--workflows`. */
+function impliedMode(peers: readonly string[], only: readonly string[]): Mode {
+  const isWorkflow = (text: string) =>
+    workflowLoads.some(({ label, name }) => text.startsWith(label) || text.startsWith(name));
+  if (only.some(isWorkflow) && !only.every(isWorkflow))
+    throw new Error("--only takes workflows or primitives, not both");
+  if (peers.includes("dbos") || only.some(isWorkflow)) return "workflows";
+  return peers.length > 0 ? "peer" : "load";
+}
+
+function assertPeers(mode: Mode, peers: readonly string[]): void {
+  const isValid =
+    mode === "peer"
+      ? ["etcd", "restate"].includes(peers.join())
+      : peers.every((peer) => mode === "workflows" && ["restate", "dbos"].includes(peer));
+  if (!isValid)
+    throw new Error("--peer must be etcd or restate for primitives, and restate, dbos or both for workflows");
+}
+
+function clusterSize(text: string): number {
+  if (!/^[1-7]$/.test(text)) throw new Error(`--nodes must be from 1 to 7, not ${text}`);
+  return Number(text);
 }
 
 function parseFlags(argv: readonly string[]) {
@@ -110,7 +150,8 @@ function parseFlags(argv: readonly string[]) {
   const yes = { type: "boolean" } as const;
   const what = {
     rate: text,
-    peer: text,
+    workflows: yes,
+    peer: { type: "string", multiple: true } as const,
     failover: text,
     large: yes,
     steps: yes,
@@ -126,6 +167,7 @@ function parseFlags(argv: readonly string[]) {
   const how = {
     connections: text,
     only: text,
+    nodes: text,
     seconds: text,
     warmup: text,
     "step-ms": text,
@@ -135,6 +177,7 @@ function parseFlags(argv: readonly string[]) {
     "peer-cache": text,
     out: text,
     "cpu-prof": yes,
+    profile: yes,
     help: yes,
   };
   return parseArgs({ args: [...argv], options: { ...what, ...how } }).values;

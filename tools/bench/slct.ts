@@ -131,12 +131,16 @@ export class SlctCluster implements Subject<Connection> {
     return found;
   }
 
-  start(id: string): void {
+  /** The flags of Node.js that make a process write its CPU profile, if profiles are wanted. */
+  profileFlags(name: string): string[] {
     const { profileDir } = this.#options;
-    const profile = profileDir === undefined ? [] : ["--cpu-prof", "--cpu-prof-dir", resolve(profileDir)];
-    const name = profileDir === undefined ? [] : ["--cpu-prof-name", `${id}.cpuprofile`];
+    if (profileDir === undefined) return [];
+    return ["--cpu-prof", "--cpu-prof-dir", resolve(profileDir), "--cpu-prof-name", `${name}.cpuprofile`];
+  }
+
+  start(id: string): void {
     const watched = this.#options.watchSteps === true;
-    const command = [process.execPath, ...profile, ...name, ...(watched ? watchFlags : []), mainFile];
+    const command = [process.execPath, ...this.profileFlags(id), ...(watched ? watchFlags : []), mainFile];
     const env = watched ? watchVariables(this.#stepsFile(id)) : {};
     const dir = join(this.#options.dir, "slct");
     this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.#flags, { command, env }));

@@ -1,5 +1,6 @@
 /** The targets, and by how much the figures miss them. */
 import { peerName, type Figure, type Kind, type Values } from "./figures.js";
+import { figureName, nodesText, workflowLoads } from "./workflows/workloads.js";
 
 interface Bound {
   /** Name of the value in the figure. */
@@ -18,10 +19,8 @@ interface Target {
   readonly bounds: readonly Bound[];
 }
 
-const notMeasured = "not measured";
-
 /** The kinds of figures that also have the values of a peer. */
-const peers: Partial<Record<Kind, string>> = { etcd: "etcd", restate: "Restate" };
+const peers: Partial<Record<Kind, string>> = { etcd: "etcd", restate: "Restate", workflows: "peer" };
 
 function ratio(peer: string, atLeast: number): Bound {
   return { value: "ratio", what: `× ${peer}`, unit: "", digits: 2, atLeast };
@@ -31,7 +30,19 @@ function limit(value: string, what: string, unit: string, atMost: number, digits
   return { value, what, unit, digits, atMost };
 }
 
+const workflowTargets = [1, 3].map(nodesText).flatMap((where) =>
+  workflowLoads.map((load): [string, Target] => [
+    `${load.label}, ${where}`,
+    {
+      measure: `${load.name}, for each ${load.unit}`,
+      figure: `workflows ${figureName(load, 64, where)}`,
+      bounds: [ratio("the faster peer", load.aim)],
+    },
+  ]),
+);
+
 const targets: Readonly<Record<string, Target>> = {
+  ...Object.fromEntries(workflowTargets),
   V1: {
     measure: "PUT of a new state with one blocking select and 10 KB `Data`",
     figure: "etcd put 10 KB, c=64",
@@ -124,18 +135,14 @@ export function targetRows(figures: readonly Figure[]): string[] {
       atLeast === undefined ? `${what} ≤ ${atMost}${unit}` : `${what} ≥ ${atLeast}${unit}`,
     );
     const figure = figures.find(({ kind, name }) => `${kind} ${name}` === target.figure);
-    const found = figure === undefined ? [notMeasured, "", "", "", ""] : measured(target, figure);
+    const found = figure === undefined ? ["not measured", "", "", "", ""] : measured(target, figure);
     return `| ${[id, target.measure, wanted.join(", "), ...found].join(" | ")} |`;
   });
 }
 
-/** Replaces the rows of measured targets in `page`. */
-export function updateRows(page: string, figures: readonly Figure[]): string {
-  const rows = targetRows(figures).filter((row) => !row.includes(notMeasured));
-  return rows.reduce((text, row) => {
-    const [, id = ""] = row.split(" ");
-    return text.replace(new RegExp(`^\\| ${id} \\|.*$`, "m"), () => row);
-  }, page);
+/** The rows of the targets for which `figures` has all values. */
+export function judgedRows(figures: readonly Figure[]): string[] {
+  return targetRows(figures).filter((row) => /\| (met|missed by \d+ %) \|/.test(row));
 }
 
 /** The last cells of a row: measured values, values of the peer, verdict, command and date. */

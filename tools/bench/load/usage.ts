@@ -15,8 +15,7 @@ export interface ProcessUsage {
 }
 
 export function usageOf(pid: number): ProcessUsage {
-  // The name of the program, in brackets, may contain spaces.
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
+  const fields = statOf(pid);
   const [, resident = NaN, ofFiles = NaN] = readFileSync(`/proc/${pid}/statm`, "utf8").split(" ").map(Number);
   return {
     cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
@@ -24,6 +23,24 @@ export function usageOf(pid: number): ProcessUsage {
     ownMiB: ((resident - ofFiles) * pageBytes) / 2 ** 20,
     openFiles: readdirSync(`/proc/${pid}/fd`).length,
   };
+}
+
+/** CPU time of a process and its children, also of those that have ended. PostgreSQL has one for each connection. */
+export function treeCpuSeconds(pid: number): number {
+  let ticks = 0;
+  for (const one of [...childrenOf(pid), pid]) {
+    try {
+      for (const field of statOf(one).slice(11, 15)) ticks += Number(field);
+    } catch {
+      // The child ended after it was listed. Its time is now in the fields of the parent.
+    }
+  }
+  return ticks / ticksPerSecond;
+}
+
+/** The fields after the name of the program, which is in brackets and may contain spaces. */
+function statOf(pid: number): string[] {
+  return readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
 }
 
 /**

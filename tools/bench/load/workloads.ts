@@ -2,13 +2,12 @@
 import { callbacks } from "./callbacks.js";
 import type { Connection } from "./connection.js";
 import { percentile } from "./statistics.js";
-import { sdkSteps } from "./sdk.js";
 import { expectAnswer, freshPrefix, contains, textOf, type Workload } from "./workload.js";
 
 export type SlctWorkload = Workload<Connection>;
 
-/** All workloads that run on any number of connections. @param endpoints base URLs of the nodes */
-export function workloads(connections: number, endpoints: readonly string[]): SlctWorkload[] {
+/** All workloads that run on any number of connections. */
+export function workloads(connections: number): SlctWorkload[] {
   return [
     create("create 10 KB", 10 * 1024, connections),
     create("create 256 B", 256, connections),
@@ -16,7 +15,6 @@ export function workloads(connections: number, endpoints: readonly string[]): Sl
     rendezvous(connections),
     steps(connections),
     callbacks(connections),
-    sdkSteps(connections, endpoints),
     timers(connections),
     reads("linearizable GET 10 KB", 10 * 1024, connections),
     reads("linearizable GET 256 B", 256, connections),

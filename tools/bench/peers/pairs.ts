@@ -25,6 +25,7 @@ export async function comparePeer(
   options: BenchOptions,
   found: Found,
 ): Promise<void> {
+  const open = options.peers.includes("etcd") ? compareEtcd : compareRestate;
   const { pairs, stop } = await open(cluster, dir, options);
   try {
     const rates = new Map<string, number>();
@@ -36,17 +37,6 @@ export async function comparePeer(
     }
   } finally {
     await stop();
-  }
-}
-
-async function open(cluster: SlctCluster, dir: string, options: BenchOptions): Promise<Comparison> {
-  switch (options.peer) {
-    case "etcd":
-      return compareEtcd(cluster, dir, options);
-    case "restate":
-      return compareRestate(cluster, dir, options);
-    default:
-      throw new Error("--peer must be etcd or restate");
   }
 }
 

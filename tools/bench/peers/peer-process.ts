@@ -12,7 +12,7 @@ const requestMs = 5000;
 export interface PeerProcess {
   readonly pid: number;
   readonly logFile: string;
-  /** Sends SIGTERM, later SIGKILL if needed, and waits for the end of the process. */
+  /** Sends SIGINT, later SIGKILL if needed, and waits for the end of the process. */
   stop(): Promise<void>;
 }
 
@@ -21,20 +21,28 @@ export interface PeerLaunch {
   readonly name: string;
   readonly command: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
+  /** Ends it at once when the benchmark exits. Default SIGKILL. */
+  readonly killSignal?: NodeJS.Signals;
 }
 
 /** Its output goes to a file in `dir`. @throws Error when there is no such program */
-export async function startPeer({ dir, name, command, env }: PeerLaunch): Promise<PeerProcess> {
+export async function startPeer({ dir, name, command, env, user, killSignal }: PeerLaunch): Promise<PeerProcess> {
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const logFile = join(dir, `${name}.log`);
   const log = openSync(logFile, "a", 0o600);
   const [program = "", ...flags] = command;
-  const child = spawn(program, flags, { stdio: ["ignore", log, log], cwd: dir, env: { ...process.env, ...env } });
+  const child = spawn(program, flags, {
+    stdio: ["ignore", log, log],
+    cwd: dir,
+    env: { ...process.env, ...env },
+    ...user,
+  });
   closeSync(log);
   const ended = new Promise((resolve) => child.once("close", resolve));
   await once(child, "spawn");
   // This listener runs first, so the node ends before another listener removes its directory.
-  const kill = () => child.kill("SIGKILL");
+  const kill = () => child.kill(killSignal ?? "SIGKILL");
   process.prependOnceListener("exit", kill);
   void ended.then(() => process.removeListener("exit", kill));
   return { pid: child.pid ?? 0, logFile, stop: () => stop(child, ended) };

@@ -1,9 +1,12 @@
 /**
- * The service that Restate calls: `node restate-service.js SDK PORT`, where SDK is the entry file of Restate's SDK.
+ * The service that Restate calls: `node restate-service.js HOME PORT`, where HOME has Restate's packages.
  *
  * It sends the ID of each awakeable over the IPC channel to the worker that resolves it, which costs Restate nothing.
  */
-import { pathToFileURL } from "node:url";
+import { createServer } from "node:http2";
+import { loopback } from "../../../src/cli/local/free-ports.js";
+import { advance, type Input } from "../workflows/engine.js";
+import { packagesIn } from "./packages.js";
 
 interface Context {
   awakeable(): { readonly id: string; readonly promise: Promise<unknown> };
@@ -11,6 +14,9 @@ interface Context {
   readonly key: string;
   get(name: string): Promise<unknown>;
   set(name: string, value: unknown): void;
+  run<T>(name: string, body: () => T): Promise<T>;
+  promise(name: string): Promise<number> & { resolve(value: number): Promise<void> };
+  workflowClient(workflow: { readonly name: string }, id: string): { run(input: Input): Promise<unknown> };
 }
 
 type Handler = (context: Context, input: { readonly key: string; readonly data?: string }) => Promise<unknown>;
@@ -19,7 +25,9 @@ type Handlers = Readonly<Record<string, Handler>>;
 interface Sdk {
   readonly service: (definition: { readonly name: string; readonly handlers: Handlers }) => unknown;
   readonly object: (definition: { readonly name: string; readonly handlers: Handlers }) => unknown;
-  readonly serve: (options: { readonly services: readonly unknown[]; readonly port: number }) => Promise<number>;
+  readonly workflow: (definition: { readonly name: string; readonly handlers: object }) => unknown;
+  readonly RestatePromise: { all(promises: readonly Promise<unknown>[]): Promise<unknown[]> };
+  readonly createEndpointHandler: (options: { readonly services: readonly unknown[] }) => () => void;
 }
 
 export interface Awaiting {
@@ -49,6 +57,28 @@ const objectHandlers: Handlers = {
   },
 };
 
+/** The handlers of each workflow. `Programs` in workflows/engine.ts says what they do. */
+const workflows = {
+  chain: {
+    run: async (context: Context, { seed, count }: Input) => {
+      let value = seed;
+      for (let left = count; left > 0; left--) value = await context.run("advance", advance.bind(null, value));
+      return value;
+    },
+  },
+  fanOut: {
+    run: async (context: Context, { seed, count }: Input) => {
+      const child = (n: number) => context.workflowClient({ name: "chain" }, `${context.key}.${n}`);
+      const calls = Array.from({ length: count }, (_, n) => child(n).run({ seed: seed + n, count: 1 }));
+      return await sdk.RestatePromise.all(calls);
+    },
+  },
+  signalled: {
+    run: async (context: Context, seed: number) => seed + (await context.promise("signal")),
+    signal: (context: Context, value: number) => context.promise("signal").resolve(value),
+  },
+};
+
 // Node.js 20 lacks only this function of those that the SDK needs.
 const promise = Promise as unknown as { withResolvers?: () => unknown };
 promise.withResolvers ??= () => {
@@ -57,12 +87,13 @@ promise.withResolvers ??= () => {
   return { promise, ...settle };
 };
 
-const [sdkFile = "", port = ""] = process.argv.slice(2);
-const { service, object, serve } = (await import(pathToFileURL(sdkFile).href)) as Sdk;
-await serve({
-  services: [service({ name: "bench", handlers }), object({ name: "store", handlers: objectHandlers })],
-  port: Number(port),
-});
-process.send?.("ready");
+const [home = "", port = ""] = process.argv.slice(2);
+const sdk = packagesIn(home)("@restatedev/restate-sdk") as Sdk;
+const services = [
+  sdk.service({ name: "bench", handlers }),
+  sdk.object({ name: "store", handlers: objectHandlers }),
+  ...Object.entries(workflows).map(([name, handlers]) => sdk.workflow({ name, handlers })),
+];
+createServer(sdk.createEndpointHandler({ services })).listen(Number(port), loopback, () => process.send?.("ready"));
 // The parent process has ended.
 process.once("disconnect", () => process.exit(0));

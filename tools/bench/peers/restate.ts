@@ -1,22 +1,26 @@
-/**
- * Three nodes of Restate with replication 2, and one service that runs in Node.js. The npm packages of Restate are
- * installed on demand into a folder outside the project.
- */
-import { execFileSync, fork, type ChildProcess } from "node:child_process";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+/** Nodes of Restate, with replication 2 if there are several, and one service that runs in Node.js. */
+import type { ChildProcess } from "node:child_process";
+import { join, resolve } from "node:path";
 import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import { Connection } from "../load/connection.js";
+import { startWorker, type WorkerProcess } from "../workflows/worker-process.js";
+import { install } from "./packages.js";
 import { startPeer, untilSuccess, type PeerProcess } from "./peer-process.js";
 import type { Awaiting } from "./restate-service.js";
 import { expectAnswer, freshPrefix, textOf, type Subject, type Workload } from "../load/workload.js";
 
-const size = 3;
-const versions = { "@restatedev/restate-server": "1.7.12", "@restatedev/restate-sdk": "1.17.2" };
-const serviceFile = fileURLToPath(new URL("restate-service.js", import.meta.url));
+const versions = {
+  "@restatedev/restate-server": "1.7.12",
+  "@restatedev/restate-sdk": "1.17.2",
+  "@restatedev/restate-sdk-clients": "1.17.2",
+};
+const serviceFile = new URL("restate-service.js", import.meta.url);
 
 export interface Restate extends Subject<Connection> {
+  /** The folder with its packages. */
+  readonly home: string;
+  readonly apis: readonly string[];
+  readonly service: WorkerProcess;
   /** The ID of the awakeable that the invocation with this key waits for. */
   awaiting(key: string): Promise<string>;
 }
@@ -26,19 +30,22 @@ export interface RestateOptions {
   readonly dir: string;
   /** Where the packages are installed. */
   readonly cache: string;
+  /** The number of nodes. Default 3. */
+  readonly size?: number;
 }
 
-export async function openRestate({ dir, cache }: RestateOptions): Promise<Restate> {
-  const home = install(cache);
+export async function openRestate({ dir, cache, size = 3 }: RestateOptions): Promise<Restate> {
+  const home = resolve(cache, "restate");
+  install(home, versions);
   const [servicePort = 0, ...ports] = await freePorts(3 * size + 1, new Set());
   const [fabric, ingress, admin] = [ports.slice(0, size), ports.slice(size, 2 * size), ports.slice(2 * size)];
   const urls = (list: readonly number[]) => list.map((port) => `http://${loopback}:${port}`);
   const nodes: PeerProcess[] = [];
-  const sdk = join(home, "node_modules/@restatedev/restate-sdk/dist/index.js");
-  const service = fork(serviceFile, [sdk, `${servicePort}`], { stdio: ["ignore", "ignore", "inherit", "ipc"] });
-  const awakeables = new Awakeables(service);
+  const env = { ...process.env, RESTATE_LOGGING: "WARN" };
+  const service = await startWorker(serviceFile, [home, `${servicePort}`], { env });
+  const awakeables = new Awakeables(service.child);
   const stop = async () => {
-    service.kill("SIGKILL");
+    await service.stop();
     await Promise.all(nodes.map((node) => node.stop()));
   };
   try {
@@ -47,7 +54,6 @@ export async function openRestate({ dir, cache }: RestateOptions): Promise<Resta
       const place = { fabric: urls(fabric), ingress: ingress[n] ?? 0, admin: admin[n] ?? 0 };
       nodes.push(await startNode({ home, dir: join(dir, "restate"), cluster: name, n, ...place }));
     }
-    await awakeables.ready;
     await untilSuccess(`${urls(admin)[0]}/deployments`, nodes, { uri: `http://${loopback}:${servicePort}` });
     for (const url of urls(ingress)) await untilSuccess(`${url}/bench/nap`, nodes, { key: "ready" });
   } catch (error) {
@@ -57,24 +63,15 @@ export async function openRestate({ dir, cache }: RestateOptions): Promise<Resta
   return {
     name: `Restate ${versions["@restatedev/restate-server"]}`,
     pids: nodes.map(({ pid }) => pid),
+    home,
+    apis: urls(ingress),
+    service,
     stop,
     open: (worker) => Connection.open(urls(ingress)[worker % size] ?? ""),
     // Restate does not count synced writes.
     syncs: () => Promise.resolve(NaN),
     awaiting: (key) => awakeables.awaiting(key),
   };
-}
-
-/** @returns the folder with `node_modules` @throws Error when npm cannot install it */
-function install(cache: string): string {
-  const home = join(cache, "restate");
-  if (Object.keys(versions).every((name) => existsSync(join(home, "node_modules", name)))) return home;
-  mkdirSync(home, { recursive: true });
-  writeFileSync(join(home, "package.json"), JSON.stringify({ private: true, dependencies: versions }));
-  process.stderr.write(`installing ${Object.keys(versions).join(" and ")} into ${home}\n`);
-  const flags = ["--no-audit", "--no-fund", "--ignore-scripts"];
-  execFileSync("npm", ["install", ...flags], { cwd: home, stdio: ["ignore", "ignore", "inherit"] });
-  return home;
 }
 
 interface NodeLaunch {
@@ -98,7 +95,7 @@ function startNode({ home, dir, cluster, n, fabric, ingress, admin }: NodeLaunch
     RESTATE_CLUSTER_NAME: cluster,
     RESTATE_NODE_NAME: name,
     RESTATE_BASE_DIR: join(dir, name),
-    RESTATE_DEFAULT_REPLICATION: "2",
+    RESTATE_DEFAULT_REPLICATION: String(Math.min(2, fabric.length)),
     RESTATE_AUTO_PROVISION: String(n === 0),
     DO_NOT_TRACK: "1",
     RESTATE_LISTEN_MODE: "tcp",
@@ -118,17 +115,11 @@ function startNode({ home, dir, cluster, n, fabric, ingress, admin }: NodeLaunch
 
 /** IDs of awakeables, as the service reports them. */
 class Awakeables {
-  readonly ready: Promise<void>;
   readonly #reported = new Map<string, string>();
   readonly #waiting = new Map<string, (awakeable: string) => void>();
 
   constructor(service: ChildProcess) {
-    this.ready = new Promise((resolve, reject) => {
-      service.once("exit", (code) => reject(new Error(`the service for Restate ended with code ${code}`)));
-      service.on("message", (message) => (message === "ready" ? resolve() : this.#on(message as Awaiting)));
-    });
-    // If `ready` is not awaited, the calls to the service fail instead.
-    this.ready.catch(() => undefined);
+    service.on("message", (message: Awaiting) => this.#on(message));
   }
 
   awaiting(key: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** Finds the functions that use the most CPU, in the CPU profiles of the nodes. */
+/** Finds the functions that use the most CPU, in the CPU profiles of nodes and workers. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
@@ -36,9 +36,9 @@ export function hottest(file: string, count: number): { share: number; name: str
     }));
 }
 
-/** The hottest functions of every profile in `dir`, as text. */
+/** The hottest functions of every profile below `dir`, as text. */
 export function profileText(dir: string, count: number): string {
-  const files = readdirSync(dir).filter((name) => name.endsWith(".cpuprofile"));
+  const files = readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".cpuprofile"));
   return files
     .map((name) => {
       const lines = hottest(join(dir, name), count).map(

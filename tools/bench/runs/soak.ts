@@ -5,6 +5,9 @@ import { measure } from "../measure.js";
 import type { SlctCluster } from "../slct.js";
 import { diskBytes, usageOf } from "../load/usage.js";
 import { workloads } from "../load/workloads.js";
+import { measureRound } from "../workflows/round.js";
+import { openSlct } from "../workflows/slct-engine.js";
+import { tenSteps } from "../workflows/workloads.js";
 
 const sampleMs = 1000;
 const turnSeconds = 10;
@@ -26,10 +29,15 @@ export async function soak(cluster: SlctCluster, minutes: number, connections: n
   let first = footprint(cluster);
   try {
     for (; performance.now() - beganMs < minutes * 60_000; rounds++) {
-      for (const workload of workloads(connections, cluster.apis)) {
+      for (const workload of workloads(connections)) {
         const { perSecond } = await measure(cluster, workload, { seconds: turnSeconds, warmupSeconds: 0 });
         operations += Number(perSecond) * turnSeconds;
       }
+      const engine = await openSlct(cluster);
+      const steps = await measureRound(engine, tenSteps, { seconds: turnSeconds, connections }).finally(() =>
+        engine.stop(),
+      );
+      operations += steps.perSecond * turnSeconds;
       if (rounds > 0) continue;
       first = footprint(cluster);
       samples.length = 0;

@@ -1,0 +1,51 @@
+import { expect, test } from "vitest";
+import { WrongAnswer } from "../../tools/bench/load/workload.js";
+import { parseOptions } from "../../tools/bench/options.js";
+import { multiples } from "../../tools/bench/runs/workflows.js";
+import { advance, type Engine } from "../../tools/bench/workflows/engine.js";
+import { measureRound } from "../../tools/bench/workflows/round.js";
+import { workflowLoads } from "../../tools/bench/workflows/workloads.js";
+
+/** An engine in memory that applies each step and each signal `times` times. */
+function engine(times: number): Engine {
+  const after = (seed: number, steps: number) => Array.from({ length: steps * times }).reduce<number>(advance, seed);
+  return {
+    nodePids: [],
+    workerPid: process.pid,
+    failed: new Promise(() => undefined),
+    stop: () => Promise.resolve(),
+    chain: (_, { seed, count }) => Promise.resolve(after(seed, count)),
+    fanOut: (_, { seed, count }) => Promise.resolve(Array.from({ length: count }, (_, n) => after(seed + n, 1))),
+    signalled: (_, { seed, signal }) => Promise.resolve(seed + signal * times),
+  };
+}
+
+test.each(workflowLoads)("$name fails if work is lost or done twice", async (load) => {
+  const measure = (times: number) => measureRound(engine(times), load, { seconds: 0, connections: 2 });
+  expect((await measure(1)).perSecond).toBeGreaterThan(0);
+  await expect(measure(0)).rejects.toThrow(WrongAnswer);
+  await expect(measure(2)).rejects.toThrow(WrongAnswer);
+});
+
+test("slct is compared with the faster peer, but three nodes not with one PostgreSQL", () => {
+  const rates = { slct: 600, restate: 200, dbos: 300 };
+  expect(multiples(rates, 1)).toEqual({ restateRatio: 3, dbosRatio: 2, peerPerSecond: 300, ratio: 2 });
+  expect(multiples(rates, 3)).toMatchObject({ ratio: 3 });
+});
+
+test.each([
+  ["--workflows --peer restate", { mode: "workflows", nodes: [1, 3] }],
+  ["--peer restate --peer dbos", { mode: "workflows", peers: ["restate", "dbos"] }],
+  ["--only W1,children", { mode: "workflows" }],
+  ["--only SDK", { mode: "workflows", only: ["ten steps"] }],
+  ["--peer restate --only step", { mode: "peer" }],
+])("%s means %j", (flags, options) => {
+  expect(parseOptions(flags.split(" "))).toMatchObject(options);
+});
+
+test.each(["--workflows --peer etcd", "--guard --peer dbos", "--only W1,timers", "--workflows --nodes 0", "--nodes 1"])(
+  "%s is refused",
+  (flags) => {
+    expect(() => parseOptions(flags.split(" "))).toThrow(/^--\w+ /);
+  },
+);

@@ -1,0 +1,80 @@
+/** The measured workflows in DBOS: `node dbos-worker.js HOME`, where HOME has its package. A failed run ends this process. */
+import { advance, type Input, type Programs } from "../workflows/engine.js";
+import { packagesIn } from "./packages.js";
+
+export interface Order {
+  readonly program: keyof Programs;
+  readonly id: string;
+  readonly input: unknown;
+}
+
+export interface Answer {
+  readonly id: string;
+  readonly result: unknown;
+}
+
+type Workflow<I> = (input: I) => Promise<unknown>;
+
+interface Handle {
+  getResult(): Promise<unknown>;
+}
+
+interface Sdk {
+  setConfig(config: object): void;
+  launch(): Promise<void>;
+  registerWorkflow<I>(body: Workflow<I>, options: { name: string }): Workflow<I>;
+  startWorkflow<I>(workflow: Workflow<I>, options?: { workflowID: string }): (input: I) => Promise<Handle>;
+  runStep<T>(body: () => Promise<T>, options: { name: string }): Promise<T>;
+  send(id: string, value: number, topic: string): Promise<void>;
+  recv(topic: string): Promise<number>;
+}
+
+process.once("disconnect", () => process.exit());
+const { DBOS: dbos } = packagesIn(process.argv[2] ?? "")("@dbos-inc/dbos-sdk") as { DBOS: Sdk };
+const define = <I>(name: string, body: Workflow<I>) => dbos.registerWorkflow(body, { name });
+const start = <I>(workflow: Workflow<I>, id: string, input: I) =>
+  dbos.startWorkflow(workflow, { workflowID: id })(input);
+const step = (value: number) => dbos.runStep(() => Promise.resolve(advance(value)), { name: "advance" });
+
+const chain = define("chain", async ({ seed, count }: Input) => {
+  let value = seed;
+  for (let left = count; left > 0; left--) value = await step(value);
+  return value;
+});
+
+const fanOut = define("fanOut", async ({ seed, count }: Input) => {
+  // DBOS numbers the operations of a run in the order of their calls, so each is awaited. The children run at once.
+  const children: Handle[] = [];
+  while (children.length < count)
+    children.push(await dbos.startWorkflow(chain)({ seed: seed + children.length, count: 1 }));
+  const values: unknown[] = [];
+  for (const child of children) values.push(await child.getResult());
+  return values;
+});
+
+const signalled = define("signalled", async (seed: number) => seed + (await dbos.recv("signal")));
+
+const programs: Programs = {
+  chain: (id, input) => start(chain, id, input).then((run) => run.getResult()),
+  fanOut: (id, input) => start(fanOut, id, input).then((run) => run.getResult()),
+  signalled: async (id, { seed, signal }) => {
+    const run = await start(signalled, id, seed);
+    await dbos.send(id, signal, "signal");
+    return await run.getResult();
+  },
+};
+
+dbos.setConfig({
+  name: "bench",
+  systemDatabaseUrl: process.env.BENCH_DATABASE,
+  systemDatabasePoolSize: 20,
+  runAdminServer: false,
+  enableOTLP: false,
+  tracingEnabled: false,
+  logLevel: "error",
+});
+await dbos.launch();
+process.on("message", ({ program, id, input }: Order) => {
+  void programs[program](id, input as never).then((result) => process.send?.({ id, result } satisfies Answer));
+});
+process.send?.("ready");

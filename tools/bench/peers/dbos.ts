@@ -1,0 +1,39 @@
+/**
+ * DBOS as a workflow engine, on one PostgreSQL without a replica. The worker starts its own runs when it is asked over
+ * IPC. That is the fastest way with DBOS: runs from its client would wait in a queue that the worker polls.
+ */
+import { resolve } from "node:path";
+import type { Engine, Programs } from "../workflows/engine.js";
+import { startWorker } from "../workflows/worker-process.js";
+import type { Answer, Order } from "./dbos-worker.js";
+import { install } from "./packages.js";
+import { openPostgres } from "./postgres.js";
+
+const versions = { "@dbos-inc/dbos-sdk": "5.3.0" };
+
+export async function openDbos({ dir, cache }: { readonly dir: string; readonly cache: string }): Promise<Engine> {
+  const home = resolve(cache, "dbos");
+  install(home, versions);
+  const postgres = await openPostgres(dir);
+  const env = { ...process.env, BENCH_DATABASE: postgres.url, DO_NOT_TRACK: "1" };
+  const worker = await startWorker(new URL("dbos-worker.js", import.meta.url), [home], { env });
+  const waiting = new Map<string, (result: unknown) => void>();
+  worker.child.on("message", ({ id, result }: Answer) => {
+    waiting.get(id)?.(result);
+    waiting.delete(id);
+  });
+  const remote = (program: keyof Programs) => (id: string, input: unknown) =>
+    new Promise((answer) => {
+      waiting.set(id, answer);
+      worker.child.send({ program, id, input } satisfies Order);
+    });
+  return {
+    nodePids: [postgres.pid],
+    workerPid: worker.workerPid,
+    failed: worker.failed,
+    stop: () => worker.stop().then(() => postgres.stop()),
+    chain: remote("chain"),
+    fanOut: remote("fanOut"),
+    signalled: remote("signalled"),
+  };
+}

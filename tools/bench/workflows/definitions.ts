@@ -1,0 +1,19 @@
+/** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
+import { process as durable } from "../../../sdk/sdk.js";
+import { advance, type Input } from "./engine.js";
+
+export const chain = durable("chain", { version: 1 }, async (p, { seed, count }: Input) => {
+  let value = seed;
+  for (let left = count; left > 0; left--) value = await p.step("advance", advance.bind(null, value));
+  return value;
+});
+
+export const fanOut = durable("fanOut", { version: 1 }, async (p, { seed, count }: Input) => {
+  const inputs = Array.from({ length: count }, (_, n) => ({ seed: seed + n, count: 1 }));
+  return await Promise.all(inputs.map((input) => p.call(chain, input)));
+});
+
+export const signalled = durable("signalled", { version: 1 }, async (p, seed: number) => {
+  const { value } = await p.select({ signal: p.inbox<number>("signal") });
+  return seed + value;
+});

@@ -1,0 +1,46 @@
+/** slct as a workflow engine: a client in this process and a worker in another, for a cluster that already runs. */
+import { createClient, type Client } from "../../../sdk/client.js";
+import { sum } from "../load/statistics.js";
+import { metric } from "../load/usage.js";
+import type { SlctCluster } from "../slct.js";
+import { chain, fanOut, signalled } from "./definitions.js";
+import type { Engine } from "./engine.js";
+import { startWorker } from "./worker-process.js";
+
+export interface SlctEngine extends Engine {
+  readonly client: Client;
+}
+
+export async function openSlct(cluster: SlctCluster): Promise<SlctEngine> {
+  const program = new URL("slct-worker.js", import.meta.url);
+  const { workerPid, failed, stop } = await startWorker(program, cluster.apis, {
+    execArgv: cluster.profileFlags("worker"),
+  });
+  const client = createClient({ endpoints: cluster.apis });
+  return {
+    client,
+    nodePids: cluster.pids,
+    workerPid,
+    failed,
+    stop,
+    counters: async () => countersOf(await cluster.metricTexts()),
+    chain: (id, input) => client.start(chain, input, { id }).then((run) => client.result(run)),
+    fanOut: (id, input) => client.start(fanOut, input, { id }).then((run) => client.result(run)),
+    signalled: async (id, { seed, signal }) => {
+      const run = await client.start(signalled, seed, { id });
+      await client.tell(run.id, "signal", signal);
+      return await client.result(run);
+    },
+  };
+}
+
+/** HTTP requests to all nodes; log entries and synced writes of one node. */
+function countersOf(texts: readonly string[]): Record<string, number> {
+  const routes = texts.join("\n").matchAll(/^slct_http_request_seconds_count\{(?!.*"\/metrics").* (\d+)$/gm);
+  const mean = (name: string) => sum(texts.map((text) => metric(text, name))) / texts.length;
+  return {
+    requests: sum([...routes].map(([, count]) => Number(count))),
+    entries: mean("slct_entries_applied_total"),
+    syncs: mean("slct_log_sync_seconds_count"),
+  };
+}
