@@ -277,6 +277,7 @@ export const bodySchemas = {
   PlainSelectBody: Type.Object({
     Cases: Type.Unsafe<readonly CaseBody[]>({ type: "array", items: ref("Case") }),
     Choice: choice,
+    Make: maybeList(ref<MakeBody>("Make")),
   }),
 };
 

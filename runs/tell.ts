@@ -1,7 +1,7 @@
 /**
  * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
  */
-import type { ResultOut } from "../protocol/answers.js";
+import type { ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { inboxChannel, resultChannel } from "../protocol/names.js";
 import type { CaseBody } from "../protocol/requests.js";
@@ -28,24 +28,28 @@ export async function tell(service: Service, id: string, message: Message): Prom
   const Data = await encode(service, stamped(service, message));
   // The end is the first case, so that a run that has ended gets no message.
   const ended: CaseBody = { Op: 1, Chan: resultChannel(id) };
-  const select = (Cases: readonly CaseBody[], requestId?: string) =>
+  // The sender needs no codec for the data of the run.
+  const takes = (state: StateOut | undefined) => state && (isForAnyState || see(state));
+  const mayMake = isForAnyState || takes(await stateOf(service, id).catch(unless("forbidden")));
+  const Make = mayMake ? [{ Chan, ...inboxBuffer(id) }] : undefined;
+  const select = (body: object, requestId?: string) =>
     service
-      .request<ResultOut>({ method: "POST", path: "/select", body: { Cases, Choice: "order" }, requestId })
+      .request<ResultOut>({ method: "POST", path: "/select", body: { ...body, Choice: "order" }, requestId })
       .catch(unless("not_ready"));
   const offer = async (round = 0): Promise<ResultOut | undefined> => {
     // The service keeps one set of request IDs for all selects.
     const answer = await select(
-      [ended, { Op: 2, Chan, Data }],
+      { Cases: [ended, { Op: 2, Chan, Data }], Make },
       requestId && longFingerprint(`${Chan}\n${round}\n${requestId}`),
     );
     // It also remembers the answer `ended`, but the run may have been retried since.
-    return requestId && answer?.Case === 0 && !(await select([ended])) ? offer(round + 1) : answer;
+    return requestId && answer?.Case === 0 && !(await select({ Cases: [ended] })) ? offer(round + 1) : answer;
   };
   let answer = await offer();
   if (answer === undefined) {
     const state = await stateOf(service, id);
-    // The sender needs no codec for the data of the run.
-    if (!state || !(isForAnyState || see(state))) throw noRun(service, id, state);
+    if (!takes(state)) throw noRun(service, id, state);
+    // A node of 0.2.0 ignores `Make`. A later one does so if a receiver waits, which may have left since.
     await makeInbox(service, id, inbox);
     answer = await offer();
   }

@@ -4,7 +4,9 @@
  * Each is one anonymous select. When its wait ends, it is withdrawn through the log: so a value is either in the
  * answer or still in its channel, never lost.
  */
+import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
+import type { MakeSpec } from "../../select/command.js";
 import type { CaseSpec, Choice } from "../../select/types.js";
 import {
   accepted,
@@ -20,7 +22,7 @@ import {
 import type { Exchange, Reply } from "../exchange.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
-import { parseCases, valueData } from "../wire/parts.js";
+import { parseCases, parseMakes, valueData } from "../wire/parts.js";
 import { resultChunks } from "../wire/answers.js";
 
 interface PlainSelect {
@@ -49,12 +51,24 @@ export async function receiveValue(exchange: Exchange): Promise<Reply> {
 }
 
 export async function selectCases(exchange: Exchange): Promise<Reply> {
-  const { Cases, Choice } = await neededBodyOf(exchange, "PlainSelectBody");
-  return run(exchange, {
-    route: "POST /select",
-    cases: parseCases(Cases, "Cases", exchange.api.rules.limits.casesMax),
-    choice: Choice ?? "random",
-  });
+  const { node, rules } = exchange.api;
+  const { Cases, Choice, Make } = await neededBodyOf(exchange, "PlainSelectBody");
+  const cases = parseCases(Cases, "Cases", rules.limits.casesMax);
+  const [make, second] = parseMakes(Make) ?? [];
+  if (second) throw new SlctError("too_many", "A select can make only one channel.");
+  // Commands keep their order, so both share a synced write. If the first fails, the select finds no buffer.
+  if (make && (await isNeeded(node, make))) node.submit({ kind: "make", ...make }).catch(() => undefined);
+  return run(exchange, { route: "POST /select", cases, choice: Choice ?? "random" });
+}
+
+/** Whether a value has no place in the channel yet. A buffer without its owner would keep values that nobody reads. */
+async function isNeeded(node: Node, { chan, owner }: MakeSpec): Promise<boolean> {
+  const isUsable = async (stale: boolean) => {
+    const known = (await node.chan(chan, { stale, minIndex: 0 })).record?.chan;
+    return known !== undefined && (known.explicit || known.recvq.count > 0);
+  };
+  if ((await isUsable(true)) || (await isUsable(false))) return false;
+  return owner === undefined || (await node.state(owner, { stale: true, minIndex: 0 })).record !== undefined;
 }
 
 async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {

@@ -158,7 +158,6 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
   const { Hold, Failed, Journal, Cancel, Make, Close, Own, Disown, Spawn, Strict } = body;
   if (Failed && selects.length > 0) refuse("Failed ends the state, so it can have no selects.");
   checkCount("Cancel", Cancel);
-  checkCount("Make", Make);
   checkCount("Close", Close);
   checkCount("Spawn", Spawn);
   return present({
@@ -166,7 +165,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     failed: Failed || undefined,
     journal: Journal == null ? undefined : parseJournal(Journal),
     cancel: Cancel == null ? undefined : parseCancel(Cancel, selects),
-    make: Make?.map((make, i) => parseMake(make, `Make[${i}]`)),
+    make: parseMakes(Make),
     close: Close?.map((close, i) => parseClose(close, `Close[${i}]`)),
     own: parseNames(Own, "Own"),
     disown: parseNames(Disown, "Disown"),
@@ -201,8 +200,12 @@ function parseCancel(ids: readonly string[], selects: readonly SelectSpec[]): st
   return [...ids];
 }
 
-function parseMake(body: MakeBody, where: string): MakeSpec {
-  return { chan: bodyChan(body.Chan, `${where}.Chan`), ...parseBuffer(body, `${where}.`) };
+export function parseMakes(list: readonly MakeBody[] | null | undefined): MakeSpec[] | undefined {
+  checkCount("Make", list);
+  return list?.map((body, i) => ({
+    chan: bodyChan(body.Chan, `Make[${i}].Chan`),
+    ...parseBuffer(body, `Make[${i}].`),
+  }));
 }
 
 /** What a request says about a channel that it makes. `path` is where it says so. */

@@ -268,8 +268,8 @@ export class Transport {
   #warn(head: Head): void {
     // The service percent-encodes the names in a warning, so they have no space.
     const warnings = this.#onWarning && head.headers.get("slct-warning")?.split(", ");
-    // Nodes up to 0.2.0 say so to every poll of a worker, and the user can do nothing about it.
-    for (const one of warnings || []) if (one !== "ignored serves") this.#onWarning?.(one);
+    // Nodes up to 0.2.0 say so to every poll and signal, and the user can do nothing about it.
+    for (const one of warnings || []) if (!/^ignored (serves|Make)$/.test(one)) this.#onWarning?.(one);
   }
 }
 
