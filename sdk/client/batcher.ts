@@ -50,14 +50,14 @@ export class Batcher {
   readonly exchange: Exchange = async (url, sent) => {
     const [, endpoint, path] = joinable.exec(`${sent.method} ${url}`)?.filter(Boolean) ?? [];
     const { body } = sent;
-    const { "request-id": id, ...headers } = sent.headers;
-    const isPlain = !("if-match" in headers || "slct-lock" in headers);
+    const { "request-id": id, "if-match": tag, ...headers } = sent.headers;
+    const isPlain = !("slct-lock" in headers) && /^("\d+")?$/.test(tag ?? "");
     if (this.#isUnknown || path === undefined || !isPlain || body === undefined || body.length > bodyLengthMax)
       return this.#single(url, sent);
     this.#underWay += 1;
     try {
       if (this.#underWay <= singleMax) return await this.#single(url, sent);
-      const item = `${JSON.stringify({ Method: sent.method, Path: path, RequestId: id }).slice(0, -1)},"Body":${body}}`;
+      const item = `${JSON.stringify({ Method: sent.method, Path: path, RequestId: id, IfVersion: tag ? Number(tag.slice(1, -1)) : undefined }).slice(0, -1)},"Body":${body}}`;
       return await new Promise<Answer>((resolve, reject) => {
         sent.signal.addEventListener("abort", () => reject(sent.signal.reason as Error));
         this.#collect(`${endpoint}/batch`, headers, { url, sent, item, resolve, reject });
@@ -91,7 +91,7 @@ export class Batcher {
     const body = `{"Requests":[${waiting.map(({ item }) => item).join()}]}`;
     const answer = await this.#single(url, { method: "POST", headers, body, signal: unwanted.signal });
     if ([403, 404, 405].includes(answer.status)) this.#isUnknown = true;
-    // One bad body refuses a whole batch. Each change has a Request-Id, so it can be repeated alone.
+    // One bad body refuses a whole batch. Each change is safe to repeat alone.
     if (!isOk(answer)) return sendEach();
     const { Answers } = JSON.parse(answer.text) as Answers;
     if (Answers.length !== waiting.length) return sendEach();

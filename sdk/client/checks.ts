@@ -101,7 +101,7 @@ const runStatus = oneOf(...runStatuses, "retrying");
 const runs: KindsOf<ListRunsOptions> = { ...filter, status: runStatus, chan: text, order, counts: flag, ...page };
 const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
 const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, reason: text, ...retry };
-const deletion = { lock: anyText, force: flag, ifVersion: whole, requestId: text, ...call };
+const deletion = { lock: anyText, force: flag, ifVersion: whole, idempotent: flag, requestId: text, ...call };
 
 interface Check {
   /** The position of the options among the arguments. */

@@ -57,6 +57,7 @@ interface Content {
 type Options = ReadOptions & {
   readonly requestId?: string | undefined;
   readonly ifVersion?: number | undefined;
+  readonly idempotent?: boolean;
   readonly lock?: string;
 };
 
@@ -73,11 +74,11 @@ export class Requester {
     this.#namespace = transport.namespace;
   }
 
-  /** Each change has a `Request-Id`. */
+  /** Each change has a `Request-Id`, unless it is idempotent. */
   send(method: Call["method"], path: string, options: Options, content: Content = {}): Promise<Answer> {
     const { signal, timeoutMs, retry, onRetry, onUnknown, minIndex, stale, ifVersion, lock, worker } = options;
     const { query, body, waitMs, needsReady } = content;
-    const requestId = method === "GET" ? undefined : (options.requestId ?? `${this.#name}-${++this.#count}`);
+    const requestId = method === "GET" ? undefined : (options.requestId ?? this.#newId(options));
     return this.transport.send({
       method,
       namespace: this.#namespace,
@@ -91,6 +92,10 @@ export class Requester {
         "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       },
     });
+  }
+
+  #newId({ idempotent }: Options): string | undefined {
+    return idempotent ? undefined : `${this.#name}-${++this.#count}`;
   }
 
   /** A point in time as the API takes it. A duration counts back from now. */

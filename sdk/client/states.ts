@@ -27,6 +27,8 @@ export type JournalHead = Pick<StateOut, "ID" | "JournalLength" | "JournalID">;
 export interface StateOptions extends MutationOptions {
   /** The version that the state must have. If it has another, the call throws `version_mismatch`. */
   readonly ifVersion?: number;
+  /** True: a repetition does no harm, as with `ifVersion`. The call gets no request ID, so the service stores no answer. */
+  readonly idempotent?: boolean;
 }
 
 /** Options of put and patch. */

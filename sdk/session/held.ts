@@ -29,7 +29,7 @@ import { isTerminated } from "../../protocol/pauses.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";
-import type { Call, HandOut, Outcome, Patch, Report, RequestId, RunEffect, RunEvent, Step } from "./types.js";
+import type { Call, HandOut, Once, Outcome, Patch, Report, RequestId, RunEffect, RunEvent, Step } from "./types.js";
 import { Watch } from "./watch.js";
 
 type Phase =
@@ -51,7 +51,7 @@ type Phase =
 interface Store {
   readonly patch: Patch;
   readonly keepsLock: boolean;
-  key: number;
+  once: Once;
   waitMs: number;
   /** Undefined while it waits for a new lock. */
   request: RequestId | undefined;
@@ -101,6 +101,8 @@ export class Held implements Asker {
   #lock: string;
   /** Of the state, when it got this lock. */
   #version: number;
+  /** After the last checkpoint. A result that has come since has raised it. */
+  #storedVersion: number;
   #endsAtMs: number;
   #renewal: Renewal | undefined;
   /** No extension is sent before this, because the last one has failed. */
@@ -130,7 +132,7 @@ export class Held implements Asker {
     this.#createdAt = state.CreatedAt;
     this.#index = state.Results.at(-1)?.Index ?? 0;
     this.#lock = state.Lock ?? "";
-    this.#version = state.Version;
+    this.#version = this.#storedVersion = state.Version;
     this.#endsAtMs = this.#endOfHandOut(state);
     this.#data = state.Data;
     this.#lastDetails = (typeof state.LastDetails === "object" && state.LastDetails) || undefined;
@@ -245,18 +247,28 @@ export class Held implements Asker {
 
   // ---- storing
 
-  #store({ patch, keepsLock, isIdle }: Extract<RunEvent, { kind: "store" }>): void {
+  #store({ patch, keepsLock, next }: Extract<RunEvent, { kind: "store" }>): void {
     const core = this.#core;
     const { lingerMs, concurrency } = core.settings;
-    const waitMs = keepsLock || isIdle || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
-    const store = { patch, keepsLock, key: core.next(), waitMs, request: undefined, sentMs: 0, relocks: 0 };
+    const waitMs = keepsLock || next || core.isStopping || core.lingering.size >= concurrency ? 0 : lingerMs;
+    // A run that waits may be changed by others before a repetition comes, and the first answer may hold its next hand-out.
+    const once: Once = keepsLock
+      ? { by: "version", version: Math.max(this.#version, this.#storedVersion) }
+      : next === "never"
+        ? { by: "lock" }
+        : this.#newKey();
+    const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0 };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The answer of a put-back has the results that arrive in the meantime.
     if (!keepsLock) this.#watch.cancel();
   }
 
+  #newKey(): Once {
+    return { by: "key", key: this.#core.next() };
+  }
+
   #sendStore(store: Store): void {
-    const { patch, keepsLock, key, waitMs } = store;
+    const { patch, keepsLock, once, waitMs } = store;
     store.sentMs = this.#core.nowMs;
     store.request = this.#core.send(this, {
       kind: "store",
@@ -264,7 +276,7 @@ export class Held implements Asker {
       lock: this.#lock,
       patch,
       keepsLock,
-      key,
+      once,
       waitMs,
     });
   }
@@ -277,13 +289,17 @@ export class Held implements Asker {
       if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
       this.#data = store.patch.Data ?? this.#data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));
+      this.#storedVersion = answer.Version;
       this.#watch.checkpointed(answer.Version);
       return this.#enter({ is: "working" });
     }
     const { error } = outcome;
     if (this.#core.isWaitRefused(call, outcome)) return void (store.waitMs = 0);
+    // No copy of this request can take effect now. With the new version it could lose against the next result again.
+    if (isSlctError(error, "version_mismatch") && store.once.by === "version")
+      return void (store.once = this.#newKey());
     if (isSlctError(error, "lock_error") && store.relocks++ < relocksMax) {
-      store.key = this.#core.next();
+      store.once = this.#newKey();
       return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;
     }
     this.#isUncertain ||= !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
@@ -429,7 +445,7 @@ export class Held implements Asker {
     }
     if (!rescue || this.#isUncertain) return this.#pause(error, rescue === undefined);
     this.#enter({ is: "rescuing", error, isRecorded: false });
-    const store = { patch: rescue, keepsLock: true, key: core.next() };
+    const store = { patch: rescue, keepsLock: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 

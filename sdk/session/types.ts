@@ -39,8 +39,8 @@ export type RunEvent =
   | { readonly kind: "heartbeat"; readonly op: string; readonly details: Json }
   /** The code has got these results, which came after the hand-out. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
-  /** The answer is `stored` or `refused`. `isIdle`: no result is expected soon. */
-  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly isIdle?: boolean }
+  /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
+  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "late" | "never" }
   | { readonly kind: "closed" }
   /** `rescue` records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
   | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | null | undefined };
@@ -70,8 +70,7 @@ export type Event =
 
 export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
   | { readonly kind: "poll"; readonly name: string; readonly max: number; readonly leaseMs: number }
-  /** Requests with the same `key` take effect once. */
-  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly key: number } & Locked)
+  | ({ readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly once: Once } & Locked)
   | ({ readonly kind: "extend"; readonly details: Json | undefined } & Locked)
   | ({ readonly kind: "release"; readonly delayMs: number } & Locked)
   | { readonly kind: "lock"; readonly id: string }
@@ -80,6 +79,17 @@ export type Call = { readonly timeoutMs?: number; readonly waitMs?: number } & (
   | { readonly kind: "leases"; readonly name: string; readonly cursor: string | undefined; readonly isLast: boolean }
   | { readonly kind: "probe" }
 );
+
+/**
+ * What keeps a late copy of a store from taking effect. The service remembers the answer to a `key` for a day. The others cost
+ * it nothing: a state answers a repetition of its last change by itself.
+ */
+export type Once =
+  | { readonly by: "key"; readonly key: number }
+  /** The state must have this version, which the store raises. */
+  | { readonly by: "version"; readonly version: number }
+  /** The store ends its lock. */
+  | { readonly by: "lock" };
 
 interface Locked {
   readonly id: string;

@@ -265,7 +265,7 @@ class Activation {
     warnOfSize(whole, this.#runtime);
     for (let patch: Patch | undefined = whole.patch; patch;) {
       try {
-        await this.#holder.store(patch, keepsLock);
+        await ("result" in commit.data && !keepsLock ? this.#holder.end(patch) : this.#holder.store(patch, keepsLock));
         this.#labels = Labels ?? this.#labels;
         noticed.stored();
         return true;

@@ -42,7 +42,12 @@ export class Holder {
 
   /** Puts back a state that expects no result soon. @returns its version, if it waits. @throws as {@link store} */
   park(patch: Patch): Promise<number | undefined> {
-    return this.#ask({ kind: "store", patch, keepsLock: false, isIdle: true });
+    return this.#ask({ kind: "store", patch, keepsLock: false, next: "late" });
+  }
+
+  /** Stores the end of the run. @throws as {@link store} */
+  async end(patch: Patch): Promise<void> {
+    await this.#ask({ kind: "store", patch, keepsLock: false, next: "never" });
   }
 
   /** Resolves when these steps may begin. @throws the reason of `signal` */

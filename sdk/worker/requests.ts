@@ -4,7 +4,8 @@
 import { prefixOf } from "../../protocol/names.js";
 import type { Client } from "../client.js";
 import { randomHex, type CallOptions } from "../client/request.js";
-import type { Call } from "../session/types.js";
+import type { StateOptions } from "../client/states.js";
+import type { Call, Once } from "../session/types.js";
 
 /** Answers the calls of a session. callback.ts has one that needs no endpoints. */
 export type Service = (call: Call, options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>) => unknown;
@@ -42,11 +43,19 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
           call.patch,
           call.keepsLock ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
         );
-        const own = { worker, lease: leaseMs, requestId: `${session}-${call.key}` };
-        return client.patchState(call.id, body, Object.assign(own, options, wait));
+        const taker = wait && { lease: leaseMs };
+        return client.patchState(
+          call.id,
+          body,
+          Object.assign({ worker }, onceOf(call.once, session), options, wait, taker),
+        );
       }
       case "extend":
-        return client.extendLock(call.id, { lock: call.lock, for: leaseMs, details: call.details }, options);
+        return client.extendLock(
+          call.id,
+          { lock: call.lock, for: leaseMs, details: call.details },
+          { ...options, idempotent: true },
+        );
       case "lock":
         return client.takeLock(call.id, { ...options, worker, for: leaseMs });
       case "release":
@@ -65,4 +74,9 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
         return client.health({ ...options, ready: true });
     }
   };
+}
+
+function onceOf(once: Once, session: string): StateOptions {
+  if (once.by === "key") return { requestId: `${session}-${once.key}` };
+  return once.by === "version" ? { idempotent: true, ifVersion: once.version } : { idempotent: true };
 }

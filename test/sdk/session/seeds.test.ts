@@ -9,6 +9,7 @@ import { Session } from "../../../sdk/session/session.js";
 import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../sdk/session/types.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 import type { Command } from "../../../select/command.js";
+import { dataOf } from "../../../select/data.js";
 import { dueOf, keys } from "../../../select/keys.js";
 import { Machine } from "../../../select/machine.js";
 import type { Answer } from "../../../select/outcome.js";
@@ -83,16 +84,23 @@ class World {
       case "poll":
         return take("job/", call.max, call.leaseMs);
       case "store": {
-        const { id, lock, keepsLock: hold, patch } = call;
+        const { id, lock, keepsLock: hold, patch, once } = call;
         const done = patch.Data as number;
         const add = hold || done === stepsOfRun ? [] : [timer(done, (done % 2) * 3000)];
-        const own = { data: Buffer.from(String(done)), digest: `${call.key}`, requestId: `${worker} ${call.key}` };
+        const own = {
+          data: Buffer.from(String(done)),
+          digest: `${done} ${hold}`,
+          ...(once.by === "key" && { requestId: `${worker} ${once.key}` }),
+          ...(once.by === "version" && { ifVersion: once.version }),
+        };
         const answer = putAnswerOut(this.apply({ kind: "patch", id, lock, hold, add, ...own }) as PutAnswer);
         this.finished.set(id, Math.max(done, this.finished.get(id) ?? 0));
+        const stored = Number(Buffer.from(dataOf(this.#view, this.state(id)) ?? []).toString());
+        expect(stored, "a late copy has taken effect").toBe(this.finished.get(id));
         return (call.waitMs ? take(id, 1, forMs)[0] : undefined) ?? answer;
       }
       case "extend":
-        return this.apply({ kind: "lock", id: call.id, lock: call.lock, forMs, requestId });
+        return this.apply({ kind: "lock", id: call.id, lock: call.lock, forMs });
       case "lock":
         return statesOf(this.apply({ kind: "lock", id: call.id, forMs, worker, requestId }))[0];
       case "release":
@@ -192,6 +200,9 @@ class Worker {
     const attempt = () => {
       if (world.chance(0.03)) return;
       const outcome = outcomeOf(() => world.serve(call, this.#name, `${this.#name} r${request}`));
+      // A proxy may deliver a copy much later.
+      if (call.kind === "store" && !call.waitMs && world.chance(0.3))
+        world.after(world.random.integer(1, 10_000), () => outcomeOf(() => world.serve(call, this.#name, "")));
       const isIdle = call.kind === "watch" || (call.kind === "poll" && "answer" in outcome && !String(outcome.answer));
       if (!world.chance(0.06)) return world.after(delay() + (isIdle ? 500 : 0), () => answer(outcome));
       this.step({ kind: "unanswered", request });
@@ -241,7 +252,12 @@ class Worker {
     later(tookMs, () => ({ kind: "stepEnded", op: "1" }));
     later(tookMs + 1, () => {
       code.isPutBack = ++code.done === stepsOfRun || world.random.chance(0.5);
-      return { kind: "store", patch: { Data: code.done }, keepsLock: !code.isPutBack };
+      return {
+        kind: "store",
+        patch: { Data: code.done },
+        keepsLock: !code.isPutBack,
+        ...(code.done === stepsOfRun && { next: "never" }),
+      };
     });
   }
 }

@@ -5,7 +5,7 @@
  *     pass MS · stop
  *     r3 ok [RUN LOCK [attempt=N] [data=N] [age=MS] [lease=MS] [result=SELECT]], …
  *     r3 error CODE [STATUS] · r3 unanswered · r3 unreachable
- *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · put-back DATA · closed · threw CODE [rescue]
+ *     h2 due STEP · ended STEP · heartbeat STEP N · checkpoint DATA · put-back DATA · end DATA · closed · threw CODE [rescue]
  */
 import { test } from "vitest";
 import type { StateOut } from "../../../protocol/answers.js";
@@ -100,7 +100,12 @@ function runEventOf([kind, ...words]: string[]): RunEvent {
   if (kind === "heartbeat") return { kind, op, details: Number(value) };
   if (kind === "closed") return { kind };
   if (kind === "threw") return { kind, error: errorOf(words), rescue: value === "rescue" ? { Data: -1 } : undefined };
-  return { kind: "store", patch: { Data: Number(op) }, keepsLock: kind === "checkpoint" };
+  return {
+    kind: "store",
+    patch: { Data: Number(op) },
+    keepsLock: kind === "checkpoint",
+    ...(kind === "end" && { next: "never" }),
+  };
 }
 
 function lineOf(effect: Effect): string | undefined {
@@ -129,5 +134,6 @@ function callText(call: Call): string {
   const kind = call.kind !== "store" ? call.kind : keepsLock ? "checkpoint" : "put-back";
   const values = Object.entries({ max, lease: leaseMs, wait: waitMs, delay: delayMs, details, patch });
   const named = values.flatMap(([name, value]) => (value ? `${name}=${JSON.stringify(value)}` : []));
-  return [kind, ...([id, lock] as string[]), ...named].filter(Boolean).join(" ");
+  const once = call.kind === "store" && call.once.by !== "key" && `once by ${Object.values(call.once).join(" ")}`;
+  return [kind, ...([id, lock] as string[]), ...named, once].filter(Boolean).join(" ");
 }
