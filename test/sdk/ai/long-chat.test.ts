@@ -1,4 +1,4 @@
-/** A chat of 200 turns in one run, with its history in the carry of a loop. */
+/** What a long chat and a long prompt cost. The tests print the figures of docs/performance.md. */
 import type { ModelMessage } from "ai";
 import { expect, onTestFinished, test } from "vitest";
 import type { PatchBody } from "../../../protocol/requests.js";
@@ -39,9 +39,30 @@ test("a late turn writes about as much as an early one", async () => {
     tokens.push(forTokens);
   }
   expect(model.doStreamCalls.at(-1)?.prompt).toHaveLength(2 * turns - 1);
-  console.log([0, 20, 199].map((n) => [written[n], tokens[n]]));
+  for (const n of [0, 20, turns - 1]) console.log(`turn ${n + 1}: ${written[n]} bytes, ${tokens[n]} for the words`);
   expect((tokens.at(-1) ?? 0) / (tokens[0] ?? 0)).toBeLessThan(1.1);
   // In its first turns a run gathers the 2 KiB of records that a loop keeps. Every commit has them from then on.
   expect(Math.max(...written.slice(20)) / (written[20] ?? 0)).toBeLessThan(1.1);
   expect((written.at(-1) ?? 0) / (written[0] ?? 0)).toBeLessThan(2);
+});
+
+test("a worker writes a long prompt once, however many words follow", async () => {
+  const answer = process("answer", { version: 1 }, (p, prompt: string) =>
+    p.step("ask", async (step) => {
+      for (let n = 0; n < 200; n++) await step.publish("words", prompt.slice(0, 5));
+    }),
+  );
+  const cluster = createTestCluster();
+  onTestFinished(() => cluster.close());
+  cluster.worker({ processes: [answer] });
+  async function bytesFor(length: number): Promise<number> {
+    let bytes = 0;
+    cluster.onRequest = ({ worker, body = "" }) => void (bytes += worker ? body.length : 0);
+    await cluster.complete(cluster.client.result(await cluster.client.start(answer, "x".repeat(length))));
+    console.log(`200 words after a prompt of ${length} bytes: ${bytes} bytes`);
+    return bytes;
+  }
+  const [short, long] = [await bytesFor(10), await bytesFor(100_000)];
+  expect(short).toBeLessThan(200 * 300);
+  expect(long - short).toBeLessThan(105_000);
 });
