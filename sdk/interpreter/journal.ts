@@ -5,8 +5,8 @@ import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
 import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 
-/** JSON text of a journal, an input or a carry that is kept in `Data`. A larger one would be written again and again. */
-export const inDataMax = 4 * 1024;
+/** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
+const inDataMax = 2 * 1024;
 
 /** Each commit asks for all entries, and an entry does not change after its turn. */
 const lengths = new WeakMap<JournalEntry, number>();

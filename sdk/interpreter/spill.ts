@@ -13,7 +13,7 @@ import {
   type StoredData,
 } from "../../protocol/run.js";
 import { changesOf, inputKey, isSpillEntry, spillEntry, valueIn, type SpillEntry } from "../../protocol/spill.js";
-import { inDataMax, lengthOf } from "./journal.js";
+import { lengthOf } from "./journal.js";
 
 /** What the journal of the state has besides the entries of the interpreter. */
 export interface Spill {
@@ -36,6 +36,8 @@ interface Held {
 /** The members of the data, or of the frame of a loop, that spill together. */
 type Value = Readonly<Record<string, unknown>>;
 
+/** JSON text of an input or a carry that is kept in `Data`. */
+const inDataMax = 4 * 1024;
 /** After so many changes a value is stored whole again. */
 const changesMax = 500;
 /** A longer value is always stored whole, so that the service refuses it as soon as it is too large for a request. */

@@ -15,7 +15,7 @@ import type { Call, Outcome, RequestId } from "./types.js";
 
 interface Poll extends Asker {
   readonly name: string;
-  /** It doubles while each answer is full. */
+  /** How many runs it asks for, if there are slots. */
   wanted: number;
   hasFound: boolean;
   /** More runs are likely to be pending, or there was no slot for them: it takes slots before it asks. */
@@ -36,6 +36,8 @@ export interface Arrivals {
 
 const waitMs = 30_000;
 const runsMax = 100;
+const waitingRunsMax = 2;
+const growth = 8;
 /** Pause after a poll that has failed, or that was not allowed to wait and found nothing. */
 const pauseMs = 1000;
 const straysMsMax = 5000;
@@ -77,9 +79,11 @@ export class Polls {
     let dueMs = Infinity;
     for (const poll of core.mode === "serving" ? this.#idle : []) {
       const free = this.freeSlots;
-      poll.isBusy ||= poll.wanted > 2 || (poll.hasFound && free === 0);
+      poll.isBusy ||= poll.wanted > waitingRunsMax || (poll.hasFound && free === 0);
+      // The polls that wait for other names may bring runs meanwhile.
+      const spared = poll.isBusy ? Math.min(waitingRunsMax * (this.#all.length - 1), Math.floor(free / 2)) : 0;
       if (poll.notBeforeMs > core.nowMs) dueMs = Math.min(dueMs, poll.notBeforeMs);
-      else if (free > 0 || !poll.isBusy) this.#ask(poll, Math.min(poll.wanted, free || 1, runsMax));
+      else if (free > 0 || !poll.isBusy) this.#ask(poll, Math.min(poll.wanted, free - spared || 1));
     }
     return dueMs;
   }
@@ -121,7 +125,7 @@ export class Polls {
     core.report({ kind: "polled", result: "error" in outcome ? "failed" : states.length > 0 ? "work" : "none" });
     poll.isBusy = false;
     poll.hasFound = states.length > 0;
-    poll.wanted = states.length === call.max ? poll.wanted * 2 : 1;
+    poll.wanted = nextWanted(poll.wanted, states.length, call.max);
     poll.notBeforeMs = "error" in outcome || (!poll.mayWait && !poll.hasFound) ? core.nowMs + pauseMs : 0;
     poll.mayWait = true;
     states.forEach((state, n) => this.#arrivals.arrive(state, n < slots ? "poll" : "poll without a slot"));
@@ -152,4 +156,10 @@ export class Polls {
         this.#core.send(undefined, { kind: "release", id, lock, delayMs: 0, timeoutMs: leavingMsMax });
     if (Cursor) this.#list(poll, Cursor);
   }
+}
+
+/** The first runs of a burst spread over all workers. Then few polls fetch the rest, and they stay large while there is a backlog. */
+function nextWanted(wanted: number, found: number, asked: number): number {
+  if (found < Math.min(asked, waitingRunsMax)) return 1;
+  return wanted === 1 ? waitingRunsMax : Math.min(runsMax, Math.max(wanted, found * growth));
 }
