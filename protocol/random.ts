@@ -10,16 +10,19 @@ import { hashOf } from "./fingerprint.js";
 const rounds = 10;
 /** "expand 16-byte k", for keys of 128 bits. */
 const constants = [0x61707865, 0x3120646e, 0x79622d36, 0x6b206574];
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 export class Random {
-  readonly #state: Uint32Array;
-  #block = new Uint32Array(16);
+  readonly #state = new Uint32Array(16);
+  readonly #block = new Uint32Array(16);
   #at = 16;
 
   /** @param seed 32 hex digits */
   constructor(seed: string, stream: string) {
-    const key = [0, 8, 16, 24].map((from) => Number.parseInt(seed.slice(from, from + 8), 16) >>> 0);
-    this.#state = Uint32Array.from([...constants, ...key, ...key, 0, ...nonceOf(stream)]);
+    const state = this.#state;
+    state.set(constants);
+    for (let i = 0; i < 4; i++) state[4 + i] = state[8 + i] = Number.parseInt(seed.slice(8 * i, 8 * i + 8), 16);
+    state.set(nonceOf(stream), 13);
   }
 
   /** In [0, 1), with 53 random bits. */
@@ -38,12 +41,17 @@ export class Random {
 
   /** 128 bits. */
   hex(): string {
-    return [0, 1, 2, 3].map(() => this.#word().toString(16).padStart(8, "0")).join("");
+    let text = "";
+    for (let i = 0; i < 4; i++) {
+      const word = this.#word();
+      for (let shift = 24; shift >= 0; shift -= 8) text += hexOfByte[(word >>> shift) & 255] as string;
+    }
+    return text;
   }
 
   #word(): number {
     if (this.#at === 16) {
-      this.#block = chacha(this.#state);
+      chacha(this.#state, this.#block);
       this.#state[12] = (this.#state[12] as number) + 1;
       this.#at = 0;
     }
@@ -64,13 +72,14 @@ export function inRound(op: string, round = 0): string {
   return round === 0 ? op : `${op} retry ${round}`;
 }
 
-function chacha(state: Uint32Array): Uint32Array<ArrayBuffer> {
-  const x = Uint32Array.from(state);
+/** Writes the block of `state` into `x`. */
+function chacha(state: Uint32Array, x: Uint32Array): void {
+  x.set(state);
   for (let round = 0; round < rounds; round++) {
     for (let i = 0; i < 4; i++) quarter(x, i, i + 4, i + 8, i + 12);
     for (let i = 0; i < 4; i++) quarter(x, i, ((i + 1) % 4) + 4, ((i + 2) % 4) + 8, ((i + 3) % 4) + 12);
   }
-  return x.map((word, i) => word + (state[i] as number));
+  for (let i = 0; i < 16; i++) x[i] = (x[i] as number) + (state[i] as number);
 }
 
 function quarter(x: Uint32Array, a: number, b: number, c: number, d: number): void {

@@ -155,7 +155,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   }
   const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
-  const entry = { ...entryOf(given, is), ...(op === cancelSelect && { kept: true as const }), ...waitNotes(run, op) };
+  const entry = Object.assign(entryOf(given, is), op === cancelSelect ? { kept: true } : {}, waitNotes(run, op));
   journal.push(entry);
   return give(run, entry);
 }

@@ -59,7 +59,7 @@ export function hasChanges(run: Run): boolean {
 export function commitOf(run: Run, outgoing: Outgoing): Commit {
   const commit = plainCommit(run, outgoing);
   const stored = spilledOf(run, commit);
-  return stored ? { ...commit, spilled: stored } : commit;
+  return stored ? Object.assign(commit, { spilled: stored }) : commit;
 }
 
 /** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
@@ -67,7 +67,8 @@ export function needsJournal(run: Run): boolean {
   const { journal, data, loops } = run;
   if (journal.isApart) return false;
   return (
-    journal.isLarge || (maySpill(run) && !isOver(run) && hasLargeValue({ ...data, loops: Object.fromEntries(loops) }))
+    journal.isLarge ||
+    (maySpill(run) && !isOver(run) && hasLargeValue(Object.assign({}, data, { loops: Object.fromEntries(loops) })))
   );
 }
 

@@ -114,7 +114,7 @@ function stored(run: Run, { data, journal, vars, add, begun, spilled }: Commit):
 
 /** Later commits and replays use the accepted input, so that its schema is applied only once. */
 function accepted(run: Run, op: string | undefined, input: StoredInput | undefined): void {
-  const replaced = <T>(given: T): T => ({ ...given, ...input, raw: undefined });
+  const replaced = <T>(given: T): T => Object.assign({}, given, input, { raw: undefined });
   // No step may begin before the new input is stored: the schema could give another one after a crash.
   if (input) run.unstored.hasOther = true;
   if (op === undefined) {

@@ -74,13 +74,9 @@ export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
     w,
     n,
     tries = run.retries.get(op)?.tries,
-  } = span ? { ...span, ...ownNotes(run, op) } : ((run.ended.get(op) ?? {}) as Notes);
-  return {
-    ...(t !== undefined && { t, ms: ms ?? 0 }),
-    ...(w !== undefined && { w }),
-    ...(n && { n }),
-    ...(tries && { tries }),
-  };
+  } = span ? (Object.assign(ownNotes(run, op), span) as Notes) : ((run.ended.get(op) ?? {}) as Notes);
+  const notes = { ...(w !== undefined && { w }), ...(n && { n }), ...(tries && { tries }) };
+  return t === undefined ? notes : { t, ms: ms ?? 0, ...notes };
 }
 
 /** For the record of a step whose attempt has failed. */

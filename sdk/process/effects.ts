@@ -51,13 +51,12 @@ function begin<Input, Output>(
   const spawn = newSpawn(process, "", newData(process, "", own), { ...options, headers });
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
-    const data = {
-      ...spawn.data,
+    const data = Object.assign({}, spawn.data, {
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
       ...(callers.length > 0 && { callers }),
       // An object outlives the message that has made it.
       ...(!("eager" in process) && { parent: settings.id }),
-    };
+    });
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
   const given = `input ${fingerprint(JSON.stringify(own ?? null))}`;

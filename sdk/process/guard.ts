@@ -7,6 +7,7 @@
  * process code runs during a turn, see turn.ts.
  */
 import { SlctError } from "../values/errors.js";
+import { Swap, type Callable } from "./swap.js";
 
 export interface Guard {
   /** `warn` reports each place once. `throw` fails the process. */
@@ -38,7 +39,7 @@ const watched: readonly Watched[] = [
 const placesMax = 1000;
 const places = new Set<string>();
 let active: Guard | undefined;
-let undo: (() => void)[] = [];
+const swaps = [...watched.map(functionSwap), new Swap(globalThis, "Date", watchedDate)];
 /** What a library has done in this turn, in the mode `throw`. */
 let refusal: SlctError | undefined;
 
@@ -55,12 +56,17 @@ function watchNode(): void {
     if (owner === undefined || process?.hrtime === undefined) return;
     for (const name of ["randomUUID", "randomBytes", "randomInt", "randomFill", "randomFillSync"]) {
       const instead = name === "randomUUID" ? "p.uuid()" : "p.random()";
-      replaceFunction({ owner, name, call: `crypto.${name}()`, instead, makesIds: true });
+      functionSwap({ owner, name, call: `crypto.${name}()`, instead, makesIds: true }).apply();
     }
-    replaceFunction({ owner: process.hrtime, name: "bigint", call: "process.hrtime.bigint()", instead: "p.now()" });
+    functionSwap({
+      owner: process.hrtime,
+      name: "bigint",
+      call: "process.hrtime.bigint()",
+      instead: "p.now()",
+    }).apply();
     const { hrtime } = process;
     for (const name of ["hrtime", "uptime"])
-      replaceFunction({ owner: process, name, call: `process.${name}()`, instead: "p.now()" });
+      functionSwap({ owner: process, name, call: `process.${name}()`, instead: "p.now()" }).apply();
     Object.assign(process.hrtime, hrtime);
     process.getBuiltinModule?.("module").syncBuiltinESMExports();
   } catch {
@@ -70,41 +76,34 @@ function watchNode(): void {
 
 export function startWatching(guard: Guard): void {
   active = guard;
-  undo = watched.map(replaceFunction);
-  undo.push(replaceDate());
+  for (const swap of swaps) swap.apply();
 }
 
 /** Returns the error that must stop the process, if a library has made an ID for it. */
 export function stopWatching(): SlctError | undefined {
-  for (const one of undo.reverse()) one();
-  undo = [];
+  for (const swap of swaps) swap.undo();
   active = undefined;
   const error = refusal;
   refusal = undefined;
   return error;
 }
 
-/** Replaces a function with one that reports the call first. The result undoes it. */
-function replaceFunction({ owner, name, call, instead, makesIds }: Watched): () => void {
-  const object = owner as Record<string, (...args: unknown[]) => unknown>;
-  const own = Object.getOwnPropertyDescriptor(object, name);
-  const real = object[name];
-  if (real === undefined) return () => undefined;
-  const value = function (this: unknown, ...args: unknown[]): unknown {
-    if (active) reportCall(call, instead, makesIds);
-    return real.apply(this, args);
-  };
-  Object.defineProperty(object, name, { value, configurable: true, writable: true });
-  return () => {
-    if (own) Object.defineProperty(object, name, own);
-    else delete object[name];
-  };
+/** Replaces a function with one that reports the call first. */
+function functionSwap({ owner, name, call, instead, makesIds }: Watched): Swap {
+  return new Swap(
+    owner,
+    name,
+    (real) =>
+      function (this: unknown, ...args: unknown[]): unknown {
+        if (active) reportCall(call, instead, makesIds);
+        return real.apply(this, args);
+      },
+  );
 }
 
 /** `new Date()` and `Date()` read the clock, `new Date(ms)` does not. */
-function replaceDate(): () => void {
-  const real = globalThis.Date;
-  globalThis.Date = new Proxy(real, {
+function watchedDate(real: Callable): Callable {
+  return new Proxy(real, {
     construct(target, args: [], newTarget) {
       if (args.length === 0) reportCall("new Date()", "new Date(p.now())");
       return Reflect.construct(target, args, newTarget) as object;
@@ -114,9 +113,6 @@ function replaceDate(): () => void {
       return target();
     },
   });
-  return () => {
-    globalThis.Date = real;
-  };
 }
 
 /** Runs code whose result the process does not get, such as a logger. It may read the clock. */
@@ -182,6 +178,25 @@ export function withOrigin<T>(made: Error, run: () => T): T {
 /** An error whose stack leads to the code that asks for an operation. */
 export function callSite(): Error {
   return origin ?? new Error();
+}
+
+export type Site = { readonly stack?: string | undefined };
+type StepSite = Site & { readonly source: string };
+
+/** By workflow and label. Only the text of a stack is kept, because an error holds on to its run. */
+const stepSites = new WeakMap<object, Map<string, StepSite>>();
+/** For each workflow. The names of its steps may have IDs. */
+const stepSitesMax = 100;
+
+/** As {@link callSite}, which is the most expensive part of a step. Steps with the same name and code get the site of the first. */
+export function stepSite(workflow: object, label: string, code: unknown): Site {
+  const sites = stepSites.get(workflow) ?? new Map<string, StepSite>();
+  const [known, source] = [sites.get(label), String(code)];
+  if (known?.source === source) return known;
+  const site = callSite();
+  if (known === undefined && sites.size < stepSitesMax)
+    stepSites.set(workflow, sites.set(label, { source, stack: site.stack }));
+  return site;
 }
 
 /** The line of user code that called the SDK: the first of {@link userFrames}. */

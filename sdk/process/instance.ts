@@ -100,9 +100,13 @@ export class Instance {
   // ---- operations
 
   /** @throws SlctError `not_durable`, `journal_mismatch` */
-  name(scope: Scope, operation: Operation, given?: string): Named {
+  name(
+    scope: Scope,
+    operation: Operation,
+    { given, code }: { given?: string | undefined; code?: StepCode["run"] } = {},
+  ): Named {
     const is = labelOf(operation);
-    this.turns.admit(is);
+    this.turns.admit(is, code);
     const named = nameOperation(this.run, scope, operation, is);
     if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite().stack) });
     const misfit = misfitOf(this.run, named, given);
@@ -125,7 +129,7 @@ export class Instance {
 
   async step(scope: Scope, name: string, run: StepCode["run"], options: StepOptions): Promise<Json | undefined> {
     if (mustStop(this.run, scope)) return never();
-    const named = this.name(scope, { kind: "step", name });
+    const named = this.name(scope, { kind: "step", name }, { code: run });
     tell(this.run, scope.thread);
     const open = newStep(this.run, named, name, options.retry ?? {});
     const entry = await this.wait(open, { run, options });
@@ -142,7 +146,7 @@ export class Instance {
    * to here
    */
   effect(scope: Scope, operation: Operation, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
-    const entry = addEffect(this.run, this.name(scope, operation, notes.given), make, notes);
+    const entry = addEffect(this.run, this.name(scope, operation, notes), make, notes);
     if (entry.did !== true) throw refusal(entry.did);
     return entry;
   }

@@ -11,6 +11,7 @@ import { Random } from "../../protocol/random.js";
 import { beginPart, lastOp, newScope, type Scope } from "../interpreter/scope.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { withGetter } from "../values/getter.js";
 import { problemsOf, type Kinds } from "../values/options.js";
 import { causedBy } from "./thrown.js";
 import type { ProcessContext, ProcessInfo } from "./context.js";
@@ -23,7 +24,7 @@ import { running, waiting } from "./waiting.js";
 
 export function makeContext(scope: Scope, instance: Instance): OwnContext {
   const { run } = instance;
-  return {
+  const p: Omit<OwnContext, "signal"> = {
     now: () => run.nowMs,
     ...waiting(scope, instance),
     ...processes(scope, instance),
@@ -33,10 +34,6 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     ...chance(scope, instance),
     done: <R>(value?: R) => loopDone(value as R),
     vars: run.vars,
-    get signal() {
-      notice(scope.thread, scope.thread.cancellation);
-      return instance.signalOf(scope.thread.cancellation);
-    },
     defer: (undo) => {
       instance.turns.admit("p.defer");
       if (scope.inLoop)
@@ -51,6 +48,10 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     leaveLoop: () => leaveLoop(scope),
     accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
   };
+  return withGetter(p, "signal", () => {
+    notice(scope.thread, scope.thread.cancellation);
+    return instance.signalOf(scope.thread.cancellation);
+  });
 }
 
 function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
@@ -134,6 +135,6 @@ function infoOf(instance: Instance): ProcessInfo {
   } = instance.settings;
   const start = instance.run.journal.get(startSelect);
   const startedAt = start && "at" in start ? start.at : 0;
-  const info = { id, name, key: id.slice(name.length + 1), version, startedAt, attempt: 1 };
-  return Object.defineProperty(info, "attempt", { get: () => instance.attempt, enumerable: true });
+  const info = { id, name, key: id.slice(name.length + 1), version, startedAt };
+  return withGetter(info, "attempt", () => instance.attempt);
 }

@@ -14,7 +14,7 @@ import { step } from "../interpreter/interpreter.js";
 import type { Misfit } from "../interpreter/operations.js";
 import { brokenBy, isOver, type Run } from "../interpreter/run.js";
 import { SlctError } from "../values/errors.js";
-import { callSite, placeOf, startWatching, stopWatching, type Guard } from "./guard.js";
+import { callSite, placeOf, startWatching, stepSite, stopWatching, type Guard, type Site } from "./guard.js";
 import type { Settings } from "./settings.js";
 
 /** Tests may replace the global one later. */
@@ -24,7 +24,7 @@ export class Turns {
   readonly #run: Run;
   readonly #settings: Settings;
   #mayAsk = false;
-  #last: { readonly label: string; readonly stack: Error } | undefined;
+  #last: { readonly label: string; readonly stack: Site } | undefined;
   #onActivity: () => void = () => undefined;
   #warned = false;
   /** Work that the code waits for. It gives the begin of the next turn. */
@@ -61,9 +61,9 @@ export class Turns {
   }
 
   /** Called before each operation. @throws SlctError `not_durable` outside of a turn; what has broken the run */
-  admit(label: string): void {
+  admit(label: string, stepCode?: unknown): void {
     if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the process has ended`);
-    const stack = callSite();
+    const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.process, label, stepCode) : callSite();
     if (!this.#mayAsk) {
       const when = `in a step, or after awaiting something that is not p's (${placeOf(stack.stack)})`;
       throw this.break(new SlctError("not_durable", `process ${this.#settings.id}: ${label} was asked for ${when}`));

@@ -81,12 +81,11 @@ export function awaitable<Outcome, T>(
     (promise ??= withOrigin(made, () => selectIn(scope, instance, { only: both })).then((selected) =>
       read(selected as Outcome),
     ));
-  const both: Case<Outcome> & Awaitable<T> = {
-    ...one,
+  const both: Case<Outcome> & Awaitable<T> = Object.assign({}, one, {
     then: (onValue, onError) => begun().then(onValue, onError),
     catch: (onError) => begun().catch(onError),
     finally: (onEnd) => begun().finally(onEnd),
-  };
+  } satisfies Awaitable<T>);
   return both;
 }
 

@@ -224,7 +224,7 @@ export class Held implements Asker {
     const { phase } = this;
     if (phase.is === "opening") this.#tell({ kind: "open", state: phase.state });
     else if (phase.is === "starting") {
-      for (const step of phase.steps) this.#steps.set(step.op, { ...step, begunMs: this.#core.nowMs });
+      for (const step of phase.steps) this.#steps.set(step.op, { begunMs: this.#core.nowMs, ...step });
       this.#tell({ kind: "startSteps" });
     } else return;
     this.#enter({ is: "working" });

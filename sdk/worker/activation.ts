@@ -52,7 +52,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
   // A run without a version has got one now.
   if (data.version === "") holder.subject = subjectOf(state.ID, runner.run.origin.process.version);
-  return new Activation({ ...admitted, outbox }, runner, holder, runtime).run(life);
+  return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life);
 }
 
 interface Running {
@@ -96,7 +96,7 @@ class Activation {
     try {
       await this.#runner.deliver(await this.#decoded(this.#state.Results), attempt > 1);
       for (let hasWorked = false; ;) {
-        this.#holder.signal.throwIfAborted();
+        this.#holder.throwIfAborted();
         for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
@@ -168,7 +168,7 @@ class Activation {
     return {
       op: step.op,
       name: `${this.#holder.subject.process} ${step.is}`,
-      begun: begun && { ...begun, turn: run.turns },
+      begun: begun && Object.assign(begun, { turn: run.turns }),
     };
   }
 
@@ -259,7 +259,7 @@ class Activation {
       return false;
     }
     const Labels = await this.#labelsFor(commit);
-    const own = { ...(await patchOf(commit, this.#state, this.#runtime.codecs)), ...(Labels && { Labels }) };
+    const own = Object.assign(await patchOf(commit, this.#state, this.#runtime.codecs), Labels && { Labels });
     const noticed = this.#notices.addTo(own);
     const whole = { id: this.#state.ID, patch: noticed.patch, commit };
     warnOfSize(whole, this.#runtime);

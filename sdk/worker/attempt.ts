@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { withGetter } from "../values/getter.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
@@ -49,7 +50,7 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
   const result = await attemptOnce(step, given, runtime.reports.logOf(subject).lines);
   const tookMs = runtime.clock.now() - begunMs;
   const report: StepEnd["report"] = (isRetried, runner) => {
-    const how = howEnded(result, isRetried, { ...given, runner, step });
+    const how = howEnded(result, isRetried, { controller: given.controller, runner, step });
     runtime.reports.attempted(subject, { seconds: tookMs / 1000, ...how });
     return how.isLast ? subject : process;
   };
@@ -59,7 +60,7 @@ export async function runAttempt(step: OpenStep, given: Attempt): Promise<StepEn
 function howEnded(
   result: StepResult,
   isRetried: boolean,
-  { runner: { run }, controller, step }: Attempt & { readonly step: OpenStep },
+  { runner: { run }, controller, step }: Pick<Attempt, "runner" | "controller"> & { readonly step: OpenStep },
 ): Omit<Attempted, "seconds"> {
   if (!("thrown" in result)) return { result: "done", isLast: false };
   const { thrown } = result;
@@ -109,7 +110,8 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       publish,
       headers: { ...runner.run.headers },
     };
-    const context = { attempt, signal: controller.signal, heartbeat, lastDetails, ...more, log };
+    // Node.js makes the signal when it is first read, which is slow, and most steps do not read it.
+    const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
     return checked(value, step, runner);
   } catch (thrown) {

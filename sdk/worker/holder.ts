@@ -19,6 +19,7 @@ export class Holder {
   rescue: Patch | null | undefined;
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
+  #isAborted = false;
   readonly #arrivals: Arrival[] = [];
   /** The code waits for one thing at a time. */
   #reply: { readonly resolve: (version?: number) => void; readonly reject: (error: unknown) => void } | undefined;
@@ -33,6 +34,11 @@ export class Holder {
   /** Aborts when the lock is lost, or the worker stops. */
   get signal(): AbortSignal {
     return this.#controller.signal;
+  }
+
+  /** Needs no signal, which is slow to make. */
+  throwIfAborted(): void {
+    if (this.#isAborted) this.signal.throwIfAborted();
   }
 
   /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
@@ -58,7 +64,7 @@ export class Holder {
   /** Undefined if nothing has arrived, and the code has something else to do. @throws the reason of `signal` */
   async next(hasOther: () => boolean): Promise<Arrival | undefined> {
     for (;;) {
-      this.signal.throwIfAborted();
+      this.throwIfAborted();
       const arrival = this.#arrivals.shift();
       if (arrival !== undefined || hasOther()) return arrival;
       await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -82,6 +88,7 @@ export class Holder {
       case "results":
         return this.wake(effect.results);
       case "abort":
+        this.#isAborted = true;
         this.#controller.abort(effect.error);
         this.#reply?.reject(effect.error);
         return this.wake();
@@ -90,7 +97,7 @@ export class Holder {
 
   #ask(event: RunEvent): Promise<number | undefined> {
     return new Promise((resolve, reject) => {
-      this.signal.throwIfAborted();
+      this.throwIfAborted();
       this.#reply = { resolve, reject };
       this.send(event);
     });

@@ -30,7 +30,7 @@ const deploymentMs = 5 * 60_000;
 
 export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
   const options = await optionsOf(state, data, holder, runtime);
-  const runner = await Runner.open({ ...options, ...withoutSpill(options.data, data.spilled) });
+  const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
   const broken = brokenBy(runner.run);
   if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return runner;
   throw new SlctError("unknown_process", `it cannot move to version ${options.process.version}: ${broken.message}`);
@@ -57,18 +57,18 @@ export async function endedAgain(state: StateOut, data: DoneData, { client }: Ho
 }
 
 async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Settings> {
-  const { client, signal } = holder;
-  const read = client && (() => readJournal(state, client, signal));
+  const { client } = holder;
+  const read = client && (() => readJournal(state, client, holder.signal));
   const found = runtime.registry.find(await withJournal(data, runtime.codecs, read));
   const lack = found.process.lacks?.(found.data.input);
   if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, holder))))
     throw new SlctError("unknown_process", lack);
   return {
-    ...originOf(state, found),
-    ...runtime.surroundings,
     log: runtime.reports.logOf(subjectOf(state.ID, found.process.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasState: client?.hasState.bind(client),
+    ...originOf(state, found),
+    ...runtime.surroundings,
   };
 }
 

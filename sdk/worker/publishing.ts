@@ -19,11 +19,11 @@ const collectMs = 50;
 export async function openOutbox(
   id: string,
   data: StoredData,
-  { client, signal }: { readonly client: Client | undefined; readonly signal: AbortSignal },
+  holder: { readonly client: Client | undefined; readonly signal: AbortSignal },
 ): Promise<Outbox> {
   const lengths = new Map(Object.entries(data.streams ?? {}));
   for (const [name, from] of Object.entries(data.publishing?.open ?? {}))
-    if (client) lengths.set(name, await streamLength(client, id, name, { from, signal }));
+    if (holder.client) lengths.set(name, await streamLength(holder.client, id, name, { from, signal: holder.signal }));
   return new Outbox(data, lengths);
 }
 
