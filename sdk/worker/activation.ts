@@ -148,6 +148,7 @@ class Activation {
       if (due.known) await runner.endStep(due.step.op, due.known);
       else this.#begin(due);
     }
+    this.#notices.begun();
     if (isOver(runner.run) || mustStore(runner.run)) return;
     const event = await this.#holder.next(() => this.#hasOutput);
     if (event === undefined) return;
@@ -260,7 +261,7 @@ class Activation {
     }
     const Labels = await this.#labelsFor(commit);
     const own = Object.assign(await patchOf(commit, this.#state, this.#runtime.codecs), Labels && { Labels });
-    const noticed = this.#notices.addTo(own);
+    const noticed = this.#notices.addTo(own, keepsLock);
     const whole = { id: this.#state.ID, patch: noticed.patch, commit };
     warnOfSize(whole, this.#runtime);
     for (let patch: Patch | undefined = whole.patch; patch;) {

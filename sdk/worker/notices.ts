@@ -20,6 +20,7 @@ export class Notices {
   /** By gate. */
   readonly #holds = new Map<string, readonly SpawnBody[]>();
   #holdsMade = 0;
+  #hasBegun = false;
 
   constructor({ state, closes }: Admitted, runtime: Runtime) {
     this.#state = state;
@@ -29,6 +30,11 @@ export class Notices {
 
   get size(): number {
     return this.#closes.length + this.#holds.size;
+  }
+
+  /** The first steps of the run have begun. */
+  begun(): void {
+    this.#hasBegun = true;
   }
 
   /** @param name of a limit. Default: all limits of the run */
@@ -47,10 +53,12 @@ export class Notices {
   }
 
   /** Adds them to a patch. A start is told before the end. @returns also what to call when it is stored */
-  addTo(patch: Patch): { readonly patch: Patch; readonly stored: () => void } {
-    const [closes, holds] = [this.#closes, [...this.#holds]];
+  addTo(patch: Patch, keepsLock: boolean): { readonly patch: Patch; readonly stored: () => void } {
+    // A step that waits for this commit begins only after its answer, so a rate must not count the start yet.
+    const later = keepsLock && !this.#hasBegun ? this.#closes.filter(({ Value }) => Value === true) : [];
+    const [closes, holds] = [this.#closes.filter((one) => !later.includes(one)), [...this.#holds]];
     const stored = () => {
-      this.#closes = [];
+      this.#closes = later;
       for (const [gate, states] of holds) if (this.#holds.get(gate) === states) this.#holds.delete(gate);
     };
     const Own = [...closes.map(({ Chan }) => Chan), ...(patch.Own ?? [])];
