@@ -20,6 +20,7 @@ import { budget } from "../tools/bench/runs/budget.js";
 import { deployments } from "../tools/bench/runs/deployments.js";
 import { failover } from "../tools/bench/runs/failover.js";
 import { guard } from "../tools/bench/runs/guard.js";
+import { keptRuns } from "../tools/bench/runs/kept-runs.js";
 import { large } from "../tools/bench/runs/large.js";
 import { longProcess } from "../tools/bench/runs/long-process.js";
 import { profileText } from "../tools/bench/runs/profile.js";
@@ -77,6 +78,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return onCluster(options, (cluster) => steps(cluster, options, found), { watchSteps: true });
     case "scale":
       return scale((use, nodes) => onCluster(options, use, nodes === undefined ? {} : { nodes }), options, found);
+    case "kept":
+      return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
     case "soak":
       return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
     case "process":
@@ -105,7 +108,7 @@ async function inDirectory(options: BenchOptions, use: (dir: string) => Promise<
 async function onCluster(
   options: BenchOptions,
   use: (cluster: SlctCluster, dir: string) => Promise<void>,
-  more: Pick<SlctOptions, "nodes" | "watchSteps"> = {},
+  more: Pick<SlctOptions, "nodes" | "watchSteps" | "watchHeap"> = {},
 ): Promise<void> {
   await inDirectory(options, async (dir) => {
     const cluster = await SlctCluster.open({

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { WrongAnswer } from "../../tools/bench/load/workload.js";
 import { parseOptions } from "../../tools/bench/options.js";
+import { growth } from "../../tools/bench/runs/kept-runs.js";
 import { multiples } from "../../tools/bench/runs/workflows.js";
 import { advance, type Engine } from "../../tools/bench/workflows/engine.js";
 import { measureRound } from "../../tools/bench/workflows/round.js";
@@ -25,6 +26,11 @@ test.each(workflowLoads)("$name fails if work is lost or done twice", async (loa
   expect((await measure(1)).perSecond).toBeGreaterThan(0);
   await expect(measure(0)).rejects.toThrow(WrongAnswer);
   await expect(measure(2)).rejects.toThrow(WrongAnswer);
+});
+
+test("the growth of memory leaves out the first half, in which caches fill", () => {
+  const samples = [1, 2, 3, 4].map((n) => ({ runs: n * 1024, heapMiB: n === 1 ? 5 : 50, ownMiB: n }));
+  expect(growth(samples)).toEqual({ heapBytes: 0, heapRatio: 1, ownBytes: 1024, ownRatio: 2 });
 });
 
 test("slct is compared with the faster peer, but three nodes not with one PostgreSQL", () => {

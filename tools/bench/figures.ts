@@ -12,6 +12,7 @@ const titles = {
   large: "Large states, with small requests at the same time",
   steps: "Large requests, with small ones at the same time",
   scale: "Scale",
+  kept: "Runs that a node keeps: own memory is anonymous RSS; memory for each run is the growth in the second half",
   soak: "All workloads in turn, for minutes",
   process: "One process with many steps of 4 KiB",
   deployments: "Processes during deployments: how much later than undisturbed ones",

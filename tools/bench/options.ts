@@ -16,6 +16,7 @@ what, one of
   --large          states of 100 KB, 1 MB and 4 MB
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
+  --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
@@ -27,7 +28,7 @@ what, one of
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
-  --nodes N,N        with --workflows: the sizes of the clusters (1,3)
+  --nodes N,N        the sizes of the clusters, with --workflows (1,3) and --kept-runs (1)
   --seconds N        duration of each measurement (8; with --peer and --workflows 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
@@ -47,6 +48,7 @@ const modes = {
   large: "large",
   steps: "steps",
   scale: "scale",
+  "kept-runs": "kept",
   soak: "soak",
   process: "process",
   deployments: "deployments",
@@ -59,13 +61,14 @@ export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
 
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
+  kept: { nodes: "1" },
   peer: { seconds: "3", warmup: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
 };
 
 export interface BenchOptions {
   readonly mode: Mode;
-  /** The number given with `--rate`, `--failover`, `--scale`, `--soak` or `--process`. */
+  /** The number given with the flag of the mode, such as `--rate`. */
   readonly count: number;
   readonly peers: readonly string[];
   readonly nodes: readonly number[];
@@ -96,12 +99,13 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   const only = values.only?.split(/,(?! )/).map((one) => one.replace(/^SDK[^,]*/, tenSteps.name)) ?? [];
   const mode = flag === undefined ? impliedMode(peers, only) : modes[flag];
   assertPeers(mode, peers);
-  if (values.nodes !== undefined && mode !== "workflows") throw new Error("--nodes needs --workflows");
+  if (values.nodes !== undefined && defaults[mode]?.nodes === undefined)
+    throw new Error("--nodes needs --workflows or --kept-runs");
   const usual = { seconds: "8", warmup: "2", rounds: "5", nodes: "3", ...defaults[mode] };
-  const count = values.rate ?? values.failover ?? values.scale ?? values.soak ?? values.process ?? values.deployments;
+  const count = flag && values[flag];
   return {
     mode,
-    count: count === undefined ? 0 : positive(`--${flag}`, count),
+    count: typeof count !== "string" ? 0 : positive(`--${flag}`, count),
     peers,
     nodes: (values.nodes ?? usual.nodes).split(",").map(clusterSize),
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
@@ -156,6 +160,7 @@ function parseFlags(argv: readonly string[]) {
     large: yes,
     steps: yes,
     scale: text,
+    "kept-runs": text,
     soak: text,
     process: text,
     deployments: text,

@@ -6,6 +6,7 @@ import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 import { Connection } from "./load/connection.js";
+import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.js";
 import { longestStepMs, watchFlags, watchVariables } from "./load/long-steps.js";
 import { sum } from "./load/statistics.js";
 import { assertOnDisk, diskBytes, metric } from "./load/usage.js";
@@ -16,7 +17,7 @@ const readyMs = 60_000;
 
 /** The allowed flags: names, addresses, and flags for measuring. Any other flag could change the result. */
 const identityFlags =
-  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import)$/;
+  /^--(id|cluster-id|data-dir|members|host|port|callback-allow|cpu-prof|cpu-prof-dir|cpu-prof-name|import|expose-gc)$/;
 const identityVariables = /^SLCT_CALLBACK_(SECRETS|ALLOW)$/;
 
 /** Flags and variables that change a default setting of the node. Durability is such a setting. */
@@ -41,6 +42,8 @@ export interface SlctOptions {
   readonly profileDir?: string;
   /** For {@link SlctCluster.longestStepsMs}. It costs a node about 1 % of a core. */
   readonly watchSteps?: boolean;
+  /** For {@link SlctCluster.liveHeapsMiB}. */
+  readonly watchHeap?: boolean;
 }
 
 export class SlctCluster implements Subject<Connection> {
@@ -113,6 +116,15 @@ export class SlctCluster implements Subject<Connection> {
     return join(this.#options.dir, `${id}.steps`);
   }
 
+  /** The heap of each node after a garbage collection. */
+  liveHeapsMiB(): Promise<number[]> {
+    return Promise.all(this.ids.map((id) => liveHeapMiB(this.#node(id).pid, this.#heapFile(id))));
+  }
+
+  #heapFile(id: string): string {
+    return resolve(this.#options.dir, `${id}.heap`);
+  }
+
   /** Bytes on the disk of each node. */
   disk(): number[] {
     return this.ids.map((id) => diskBytes(this.dataDir(id)));
@@ -139,9 +151,13 @@ export class SlctCluster implements Subject<Connection> {
   }
 
   start(id: string): void {
-    const watched = this.#options.watchSteps === true;
-    const command = [process.execPath, ...this.profileFlags(id), ...(watched ? watchFlags : []), mainFile];
-    const env = watched ? watchVariables(this.#stepsFile(id)) : {};
+    const { watchSteps, watchHeap } = this.#options;
+    const probes = [...(watchSteps ? watchFlags : []), ...(watchHeap ? heapFlags : [])];
+    const command = [process.execPath, ...this.profileFlags(id), ...probes, mainFile];
+    const env = {
+      ...(watchSteps && watchVariables(this.#stepsFile(id))),
+      ...(watchHeap && heapVariables(this.#heapFile(id))),
+    };
     const dir = join(this.#options.dir, "slct");
     this.#nodes.set(id, startNode(dir, this.#cluster, this.#member(id), this.#flags, { command, env }));
   }
