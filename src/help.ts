@@ -59,7 +59,7 @@ export function configurationPage(): string {
     "`--attempts-max`, `--request-memory-ms`, `--selects-max`, `--callback-lease-ms`, `--callback-retry-ms`.",
     "",
     "With the defaults, a leader that stops for 500 ms stays leader. If its process ends, the followers see refused",
-    "connections and start an election early ([V10](performance.md#targets)). If it is silent for another reason,",
+    "connections and start an election early ([figures](performance.md#failover)). If it is silent for another reason,",
     "a follower starts an election after 600–1200 ms without a heartbeat, and a new leader takes up to 1.5 s.",
     "",
     "| flag | variable | default | unit | meaning |",
