@@ -53,6 +53,8 @@ export function storedOf(slot: Slot | undefined): Stored | undefined {
 
 /** So many changes of a large entry get their slot in one turn of the event loop: less than a millisecond. */
 const settledPerTurn = 500;
+/** The short list of sorted keys is merged into the long one above this length. */
+const recentKeysMax = 2048;
 
 export class Overlay {
   /** Complete after {@link settle}. */
@@ -63,8 +65,10 @@ export class Overlay {
   readonly #baseOf: (key: string) => Slot["base"];
   /** Changes that came together and have no slot yet. They are newer than the slots. */
   #taken: Changes = { writes: new Map(), created: new Set() };
+  /** Keys in order, in two lists. A page merges new keys into the short one, so it seldom copies all keys. */
   #sorted: string[] = [];
-  /** Keys that are not in `#sorted` yet. */
+  #recent: string[] = [];
+  /** Keys that are in neither list yet. */
   #added: string[] = [];
   /** As {@link compareKeys}, for the keys of this overlay. */
   #compare = compareUnits;
@@ -137,12 +141,15 @@ export class Overlay {
   /** Changes in key order, with deletions as undefined, until there are `limit` records that are not deleted. */
   page(gte: string, lt: string, limit: number): [string, unknown][] {
     this.#settle(Infinity);
-    const sorted = this.#order();
+    this.#order();
+    const [sorted, recent, compare] = [this.#sorted, this.#recent, this.#compare];
     const page: [string, unknown][] = [];
-    let live = 0;
-    for (let at = lowerBound(sorted, gte, this.#compare); at < sorted.length && live < limit; at++) {
-      const key = sorted[at] ?? "";
-      if (this.#compare(key, lt) >= 0) break;
+    let sortedAt = lowerBound(sorted, gte, compare);
+    let recentAt = lowerBound(recent, gte, compare);
+    for (let live = 0; live < limit;) {
+      const isRecent = compare(recent[recentAt] ?? lt, sorted[sortedAt] ?? lt) < 0;
+      const key = isRecent ? recent[recentAt++] : sorted[sortedAt++];
+      if (key === undefined || compare(key, lt) >= 0) break;
       const value = this.slots.get(key)?.value;
       if (value !== undefined) live++;
       page.push([key, value]);
@@ -150,13 +157,14 @@ export class Overlay {
     return page;
   }
 
-  #order(): readonly string[] {
-    if (this.#added.length > 0) {
-      if (this.#added.some((key) => highUnits.test(key))) this.#compare = compareKeys;
-      this.#sorted = merge(this.#sorted, this.#added.sort(this.#compare), this.#compare);
-      this.#added = [];
-    }
-    return this.#sorted;
+  #order(): void {
+    if (this.#added.length === 0) return;
+    if (this.#added.some((key) => highUnits.test(key))) this.#compare = compareKeys;
+    this.#recent = merge(this.#recent, this.#added.sort(this.#compare), this.#compare);
+    this.#added = [];
+    if (this.#recent.length <= recentKeysMax) return;
+    this.#sorted = merge(this.#sorted, this.#recent, this.#compare);
+    this.#recent = [];
   }
 }
 
