@@ -106,7 +106,10 @@ export class EntryIndex {
   }
 }
 
-/** The newest entries, up to a number of bytes. Followers that keep up get them from here, not from the disk. */
+/** A small entry takes several times its bytes: it has two objects, and keeps the buffer that it is a part of. */
+export const recentEntriesMax = 16_384;
+
+/** The newest entries, up to a number and a size. Followers that keep up get them from here, not from the disk. */
 export class RecentEntries {
   readonly #bytesMax: number;
   #entries: Entry[] = [];
@@ -134,7 +137,7 @@ export class RecentEntries {
       this.#entries.push(entry);
       this.#bytes += entry.data.length;
     }
-    while (this.#bytes > this.#bytesMax) this.#dropFirst();
+    while (this.#bytes > this.#bytesMax || this.#entries.length - this.#head > recentEntriesMax) this.#dropFirst();
     if (this.#head * 2 > this.#entries.length) {
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;

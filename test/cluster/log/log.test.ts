@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import { MemoryLog } from "../../../raft/memory-log.js";
+import { RecentEntries, recentEntriesMax } from "../../../cluster/log/entry-index.js";
 import { diskFiles } from "../../../cluster/log/files.js";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { entriesOf, logReaderContract } from "../../contract/log-reader.js";
@@ -225,4 +226,14 @@ test("a gap, entries out of order and compacted entries are refused", async () =
     await expect(log.append({ entries })).rejects.toThrow(/follow|order/);
     await log.close();
   }
+});
+
+test("only a limited number of small entries stays in memory", () => {
+  const recent = new RecentEntries(Infinity);
+  const data = new Uint8Array(1);
+  const last = 3 * recentEntriesMax;
+  for (let index = 1; index <= last; index++) recent.append([{ index, term: 1, data }]);
+  const first = last - recentEntriesMax + 1;
+  expect(recent.get(first - 1)).toBeUndefined();
+  for (const index of [first, last]) expect(recent.get(index)).toEqual({ index, term: 1, data });
 });
