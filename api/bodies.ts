@@ -149,6 +149,12 @@ const BatchItem = Type.Object({
   IfVersion: maybe(["integer"], { description: "As the header If-Match." }),
 });
 
+const LinesItem = Type.Object({
+  ...BatchItem.properties,
+  Method: Type.Enum(["GET", "PUT", "PATCH", "POST", "DELETE"]),
+  RequestId: maybe(["string"], { description: "As the header Request-Id." }),
+});
+
 const point = maybe(["string", "integer"], { description: "An Op of the timeline, or the name of a step." });
 const headers = json("An object of strings, which goes with the run to all that it starts.");
 const reason = maybe(["string"], { maxLength: 1024 });
@@ -273,6 +279,10 @@ export const bodySchemas = {
   BatchBody: Type.Object({
     Requests: Type.Unsafe<readonly Static<typeof BatchItem>[]>({ type: "array", items: ref("BatchItem") }),
     ShareIndex: maybe(["boolean"], { description: "Small requests share log entries, and so their Index." }),
+  }),
+  LinesItem,
+  LinesBody: Type.Object({
+    Requests: Type.Unsafe<readonly Static<typeof LinesItem>[]>({ type: "array", items: ref("LinesItem") }),
   }),
   PlainSelectBody: Type.Object({
     Cases: Type.Unsafe<readonly CaseBody[]>({ type: "array", items: ref("Case") }),

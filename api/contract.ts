@@ -262,6 +262,7 @@ export const answerSchemas = {
   Alive: Type.Object({ Alive: yes }),
   Ready: Type.Object({ Ready: yes }),
   MetricsText: text,
+  BatchLines: Type.String({ description: "A line of JSON for each request: Request, Status, Index, Warning, Body." }),
   EventStream: Type.String({ description: "Server-sent events. `data` is an Event, `id` its index." }),
   StreamEvents: Type.String({ description: "Server-sent events. `data` is one of the Values of a Stream." }),
   Archive: Type.String({ contentMediaType: "application/octet-stream" }),

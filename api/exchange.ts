@@ -40,6 +40,16 @@ export interface Api {
   readonly backupIdleMs: number;
 }
 
+const guardedApis = new WeakMap<Node, Api>();
+
+/** The API with the node as the token of `caller` may use it. */
+export function apiFor(api: Api, caller: Caller | undefined): Api {
+  if (caller === undefined) return api;
+  let guarded = guardedApis.get(caller.node);
+  if (guarded === undefined) guardedApis.set(caller.node, (guarded = { ...api, node: caller.node }));
+  return guarded;
+}
+
 export interface Exchange {
   readonly api: Api;
   /** Absent if the request needs no token. */
@@ -60,6 +70,8 @@ export interface Inner {
   readonly onSubmit?: () => void;
   /** Ends its wait. */
   readonly signal?: AbortSignal;
+  /** Takes its warnings, in place of the header of the response. */
+  readonly warnings?: Set<string>;
 }
 
 export interface Reply {
@@ -159,13 +171,13 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
   const bytes = inner ? inner.body : await receiveBody(res.req, limits);
   if (bytes === undefined) return undefined;
   if (bytes.length > limits.bodyBytesSoft) {
-    warn(res, "soft-limit");
+    warn(inner?.warnings ?? res, "soft-limit");
     api.metrics.softLimit.inc();
   }
   // The body came from a callback of I/O: the next turn begins only after the next wait.
   await giveWay(exchange);
   const { body, ignored } = readBody(name, bytes, limits);
-  warnIgnored(res, ignored);
+  warnIgnored(inner?.warnings ?? res, ignored);
   await giveWay(exchange);
   return body;
 }
@@ -174,16 +186,17 @@ const ignoredMax = 10;
 const warningsMax = 32;
 
 /** Tells the client which of its names have no effect. */
-export function warnIgnored(res: ServerResponse, names: Iterable<string>): void {
+export function warnIgnored(to: ServerResponse | Set<string>, names: Iterable<string>): void {
   for (const name of [...names].slice(0, ignoredMax)) {
     // A header cannot have every character. The way through a Buffer replaces halves of characters.
-    warn(res, `ignored ${encodeURI(Buffer.from(name.slice(0, 100)).toString())}`);
+    warn(to, `ignored ${encodeURI(Buffer.from(name.slice(0, 100)).toString())}`);
   }
 }
 
-export function warn(res: ServerResponse, warning: string): void {
-  const given = [res.getHeader("Slct-Warning") ?? []].flat();
-  if (given.length < warningsMax && !given.includes(warning)) res.appendHeader("Slct-Warning", warning);
+export function warn(to: ServerResponse | Set<string>, warning: string): void {
+  if (to instanceof Set) return void to.add(warning);
+  const given = [to.getHeader("Slct-Warning") ?? []].flat();
+  if (given.length < warningsMax && !given.includes(warning)) to.appendHeader("Slct-Warning", warning);
 }
 
 /** How long the client wants to wait, as far as the service allows it. */

@@ -36,7 +36,7 @@ export function openInner(whole: Exchange, routes: InnerRoutes, inner: InnerRequ
   const route = routes.get(`${method} ${pattern}`);
   if (route === undefined) return undefined;
   const { query, ignored } = parseQuery(url, route.parameters);
-  warnIgnored(res, ignored);
+  warnIgnored(inner.warnings ?? res, ignored);
   const headers = {
     "request-id": requestId,
     "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,

@@ -7,6 +7,8 @@ import type { Registry } from "prom-client";
 export interface ApiMetrics {
   /** Counts and times one answered request. `code` is `ok` or an error code. */
   readonly observe: (labels: { route: string; method: string; code: string }, seconds: number) => void;
+  /** For the requests in a batch, which are counted but not timed. */
+  readonly answers: Counter;
   readonly softLimit: Counter;
 }
 
@@ -38,6 +40,7 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
       seconds.observe({ route, method }, elapsed);
       answers.inc({ route, method, code });
     },
+    answers,
     softLimit,
   };
 }

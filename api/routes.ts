@@ -3,6 +3,7 @@
  */
 import { actions } from "../runs/bulk.js";
 import { readBackup } from "./handlers/backup.js";
+import { runLines } from "./handlers/batch-lines.js";
 import { runBatch } from "./handlers/batch.js";
 import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./handlers/channel.js";
 import { readEvents } from "./handlers/events.js";
@@ -70,6 +71,7 @@ export const routes: readonly Route[] = [
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
   { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
   { path: "/batch", right: "token", methods: { POST: (exchange) => runBatch(exchange, changes) } },
+  { path: "/batch/lines", right: "token", methods: { POST: (exchange) => runLines(exchange, inLines) } },
   { path: "/run", right: "names", methods: { GET: overStates(getRuns) } },
   ...actions.map((action): Route => ({
     path: `/run/${action}`,
@@ -126,6 +128,11 @@ const ofStates: InnerRoutes = new Map(
 
 /** What a batch can have: the changes of one state or channel, and a select. */
 const changes: InnerRoutes = new Map([...ofStates].filter(([name]) => !/^GET |\/channel$/.test(name)));
+
+/** A batch that is answered in lines can also read. */
+const inLines: InnerRoutes = new Map(
+  [...ofStates].filter(([name]) => changes.has(name) || name === "GET /state/:id" || name === "GET /channel"),
+);
 
 function overStates(handler: RunHandler): Handler {
   return async (exchange) => handler(exchange, await openService(exchange, ofStates));

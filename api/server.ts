@@ -10,12 +10,12 @@ import type { Logger } from "pino";
 import type { Registry } from "prom-client";
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
-import { Access, type Caller, type Right } from "./access/access.js";
+import { Access, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
 import { consoleFiles } from "./handlers/console.js";
 import { Drain } from "./drain.js";
-import { sendReply, warnIgnored } from "./exchange.js";
+import { apiFor, sendReply, warnIgnored } from "./exchange.js";
 import type { Api, Handler } from "./exchange.js";
 import { defaultHttpOptions, hardenedServer, sendError } from "./http.js";
 import type { Certificate, HttpOptions } from "./http.js";
@@ -147,15 +147,6 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
   api.metrics.observe({ route, method, code }, (performance.now() - startedMs) / 1000);
-}
-
-const guardedApis = new WeakMap<Node, Api>();
-
-function apiFor(api: Api, caller: Caller | undefined): Api {
-  if (caller === undefined) return api;
-  let guarded = guardedApis.get(caller.node);
-  if (guarded === undefined) guardedApis.set(caller.node, (guarded = { ...api, node: caller.node }));
-  return guarded;
 }
 
 const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);

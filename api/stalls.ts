@@ -13,7 +13,7 @@ const stallMsMin = 750;
 /** Time to accept and read the connections that have queued up. */
 const aftermathMs = 10_000;
 /** They take something for the client, or say that it is alive. */
-const needClient = /\/(poll|recv|select|pulse)(\?|$)/;
+const needClient = /\/(poll|recv|select|pulse|batch\/lines)(\?|$)/;
 
 export class Stalls {
   /** Undefined while the server has no port. One in memory must not depend on real time. */

@@ -22,14 +22,14 @@ type Item = BodyOf<"BatchItem">;
 const requestsMax = 1000;
 /** Others get a turn after so many requests or bytes: some milliseconds. */
 const requestsPerTurn = 128;
-const bytesPerTurn = 128 * 1024;
+export const bytesPerTurn = 128 * 1024;
 /** A larger body gets a log entry of its own, so that a shared one is decoded within milliseconds. */
 const sharedBytesMax = 2048;
 /** Requests whose answers have values of any size. After so many, the batch waits for their answers. */
-const takers = /\/(recv|select|lock)(\?|$)/;
+export const takers = /\/(recv|select|lock)(\?|$)/;
 const takersMax = 32;
 /** With so much in its answer, a batch refuses its remaining requests. */
-const answerBytesMax = 4 * 1024 * 1024;
+export const answerBytesMax = 4 * 1024 * 1024;
 
 export async function runBatch(exchange: Exchange, changes: InnerRoutes): Promise<Reply> {
   const { Requests, ShareIndex } = await neededBodyOf(exchange, "BatchBody");

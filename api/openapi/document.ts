@@ -86,6 +86,7 @@ function pathErrors(path: string): ErrorCode[] {
 /** Answers that are not JSON. */
 const mediaTypes: Readonly<Record<string, string>> = {
   MetricsText: "text/plain",
+  BatchLines: "application/x-ndjson",
   EventStream: "text/event-stream",
   StreamEvents: "text/event-stream",
   Archive: "application/octet-stream",

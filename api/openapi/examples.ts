@@ -37,6 +37,7 @@ export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   SendBody: { Data: { amount: 30 } },
   MemberBody: { ID: "n4", Peer: "10.0.0.4:7001", API: "http://10.0.0.4:8081" },
   AddressBody: { Peer: "10.0.0.4:7001", API: "http://10.0.0.4:8081" },
+  LinesBody: { Requests: [{ Method: "GET", Path: "/state/order-18" }] },
   BatchBody: { Requests: [{ Method: "PUT", Path: "/state/order-18", Body: { Selects } }] },
   TransferBody: { To: "n2" },
   PlainSelectBody: { Cases: [{ Op: 1, Chan: "jobs" }, { Op: 4 }] },

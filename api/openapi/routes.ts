@@ -300,6 +300,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "BatchAnswer" },
     errors: body,
   },
+  "POST /batch/lines": {
+    summary: "Many independent requests, which may wait. Each is answered with a line when it is ready.",
+    parameters: ["SlctMinIndex", "SlctWorker"],
+    body: "LinesBody",
+    bodyRequired: true,
+    answers: { 200: "BatchLines" },
+    errors: body,
+  },
   "GET /events": {
     summary: "The ordered feed of changes; with Accept: text/event-stream as a stream.",
     parameters: ["afterIndex", "prefix", "wait", "limit", "LastEventId", ...read],

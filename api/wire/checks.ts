@@ -30,7 +30,8 @@ export interface ReadBody<N extends BodyName> {
  */
 export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: JsonLimits): ReadBody<N> {
   // The bodies in a batch begin three levels down.
-  const own = name === "BatchBody" ? { ...limits, jsonDepthMax: limits.jsonDepthMax + 3 } : limits;
+  const own =
+    name === "BatchBody" || name === "LinesBody" ? { ...limits, jsonDepthMax: limits.jsonDepthMax + 3 } : limits;
   const { value, ignored } = parseBody(bytes, own, fieldsOf(name));
   return { body: checkBody(name, value), ignored };
 }

@@ -1,111 +1,151 @@
 /**
- * Lets the changes of a busy client share requests (`POST /batch`). It stands below the retries, so each change keeps its own
- * answer, attempts and deadline.
+ * Decides which requests of a busy client to one endpoint share a batch. It stands below the retries, so each request keeps its
+ * own answer, attempts and deadline. Reasons: docs/decisions/042-batches-in-lines.md.
  */
-import { isOk, type Answer, type Exchange, type Sent } from "./exchange.js";
+import { linesMax, linesPath, probeMs } from "../../protocol/batch.js";
+import { Batch, type Member } from "./batch.js";
+import { Cutoff } from "./cutoff.js";
+import type { Answer, Exchange, Sent } from "./exchange.js";
 
-interface Waiting {
-  readonly url: string;
-  readonly sent: Sent;
-  /** Its text in a batch. */
-  readonly item: string;
-  readonly resolve: (answer: Answer | Promise<Answer>) => void;
-  readonly reject: (error: unknown) => void;
-}
+/** `whole`: nodes of 0.2.0, or a proxy that holds lines back. `none`: nodes of 0.1.0, or a gateway that knows neither route. */
+type Form = "lines" | "whole" | "none";
 
-/** Changes that can go together: they have the same endpoint and headers. */
+/** Requests that can go together: they have the same headers. */
 interface Group {
-  readonly url: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly waiting: Waiting[];
+  readonly form: Form;
+  readonly headers: Sent["headers"];
+  readonly members: Member[];
   length: number;
 }
 
-interface Answers {
-  readonly Answers: readonly { readonly Status: number; readonly Index: number; readonly Body: unknown }[];
-}
-
-/** With so many changes under way, further ones are collected for `collectMs`. */
-const singleMax = 16;
-const collectMs = 1;
-const groupMax = 100;
+/** With so many requests under way, further ones are collected for one turn of the event loop. */
+const singleMax = 4;
 /** Characters of one body, and of a group. Proxies often refuse more than 1 MiB. */
 const bodyLengthMax = 32 * 1024;
 const groupLengthMax = 256 * 1024;
+/** A busy client asks this often which form works, because nodes are upgraded and proxies change. */
+const probeEveryMs = 10_000;
 /** Creates, put-backs and sends that do not wait. Their answers have no values of users. */
-const joinable =
-  /^(?:PUT|PATCH) (.+)(\/state\/[^/?]+(?:\?lease=[\d.]+)?)$|^POST (.+)(\/channel\/[^/?]+\/send)(?:\?wait=0)?$/;
+const fitsWhole = /^(?:PUT|PATCH) \/state\/[^/?]+(?:\?lease=[\d.]+)?$|^POST \/channel\/[^/?]+\/send(?:\?wait=0)?$/;
+/** Polls, and selects that wait, keep their own connection: its end withdraws them at once. */
+const fitsLines =
+  /^(?:GET|PUT|PATCH) \/state\/(?!poll(?:\?|$))[^/?]+(?:\?|$)|^GET \/channel\?|^POST \/(?:select|channel\/[^/?]+\/send)(?:\?wait=0)?$/;
+const waitSeconds = /(?<=[?&]wait=)[^&]+/;
+/** An item has no member for these. */
+const loneHeaders = ["slct-lock", "if-none-match"] as const;
+/** Those of a batch do not depend on these. */
+const itemHeaders: ReadonlySet<string> = new Set(["request-id", "if-match", "content-type"]);
+const unknownRoute: ReadonlySet<number | undefined> = new Set([403, 404, 405]);
+
+/** Taken before a test installs fake timers. One that is fake already has a `clock`. */
+const { setImmediate: immediate } = globalThis as { setImmediate?: (run: () => void) => void };
+const afterTurn =
+  immediate && !("clock" in immediate) ? immediate : (run: () => void) => void Promise.resolve().then(run);
 
 export class Batcher {
+  readonly #endpoint: string;
   readonly #single: Exchange;
+  readonly #shared: Exchange;
   readonly #groups = new Map<string, Group>();
   #underWay = 0;
-  /** The service is of release 0.1.0, or a gateway does not know the route. */
-  #isUnknown = false;
+  #form: Form = "whole";
+  #probedAtMs = -Infinity;
 
-  constructor(single: Exchange) {
+  /** `shared` sends the requests that belong to no single call. */
+  constructor(endpoint: string, { single, shared }: Readonly<Record<"single" | "shared", Exchange>>) {
+    this.#endpoint = endpoint;
     this.#single = single;
+    this.#shared = shared;
   }
 
-  readonly exchange: Exchange = async (url, sent) => {
-    const [, endpoint, path] = joinable.exec(`${sent.method} ${url}`)?.filter(Boolean) ?? [];
-    const { body } = sent;
-    const { "request-id": id, "if-match": tag, ...headers } = sent.headers;
-    const isPlain = !("slct-lock" in headers) && /^("\d+")?$/.test(tag ?? "");
-    if (this.#isUnknown || path === undefined || !isPlain || body === undefined || body.length > bodyLengthMax)
-      return this.#single(url, sent);
+  /** @param path with its query */
+  async send(path: string, sent: Sent): Promise<Answer> {
+    const request = `${sent.method} ${path}`;
+    if (!fitsLines.test(request)) return this.#single(this.#endpoint + path, sent);
     this.#underWay += 1;
     try {
-      if (this.#underWay <= singleMax) return await this.#single(url, sent);
-      const item = `${JSON.stringify({ Method: sent.method, Path: path, RequestId: id, IfVersion: tag ? Number(tag.slice(1, -1)) : undefined }).slice(0, -1)},"Body":${body}}`;
-      return await new Promise<Answer>((resolve, reject) => {
-        sent.signal.addEventListener("abort", () => reject(sent.signal.reason as Error));
-        this.#collect(`${endpoint}/batch`, headers, { url, sent, item, resolve, reject });
-      });
+      if (this.#underWay <= singleMax) return await this.#single(this.#endpoint + path, sent);
+      const beganMs = Date.now();
+      if (Math.abs(beganMs - this.#probedAtMs) >= probeEveryMs) void this.#probe(sent);
+      const fits = this.#form === "lines" || (this.#form === "whole" && fitsWhole.test(request));
+      const answer = fits ? await this.#join(path, sent) : undefined;
+      if (answer) return answer;
+      if (sent.cutoff.isCut) throw sent.cutoff.reason;
+      return await this.#single(this.#endpoint + withRestOfWait(path, Date.now() - beganMs), sent);
     } finally {
       this.#underWay -= 1;
     }
-  };
-
-  #collect(url: string, headers: Group["headers"], one: Waiting): void {
-    const key = url + JSON.stringify(headers);
-    const group = this.#groups.get(key) ?? { url, headers, waiting: [], length: 0 };
-    const send = () => {
-      if (this.#groups.get(key) !== group) return;
-      this.#groups.delete(key);
-      this.#send(group).catch((error: unknown) => group.waiting.forEach(({ reject }) => reject(error)));
-    };
-    this.#groups.set(key, group);
-    group.length += one.item.length;
-    if (group.waiting.push(one) === 1) setTimeout(send, collectMs);
-    if (group.waiting.length >= groupMax || group.length >= groupLengthMax) send();
   }
 
-  async #send({ url, headers, waiting: all }: Group): Promise<void> {
-    const waiting = all.filter(({ sent }) => !sent.signal.aborted);
-    const sendEach = () => waiting.forEach((one) => one.resolve(this.#single(one.url, one.sent)));
-    if (waiting.length < 2) return sendEach();
-    const unwanted = new AbortController();
-    let wanted = waiting.length;
-    for (const { sent } of waiting) sent.signal.addEventListener("abort", () => --wanted === 0 && unwanted.abort());
-    const body = `{"Requests":[${waiting.map(({ item }) => item).join()}]}`;
-    const answer = await this.#single(url, { method: "POST", headers, body, signal: unwanted.signal });
-    if ([403, 404, 405].includes(answer.status)) this.#isUnknown = true;
-    // One bad body refuses a whole batch. Each change is safe to repeat alone.
-    if (!isOk(answer)) return sendEach();
-    const { Answers } = JSON.parse(answer.text) as Answers;
-    if (Answers.length !== waiting.length) return sendEach();
-    const warning = answer.headers.get("slct-warning");
-    for (const [n, { Status: status, Index, Body }] of Answers.entries()) {
-      const type = status < 400 ? "application/json" : "application/problem+json";
-      const later = [429, 503].includes(status) && { "retry-after": "1" };
-      const own = {
-        "content-type": type,
-        "slct-index": `${Index}`,
-        ...later,
-        ...(n === 0 && warning && { "slct-warning": warning }),
-      };
-      waiting[n]?.resolve({ status, headers: new Map(Object.entries(own)), text: JSON.stringify(Body) });
+  /** Undefined if the request has to go alone. */
+  #join(path: string, sent: Sent): Promise<Answer | undefined> | undefined {
+    const { method, headers, body = "null", cutoff } = sent;
+    const { "request-id": RequestId, "if-match": tag } = headers;
+    if (body.length > bodyLengthMax || loneHeaders.some((name) => name in headers)) return undefined;
+    if (tag !== undefined && !/^"\d+"$/.test(tag)) return undefined;
+    const wait = waitSeconds.exec(path)?.[0];
+    const needsId = method === "POST" || (method !== "GET" && wait !== undefined);
+    if (needsId && RequestId === undefined) return undefined;
+    // `POST /batch` refuses even `wait=0`, which is the default of a send.
+    const Path = method === "POST" ? path.replace("?wait=0", "") : path;
+    const head = JSON.stringify({ Method: method, Path, RequestId, IfVersion: tag && Number(tag.slice(1, -1)) });
+    const item = `${head.slice(0, -1)},"Body":${body}}`;
+    return new Promise((resolve, reject) =>
+      this.#collect(sent, { item, waits: Number(wait) > 0, cutoff, resolve, reject }),
+    );
+  }
+
+  #collect(sent: Sent, member: Member): void {
+    let key: string = this.#form;
+    for (const name in sent.headers) if (!itemHeaders.has(name)) key += `\n${name}:${sent.headers[name]}`;
+    const group = this.#groups.get(key) ?? { form: this.#form, headers: sharedHeaders(sent), members: [], length: 0 };
+    group.length += member.item.length;
+    if (group.members.push(member) === 1) {
+      this.#groups.set(key, group);
+      afterTurn(() => void this.#flush(key, group));
     }
+    if (group.members.length >= linesMax || group.length >= groupLengthMax) void this.#flush(key, group);
   }
+
+  async #flush(key: string, group: Group): Promise<void> {
+    if (this.#groups.get(key) !== group) return;
+    this.#groups.delete(key);
+    const wanted = group.members.filter(({ cutoff }) => !cutoff.isCut);
+    for (const { cutoff, resolve } of group.members) if (cutoff.isCut || wanted.length < 2) resolve();
+    if (wanted.length < 2) return;
+    const inLines = group.form === "lines";
+    const url = this.#endpoint + (inLines ? linesPath : "/batch");
+    const status = await new Batch(wanted).send(this.#shared, url, group.headers, inLines);
+    if (unknownRoute.has(status) && this.#form === group.form) this.#form = inLines ? "whole" : "none";
+  }
+
+  /** Finds out whether a line arrives before the end of its answer. No request waits for this. */
+  async #probe(sent: Sent): Promise<void> {
+    this.#probedAtMs = Date.now();
+    // Fake timers leave this one alone.
+    const cutoff = Cutoff.by(AbortSignal.timeout(probeMs * 0.75));
+    if (this.#form === "none") this.#form = "whole";
+    const passes = await new Promise<boolean>((resolve) => {
+      const [onLines, onEnd] = [() => resolve(true), () => resolve(false)];
+      const probe = { method: "POST", headers: sharedHeaders(sent), body: '{"Requests":[]}', cutoff, onLines };
+      this.#shared(this.#endpoint + linesPath, probe).then(onEnd, onEnd);
+    });
+    cutoff.cut();
+    // If this program was blocked until the end of the answer, the line proves nothing.
+    if (passes && Date.now() - this.#probedAtMs < probeMs) this.#form = "lines";
+    else if (this.#form === "lines") this.#form = "whole";
+  }
+}
+
+function sharedHeaders({ headers }: Sent): Sent["headers"] {
+  const shared: Record<string, string> = { "content-type": "application/json" };
+  for (const [name, value] of Object.entries(headers)) if (!itemHeaders.has(name)) shared[name] = value;
+  return shared;
+}
+
+/** A wait never becomes 0, which would be another kind of request. */
+function withRestOfWait(path: string, elapsedMs: number): string {
+  if (elapsedMs <= 0) return path;
+  const rest = (ms: number) => ms && Math.max(1, Math.ceil(ms - elapsedMs));
+  return path.replace(waitSeconds, (seconds) => String(rest(Number(seconds) * 1000) / 1000));
 }

@@ -4,13 +4,13 @@
  * That `fetch` spends most of its time on web streams, and leaves the network to the global dispatcher of undici. This
  * file asks the same dispatcher, so proxies, certificates and tracers that a program has set up still apply.
  */
-import { exchangeBy, type Answer, type Exchange, type Sent } from "./exchange.js";
+import { exchangeBy, isInLines, type Answer, type Exchange, type Sent } from "./exchange.js";
 
 /** Version 1 of the interface, which later releases of undici keep under this key. */
 const dispatcherKey = Symbol.for("undici.globalDispatcher.1");
 
 interface Dispatcher {
-  dispatch(request: Omit<Sent, "signal"> & { readonly origin: string; readonly path: string }, handler: Handler): void;
+  dispatch(request: Omit<Sent, "cutoff"> & { readonly origin: string; readonly path: string }, handler: Handler): void;
 }
 
 interface Handler {
@@ -30,6 +30,8 @@ interface Received {
 
 /** Some gateways refuse requests without the first two. */
 const usualHeaders = { "user-agent": "node", accept: "*/*", "accept-encoding": "gzip" } as const;
+/** A proxy that compresses would hold lines back. */
+const linesHeaders = { ...usualHeaders, "accept-encoding": "identity" } as const;
 /** `fetch` has rules of its own for these. */
 const specialHeaders = ["host", "accept-encoding"] as const;
 const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
@@ -47,46 +49,51 @@ export const globalExchange: Exchange = async (url, sent) => {
 /** Undefined in other runtimes, and if the program has replaced `fetch`, for example to record requests. */
 function globalDispatcher(): Dispatcher | undefined {
   const isOfNode = String(globalThis.fetch).includes("internal/deps/undici");
-  return isOfNode ? (globalThis as { [dispatcherKey]?: Dispatcher })[dispatcherKey] : undefined;
+  // Node.js loads undici, which sets the dispatcher, at the first use of one of its classes.
+  return isOfNode && typeof Headers === "function"
+    ? (globalThis as { [dispatcherKey]?: Dispatcher })[dispatcherKey]
+    : undefined;
 }
 
-function dispatch(dispatcher: Dispatcher, url: URL, { method, headers, body, signal }: Sent): Promise<Received> {
+function dispatch(
+  dispatcher: Dispatcher,
+  url: URL,
+  { method, headers: own, body, cutoff, onLines }: Sent,
+): Promise<Received> {
   return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const answer = { status: 0, headers: new Map<string, string>() };
+    if (cutoff.isCut) throw cutoff.reason;
+    let head: Omit<Received, "bytes">;
+    let lines: InstanceType<typeof TextDecoder> | undefined;
     const chunks: Buffer[] = [];
     let breakOff: ((reason: unknown) => void) | undefined;
-    const onAbort = () => {
-      reject(signal.reason as Error);
-      breakOff?.(signal.reason);
+    cutoff.onCut = () => {
+      reject(cutoff.reason as Error);
+      breakOff?.(cutoff.reason);
     };
-    signal.addEventListener("abort", onAbort, { once: true });
-    const request = {
-      origin: url.origin,
-      path: url.pathname + url.search,
-      method,
-      ...(body !== undefined && { body }),
-    };
-    dispatcher.dispatch(Object.assign(request, { headers: Object.assign({}, usualHeaders, headers) }), {
+    const headers = Object.assign({}, onLines ? linesHeaders : usualHeaders, own);
+    const request = { origin: url.origin, path: url.pathname + url.search, method, body, headers };
+    dispatcher.dispatch(request, {
       onConnect(abort) {
         breakOff = abort;
-        if (signal.aborted) abort(signal.reason);
+        if (cutoff.isCut) abort(cutoff.reason);
       },
       // It is also called for interim answers, such as 103.
       onHeaders(status, raw) {
-        Object.assign(answer, { status, headers: headersOf(raw) });
+        head = { status, headers: headersOf(raw) };
+        if (onLines && isInLines(head) && !head.headers.has("content-encoding")) lines = new TextDecoder();
         return true;
       },
       onData(chunk) {
-        chunks.push(chunk);
+        if (lines) onLines?.(lines.decode(chunk, { stream: true }), head);
+        else chunks.push(chunk);
         return true;
       },
       onComplete() {
-        signal.removeEventListener("abort", onAbort);
-        resolve(Object.assign(answer, { bytes: Buffer.concat(chunks) }));
+        cutoff.onCut = undefined;
+        resolve({ status: head.status, headers: head.headers, bytes: Buffer.concat(chunks) });
       },
       onError(cause) {
-        signal.removeEventListener("abort", onAbort);
+        cutoff.onCut = undefined;
         reject(new TypeError("fetch failed", { cause }));
       },
     });

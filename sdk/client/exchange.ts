@@ -1,6 +1,8 @@
 /**
  * One request and its whole answer, without retries.
  */
+import { linesType } from "../../protocol/batch.js";
+import type { Cutoff } from "./cutoff.js";
 import type * as web from "../values/web.js";
 
 /** The part of the global `fetch` that a client needs. */
@@ -10,8 +12,10 @@ export interface Sent {
   readonly method: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: string;
-  readonly signal: web.AbortSignal;
+  readonly body?: string | undefined;
+  readonly cutoff: Cutoff;
+  /** Gets the text of an answer in lines as it arrives, in pieces of any size. `Answer.text` then lacks that text. */
+  readonly onLines?: ((text: string, head: Head) => void) | undefined;
 }
 
 export interface Head {
@@ -28,7 +32,21 @@ export interface Answer extends Head {
 export type Exchange = (url: string, sent: Sent) => Promise<Answer>;
 
 export function exchangeBy(fetch: Fetch): Exchange {
-  return async (url, sent) => answerOf(await fetch(url, sent));
+  return async (url, sent) => {
+    const response = await fetch(url, initOf(sent));
+    if (!sent.onLines || !isInLines(response) || !response.body) return answerOf(response);
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    for (let piece; !(piece = await reader.read()).done;) sent.onLines(piece.value, response);
+    return { status: response.status, headers: response.headers, text: "" };
+  };
+}
+
+export function initOf({ method, headers, body, cutoff: { signal } }: Sent): web.RequestInit {
+  return body === undefined ? { method, headers, signal } : { method, headers, body, signal };
+}
+
+export function isInLines({ headers }: Head): boolean {
+  return headers.get("content-type")?.startsWith(linesType) ?? false;
 }
 
 export async function answerOf(response: web.Response): Promise<Answer> {

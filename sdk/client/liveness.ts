@@ -15,7 +15,8 @@ const silenceMaxMs = 4000;
 /** The requests that wait at one endpoint. */
 interface Watch {
   readonly onSilent: Set<() => void>;
-  readonly controller: AbortController;
+  /** Cancels the timer of the first question, or the questions. */
+  stop: () => void;
   /** Requests that it has served. A busy node may do so long before it accepts a new connection, or while it is a little behind. */
   answers: number;
 }
@@ -52,30 +53,36 @@ export class Liveness {
   }
 
   #begin(endpoint: string): Watch {
-    const watch: Watch = { onSilent: new Set(), controller: new AbortController(), answers: 0 };
+    // Most watches end before their first question, and cost only this timer.
+    const stop = this.#clock.after(everyMs, () => this.#question(endpoint, watch));
+    const watch: Watch = { onSilent: new Set(), stop, answers: 0 };
     this.#watches.set(endpoint, watch);
-    this.#untilSilent(endpoint, watch)
+    return watch;
+  }
+
+  #question(endpoint: string, watch: Watch): void {
+    const controller = new AbortController();
+    watch.stop = () => controller.abort();
+    this.#untilSilent(endpoint, watch, controller.signal)
       .then(() => [...watch.onSilent].forEach((tell) => tell()))
       // Nobody waits there any longer.
       .catch(() => undefined)
       .finally(() => this.#end(endpoint, watch));
-    return watch;
   }
 
   #end(endpoint: string, watch: Watch): void {
     if (this.#watches.get(endpoint) === watch) this.#watches.delete(endpoint);
-    watch.controller.abort();
+    watch.stop();
   }
 
   /** @throws when the watch ends */
-  async #untilSilent(endpoint: string, watch: Watch): Promise<void> {
-    const { signal } = watch.controller;
-    for (let isFit = true; ;) {
-      if (isFit) await sleep(this.#clock, everyMs, signal);
+  async #untilSilent(endpoint: string, watch: Watch, signal: AbortSignal): Promise<void> {
+    for (;;) {
       const { answers } = watch;
-      isFit = await this.#isFit(endpoint, signal);
+      const isFit = await this.#isFit(endpoint, signal);
       signal.throwIfAborted();
-      if (!isFit && watch.answers === answers) return;
+      if (isFit) await sleep(this.#clock, everyMs, signal);
+      else if (watch.answers === answers) return;
     }
   }
 

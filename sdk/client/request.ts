@@ -82,7 +82,15 @@ export class Requester {
     return this.transport.send({
       method,
       namespace: this.#namespace,
-      ...{ path, body, waitMs, needsReady, signal, timeoutMs, retry, onRetry, onUnknown },
+      path,
+      body,
+      waitMs,
+      needsReady,
+      signal,
+      timeoutMs,
+      retry,
+      onRetry,
+      onUnknown,
       query: Object.assign({}, query, { wait: waitMs && waitMs / 1000, consistency: stale ? "stale" : undefined }),
       headers: {
         "request-id": requestId,

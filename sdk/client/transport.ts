@@ -6,10 +6,11 @@
  */
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
+import { Cutoff } from "./cutoff.js";
 import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
 import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
-import { answerOf, exchangeBy, isOk } from "./exchange.js";
+import { answerOf, exchangeBy, initOf, isOk } from "./exchange.js";
 import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
@@ -35,7 +36,7 @@ export interface TransportOptions {
   readonly endpoints: string | readonly string[];
   /** Default: the global `fetch`; on Node.js the dispatcher below it, unless the program has replaced `fetch`. */
   readonly fetch?: Fetch;
-  /** Many changes at the same time share requests. Default: true, unless `fetch` is given. */
+  /** Many calls at the same time share requests. Default: true, unless `fetch` is given. */
   readonly batch?: boolean;
   /** Token of the client, if the service has any. Default: the variable `SLCT_TOKEN`. */
   readonly token?: string;
@@ -83,10 +84,11 @@ export interface Call {
 }
 
 /** Gives what the caller wants, or the answer that refuses the request. */
-type Ask<T extends Head> = (url: string, sent: Sent) => Promise<T | Answer>;
+type Ask<T extends Head> = (endpoint: string, path: string, sent: Sent) => Promise<T | Answer>;
 
-interface Attempt extends Call {
-  readonly init: Omit<Sent, "signal">;
+interface Attempt {
+  readonly call: Call;
+  readonly init: Pick<Sent, "headers" | "body">;
   /** Time until the deadline of the call. */
   readonly leftMs: number;
   readonly isRepeated: boolean;
@@ -105,7 +107,7 @@ export class Transport {
   readonly namespace: Namespace;
   readonly #endpoints: Endpoints;
   readonly #fetch: Fetch;
-  readonly #exchange: Exchange;
+  readonly #exchange: Ask<Answer>;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: Required<RetryOptions>;
   readonly #isDirect: boolean;
@@ -116,7 +118,7 @@ export class Transport {
   readonly #liveness: Liveness | undefined;
   #index = 0;
 
-  /** @param interceptors their hook `request` runs around the checks of nodes, which outlast the call that began them */
+  /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
     const { endpoints, clock = systemClock, random = Math.random, token = variable("SLCT_TOKEN") } = options;
     this.#endpoints = new Endpoints(endpoints, random);
@@ -126,7 +128,11 @@ export class Transport {
     const { fetch: own, batch = own === undefined } = options;
     const single = own ? exchangeBy(own) : globalExchange;
     this.#fetch = (input, init) => (own ?? fetch)(input, init);
-    this.#exchange = batch ? new Batcher(single).exchange : single;
+    const shared: Exchange = (url, sent) => ownRequest(interceptors, () => single(url, sent));
+    const { inOrder } = this.#endpoints;
+    const batchers = new Map(batch ? inOrder.map((one) => [one, new Batcher(one, { single, shared })]) : []);
+    this.#exchange = (endpoint, path, sent) =>
+      batchers.get(endpoint)?.send(path, sent) ?? single(endpoint + path, sent);
     this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
     this.#onWarning = options.onWarning;
     this.#isDirect = own === undefined;
@@ -134,8 +140,7 @@ export class Transport {
     this.#retry = { ...defaults, ...Object.fromEntries(given) };
     this.#session = options.freshness === "session";
     const ask = (endpoint: string, signal: AbortSignal) =>
-      ownRequest(interceptors, () => single(`${endpoint}/healthz`, { method: "GET", headers: {}, signal }));
-    const { inOrder } = this.#endpoints;
+      shared(`${endpoint}/healthz`, { method: "GET", headers: {}, cutoff: Cutoff.by(signal) });
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
   }
 
@@ -156,8 +161,8 @@ export class Transport {
 
   /** Gives the response itself, to be read as a stream. Reading ends when `call.signal` aborts. */
   open(call: Call): Promise<web.Response> {
-    return this.#persist<Response>(call, async (url, sent) => {
-      const response = await this.#fetch(url, sent);
+    return this.#persist<Response>(call, async (endpoint, path, sent) => {
+      const response = await this.#fetch(endpoint + path, initOf(sent));
       return response.ok ? response : answerOf(response);
     });
   }
@@ -175,7 +180,7 @@ export class Transport {
       call.signal?.throwIfAborted();
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
-      const attempt = { ...call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
+      const attempt = { call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };
       const outcome = await this.#attempt(inOrder[tries++ % inOrder.length] as string, attempt, ask);
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
@@ -195,23 +200,24 @@ export class Transport {
     }
   }
 
-  async #attempt<T extends Head>(endpoint: string, call: Attempt, ask: Ask<T>): Promise<T | Retryable> {
-    const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), call.leftMs);
-    const controller = new AbortController();
-    const abort = () => controller.abort(call.signal?.reason);
+  async #attempt<T extends Head>(endpoint: string, attempt: Attempt, ask: Ask<T>): Promise<T | Retryable> {
+    const { call, init, leftMs, isRepeated, isWatched } = attempt;
+    const limitMs = Math.min(this.#retry.attemptTimeoutMs + (call.waitMs ?? 0), leftMs);
+    const cutoff = new Cutoff();
+    const abort = () => cutoff.cut(call.signal?.reason);
     let cut: Cut | undefined;
     const cutFor = (why: Cut) => () => {
       cut ??= why;
-      controller.abort();
+      cutoff.cut();
     };
-    const onLate = cutFor(limitMs === call.leftMs ? "deadline" : "timeout");
+    const onLate = cutFor(limitMs === leftMs ? "deadline" : "timeout");
     const cancel = limitMs === Infinity ? undefined : this.clock.after(limitMs, onLate);
     call.signal?.addEventListener("abort", abort, { once: true });
-    const unwatch = call.isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
+    const unwatch = isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
     let kept = false;
     try {
-      const url = `${endpoint}${call.path}${queryText(call.query)}`;
-      const answer = await ask(url, Object.assign({}, call.init, { signal: controller.signal }));
+      const sent = { method: call.method, headers: init.headers, body: init.body, cutoff };
+      const answer = await ask(endpoint, call.path + queryText(call.query), sent);
       this.#see(answer);
       if (call.needsReady && answer.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
@@ -220,7 +226,7 @@ export class Transport {
       const tooOld = oldNode(call.path, answer);
       if (tooOld) return new Retryable(tooOld, "old node");
       this.#warn(answer);
-      if (isServed && call.isRepeated) this.#endpoints.prefer(endpoint);
+      if (isServed && isRepeated) this.#endpoints.prefer(endpoint);
       if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
       // Only a `Response` has a body that is still to be read.
       kept = "body" in answer;
@@ -232,7 +238,7 @@ export class Transport {
       }
       if (call.signal?.aborted) throw call.signal.reason;
       // The rest of a deadline may be too short for any node.
-      if (cut !== "deadline" || !call.isRepeated) this.#endpoints.leave(endpoint);
+      if (cut !== "deadline" || !isRepeated) this.#endpoints.leave(endpoint);
       return new Retryable(noAnswer(endpoint, error, cut), cut);
     } finally {
       cancel?.();
@@ -244,17 +250,14 @@ export class Transport {
   }
 
   /** @throws SlctError `bad_request` for what cannot be sent. Later, `fetch` would report it like a broken connection */
-  #init({ method, headers: given = {}, body }: Call): Omit<Sent, "signal"> {
+  #init({ headers: given, body }: Call): Attempt["init"] {
     const headers: Record<string, string> = {};
-    for (const [name, value] of [...Object.entries(this.#headers), ...Object.entries(given)])
-      if (value !== undefined) headers[name.toLowerCase()] = value;
+    addHeaders(headers, this.#headers);
+    addHeaders(headers, given);
     if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
     if (body !== undefined) headers["content-type"] = "application/json";
-    const head = { method, headers: checkedHeaders(headers) };
     try {
-      return body === undefined
-        ? head
-        : Object.assign(head, { body: typeof body === "string" ? body : JSON.stringify(body) });
+      return { headers, body: body === undefined || typeof body === "string" ? body : JSON.stringify(body) };
     } catch (cause) {
       throw new SlctError("bad_request", `The request cannot be sent: ${(cause as Error).message}`, { cause });
     }
@@ -300,30 +303,37 @@ function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctE
 }
 
 function queryText(query: Call["query"]): string {
-  const parts = Object.entries(query ?? {}).flatMap(([name, value]) =>
-    [value ?? []].flat().map((one) => `${name}=${encodeURIComponent(one)}`),
-  );
-  return parts.length === 0 ? "" : `?${parts.join("&")}`;
+  let text = "";
+  for (const name in query) {
+    const value = query[name];
+    if (value == null) continue;
+    for (const one of Array.isArray(value) ? value : [value])
+      text += `${text === "" ? "?" : "&"}${name}=${encodeURIComponent(one as string)}`;
+  }
+  return text;
+}
+
+function addHeaders(headers: Record<string, string>, given: Call["headers"]): void {
+  for (const name in given) {
+    const value = given[name];
+    if (value === undefined) continue;
+    // `Headers` is slow, and would leave these as they are.
+    const isPlain = typeof value === "string" && /^[\w-]+$/.test(name) && /^[!-~]+(?: [!-~]+)*$/.test(value);
+    headers[name.toLowerCase()] = isPlain ? value : checkedHeader([name.toLowerCase(), value]);
+  }
 }
 
 /**
- * Removes white space around values, such as the line end of a token.
+ * Removes white space around a value, such as the line end of a token.
  * @throws SlctError `bad_request`. It has no cause, because the error of `Headers` repeats the value
  */
-function checkedHeaders(headers: Readonly<Record<string, string>>): Record<string, string> {
-  const checked = new Headers();
-  for (const [name, value] of Object.entries(headers)) {
-    try {
-      checked.set(name, value);
-    } catch {
-      const what = name === "authorization" ? "the token" : `the header ${/^[\w-]*/.exec(name)?.[0]}`;
-      throw new SlctError(
-        "bad_request",
-        `The request cannot be sent: ${what} has a line break or an invalid character`,
-      );
-    }
+function checkedHeader([name, value]: readonly [string, string]): string {
+  try {
+    return new Headers([[name, value]]).get(name) ?? "";
+  } catch {
+    const what = name === "authorization" ? "the token" : `the header ${/^[\w-]*/.exec(name)?.[0]}`;
+    throw new SlctError("bad_request", `The request cannot be sent: ${what} has a line break or an invalid character`);
   }
-  return Object.fromEntries(checked);
 }
 
 /** Undefined also where there are no variables, as in a browser. */

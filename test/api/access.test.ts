@@ -91,6 +91,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/terminate": ["/run/terminate", writers, { Prefix: "NAME", DryRun: true }],
   "POST /run/retry": ["/run/retry", writers, { Prefix: "NAME", DryRun: true }],
   // batch.test.ts tries the requests in it.
+  "POST /batch/lines": ["/batch/lines", everybody, { Requests: [{ Method: "GET", Path: "/state/x" }] }],
   "POST /batch": ["/batch", everybody, { Requests: [] }],
   "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
@@ -175,7 +176,7 @@ describe("fields", () => {
   const texts = [
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
-    ...["BatchItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
+    ...["BatchItem.RequestId", "LinesItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],
   ];
@@ -195,6 +196,7 @@ describe("fields", () => {
       "BufferBody.Owner",
       "ResumeAllBody.Prefix",
       "BatchItem.Path",
+      "LinesItem.Path",
     ].filter((one) => one !== "Spawn.Selects");
     expect([...found, "Case.Op"].sort()).toEqual(known.sort());
   });

@@ -4,14 +4,14 @@ import { startLocalServer } from "../../api/local-server.js";
 
 const server = await startLocalServer();
 afterAll(() => server.close());
-const numbers = Array.from({ length: 216 }, (_, n) => n);
+const numbers = Array.from({ length: 204 }, (_, n) => n);
 
-/** A client whose batches take this way to the service, and the paths that it has asked for. */
+/** A client whose batches take this way to the service, which has no batches in lines, and the paths that it has asked for. */
 function clientWith(namespace: string, way: Fetch = fetch) {
   const asked: string[] = [];
   const watched: Fetch = (url, init) => (
     asked.push(new URL(url).pathname),
-    (url.endsWith("/batch") ? way : fetch)(url, init)
+    (url.endsWith("/batch") ? way : fetch)(url.replace("/lines", "/unknown"), init)
   );
   return { asked, client: createClient({ endpoints: server.url, namespace, fetch: watched, batch: true }) };
 }
@@ -26,7 +26,7 @@ test("many changes at once share requests, and each gets its own answer or error
     ),
   );
   expect(await Promise.all(all)).toEqual(numbers.map((n) => (n === 100 ? "lock_error" : `订单/${n}`)));
-  expect(asked.slice(17)).toEqual(["/batch", "/batch"]);
+  expect(asked.slice(5)).toEqual(["/batch/lines", "/batch", "/batch"]);
 });
 
 test("a body that is no strict JSON fails alone", async () => {

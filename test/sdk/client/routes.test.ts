@@ -156,7 +156,12 @@ test("every route of the running service is covered", async () => {
   ];
   // It does these itself with runs/, because it has the codecs.
   const own = ["PUT /run/{id}", ...["tell", "cancel", "retry", "fork"].map((action) => `POST /run/{id}/${action}`)];
-  expect(served.filter((route) => !(route in routes))).toEqual([...own, ...forOthers, "POST /batch"]);
+  expect(served.filter((route) => !(route in routes))).toEqual([
+    ...own,
+    ...forOthers,
+    "POST /batch",
+    "POST /batch/lines",
+  ]);
 });
 
 test("all of them are methods", () => {

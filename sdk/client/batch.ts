@@ -1,0 +1,127 @@
+/**
+ * One HTTP request that stands for several, in either form: `POST /batch` or `POST /batch/lines`.
+ *
+ * Every member is safe to repeat. So a member that the batch cannot serve is simply sent again, alone.
+ */
+import { Cutoff } from "./cutoff.js";
+import { isOk, type Answer, type Exchange, type Head, type Sent } from "./exchange.js";
+
+export interface Member {
+  /** Its text in the batch. */
+  readonly item: string;
+  readonly waits: boolean;
+  readonly cutoff: Cutoff;
+  /** Without an answer, it has to be sent alone. */
+  readonly resolve: (answer?: Answer) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Outcome {
+  readonly Status: number;
+  readonly Index: number;
+  readonly Warning?: string | null | undefined;
+}
+
+/** `Body` is the last member of a line, so its text needs no parsing here. */
+const bodyMark = ',"Body":';
+
+export class Batch {
+  /** The members without an answer, by their position. */
+  readonly #open: Map<number, Member>;
+  readonly #cutoff = new Cutoff();
+  /** A member was cut off before its answer. */
+  #isDeserted = false;
+  #partialLine = "";
+
+  constructor(members: readonly Member[]) {
+    this.#open = new Map(members.entries());
+    for (const [position, { cutoff }] of this.#open) cutoff.onCut = () => this.#leave(position);
+  }
+
+  /** Settles all members, and never rejects. @returns the status of the batch itself, if it has one */
+  async send(exchange: Exchange, url: string, headers: Sent["headers"], inLines: boolean): Promise<number | undefined> {
+    const body = `{"Requests":[${Array.from(this.#open.values(), ({ item }) => item).join()}]}`;
+    const onLines = inLines ? (text: string, head: Head) => this.#readLines(text, head) : undefined;
+    try {
+      const answer = await exchange(url, { method: "POST", headers, body, cutoff: this.#cutoff, onLines });
+      if (isOk(answer) && inLines) this.#readLines(answer.text, answer);
+      else if (isOk(answer)) this.#readWhole(answer);
+      // For example, one bad body refuses a whole batch.
+      this.#dismiss();
+      return answer.status;
+    } catch (error) {
+      for (const { reject } of this.#open.values()) reject(error);
+      this.#cutoff.cut(error);
+      return undefined;
+    }
+  }
+
+  #readWhole(whole: Answer): void {
+    const { Answers } = JSON.parse(whole.text) as { Answers: readonly (Outcome & { Body: unknown })[] };
+    for (const [position, { Status, Index, Body }] of Answers.entries()) {
+      const Warning = position === 0 ? whole.headers.get("slct-warning") : undefined;
+      this.#take(position)?.resolve(answerIn(whole, { Status, Index, Warning }, JSON.stringify(Body)));
+    }
+  }
+
+  #readLines(text: string, head: Head): void {
+    const lines = text.split("\n");
+    lines[0] = this.#partialLine + lines[0];
+    this.#partialLine = lines.pop() ?? "";
+    for (const line of lines) {
+      if (line === "") continue;
+      const at = line.indexOf(bodyMark);
+      const outcome = JSON.parse(at < 0 ? line : `${line.slice(0, at)}}`) as Outcome & { Request: number };
+      const answer = at < 0 ? undefined : answerIn(head, outcome, line.slice(at + bodyMark.length, -1));
+      this.#take(outcome.Request)?.resolve(answer);
+    }
+    if (this.#isDeserted) this.#withdrawSoon();
+  }
+
+  #take(position: number): Member | undefined {
+    const member = this.#open.get(position);
+    this.#open.delete(position);
+    return member;
+  }
+
+  #leave(position: number): void {
+    const member = this.#take(position);
+    if (member === undefined) return;
+    member.reject(member.cutoff.reason);
+    this.#isDeserted = true;
+    this.#withdrawSoon();
+  }
+
+  /** Only the end of the connection withdraws a wait. Members that do not wait get their answers first. */
+  #withdrawSoon(): void {
+    void Promise.resolve().then(() => {
+      for (const { waits } of this.#open.values()) if (!waits) return;
+      this.#dismiss();
+      this.#cutoff.cut();
+    });
+  }
+
+  #dismiss(): void {
+    for (const { resolve } of this.#open.values()) resolve();
+    this.#open.clear();
+  }
+}
+
+/** The answer that the request would have got alone. */
+function answerIn(whole: Head, { Status: status, Index, Warning }: Outcome, text: string): Answer {
+  const get = (name: string) => {
+    switch (name) {
+      case "slct-index":
+        return String(Index);
+      case "slct-warning":
+        return Warning;
+      case "content-type":
+        return status < 400 ? "application/json" : "application/problem+json";
+      case "retry-after":
+        return status === 429 || status === 503 ? "1" : undefined;
+      default:
+        return whole.headers.get(name);
+    }
+  };
+  return { status, headers: { get }, text };
+}

@@ -1,0 +1,34 @@
+/**
+ * Breaks off one request. It stands for an `AbortController`, which is costly to make, and has at most one listener.
+ */
+import type * as web from "../values/web.js";
+
+export class Cutoff {
+  isCut = false;
+  reason: unknown;
+  /** Set by the code that has the request at the moment. */
+  onCut: (() => void) | undefined;
+  #controller: AbortController | undefined;
+
+  static by(signal: web.AbortSignal): Cutoff {
+    const cutoff = new Cutoff();
+    if (signal.aborted) cutoff.cut(signal.reason);
+    else signal.addEventListener("abort", () => cutoff.cut(signal.reason), { once: true });
+    return cutoff;
+  }
+
+  /** For `fetch`. */
+  get signal(): web.AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.isCut) this.#controller.abort(this.reason);
+    return this.#controller.signal;
+  }
+
+  cut(reason: unknown = new DOMException("This operation was aborted", "AbortError")): void {
+    if (this.isCut) return;
+    this.isCut = true;
+    this.reason = reason;
+    this.#controller?.abort(reason);
+    this.onCut?.();
+  }
+}
