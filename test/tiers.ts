@@ -63,7 +63,7 @@ export const tiers: readonly Tier[] = [
     name: "faults:isolated",
     runs: "isolated",
     paths: [
-      ...["e2e/crash-sites", "sdk/process/messages"],
+      ...["e2e/crash-sites", "e2e/soak", "sdk/process/messages"],
       ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
       ...below("cluster/members", "changes", "members"),
       ...below(

@@ -1,0 +1,54 @@
+/**
+ * The agent of the soak test: it streams some words, refunds after an approval, and streams again.
+ */
+import { jsonSchema, simulateReadableStream, tool } from "ai";
+import { MockLanguageModelV4 } from "ai/test";
+import { runAgent, stepOf } from "../../sdk/ai.js";
+import { process as durable } from "../../sdk/sdk.js";
+import { addEffect } from "./effects.js";
+
+/** The texts of its two model calls. */
+export const answers = {
+  ask: "I will ask for an approval of this refund.",
+  answer: "Die Erstattung für 甲 ist unterwegs.",
+};
+
+const usage = {
+  inputTokens: { total: 1, noCache: 1, cacheRead: 0, cacheWrite: 0 },
+  outputTokens: { total: 1, text: 1, reasoning: 0 },
+};
+
+function modelFor(dir: string, run: string): MockLanguageModelV4 {
+  return new MockLanguageModelV4({
+    doStream: ({ prompt }) => {
+      const step = prompt.at(-1)?.role === "user" ? "ask" : "answer";
+      const reason = step === "ask" ? "tool-calls" : "stop";
+      addEffect(dir, { run, step, key: `${run} ${step}` });
+      const chunks = [
+        { type: "text-start", id: "text" },
+        ...answers[step].split(/(?= )/).map((delta) => ({ type: "text-delta", id: "text", delta }) as const),
+        { type: "text-end", id: "text" },
+        ...(step === "ask"
+          ? [{ type: "tool-call", toolCallId: "call", toolName: "refund", input: "{}" } as const]
+          : []),
+        { type: "finish", finishReason: { unified: reason, raw: reason }, usage },
+      ] as const;
+      return Promise.resolve({ stream: simulateReadableStream({ chunks: [...chunks], chunkDelayInMs: 60 }) });
+    },
+  });
+}
+
+export function agentOf(dir: string) {
+  return durable("agent", { version: 1 }, async (p, prompt: string) => {
+    const run = p.info.id;
+    const refund = tool({
+      inputSchema: jsonSchema<object>({ type: "object" }),
+      execute: (_, options) => {
+        addEffect(dir, { run, step: "refund", key: stepOf(options).idempotencyKey });
+        return "refunded";
+      },
+    });
+    const model = modelFor(dir, run);
+    return (await runAgent(p, { model, prompt, tools: { refund }, toolApproval: { refund: "user-approval" } })).text;
+  });
+}
