@@ -43,12 +43,8 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
           call.patch,
           call.keepsLock ? { Lock: call.lock, Hold: true } : { Lock: call.lock },
         );
-        const taker = wait && { lease: leaseMs };
-        return client.patchState(
-          call.id,
-          body,
-          Object.assign({ worker }, onceOf(call.once, session), options, wait, taker),
-        );
+        const taker = wait && { lease: leaseMs, ...wait };
+        return client.patchState(call.id, body, Object.assign({ worker }, onceOf(call.once, session), options, taker));
       }
       case "extend":
         return client.extendLock(
