@@ -67,8 +67,9 @@ function dispatch(
     const chunks: Buffer[] = [];
     let breakOff: ((reason: unknown) => void) | undefined;
     cutoff.onCut = () => {
-      reject(cutoff.reason as Error);
-      breakOff?.(cutoff.reason);
+      const reason = cutoff.reason as Error;
+      reject(reason);
+      breakOff?.(reason);
     };
     const headers = Object.assign({}, onLines ? linesHeaders : usualHeaders, own);
     const request = { origin: url.origin, path: url.pathname + url.search, method, body, headers };
