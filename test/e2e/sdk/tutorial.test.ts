@@ -64,6 +64,7 @@ test.runIf(needs("bash", "curl"))(
       const outputs = await runAll(tasks.map(asCommand(cluster.port)), shop, {
         ...ownEnvironment(),
         TMPDIR: temporary,
+        SLCT_ENDPOINTS: cluster.member("n1").api,
       });
       const seen = withOutputs(
         text,
@@ -84,11 +85,12 @@ function setUp(folder: string): void {
   expect(packages).toContain("../slct");
   writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
   const modules = join(folder, "node_modules");
-  for (const name of [".bin", ...packages]) {
+  for (const name of [".bin/vitest", ...packages]) {
     const [link, target] = name === "../slct" ? ["slct", root] : [name, join(root, "node_modules", name)];
     mkdirSync(dirname(join(modules, link)), { recursive: true });
     symlinkSync(target, join(modules, link));
   }
+  symlinkSync(join(root, "dist/src/main.js"), join(modules, ".bin/slct"));
 }
 
 /** The files of the reader at each point where commands follow new files. */
@@ -124,8 +126,6 @@ function ownEnvironment(): NodeJS.ProcessEnv {
 
 function maskOwn(page: string): string {
   return mask(page)
-    .replace(/"Version":\d+/g, '"Version":0')
     .replace(/# time=[\d.]+ms/g, "# time=0ms")
-    .replace(/\b[0-9a-f]{32}\b/g, "id")
     .replace(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "id");
 }
