@@ -213,6 +213,8 @@ function textHeader(req: Asked, name: string, lengthMax: number): string | undef
 
 /** HTTP allows a list of entity tags. Weak tags, and tags that are not a version, match no state. */
 function versionOf(ifMatch: string): number {
+  // Each checkpoint has this form.
+  if (/^"\d{1,15}"$/.test(ifMatch)) return Number(ifMatch.slice(1, -1));
   const tag = /(?:W\/)?"[\x21\x23-\x7e\x80-\xff]*"/.source;
   if (!new RegExp(`^${tag}([ \\t]*,[ \\t]*${tag})*$`).test(ifMatch)) {
     return refuse('If-Match must be a version in quotes, such as "12".');
