@@ -51,12 +51,12 @@ test.each([
       }),
     );
     const started = await Promise.all(all.map((n) => client.start(job, n)));
-    const own = worker({ processes: [job], endpoints: await losing(api, /max=8/, lose), namespace, grace: 0 });
+    const own = worker({ processes: [job], endpoints: await losing(api, /max=16/, lose), namespace, grace: 0 });
     onTestFinished(() => own.stop());
 
     expect(await Promise.all(started.map((one) => client.result(one, { wait: "15s" })))).toEqual(all.map(() => 1));
     expect(begun.sort((a, b) => a - b)).toEqual(all);
-    expect((await client.listEvents({})).filter(({ Type }) => Type === "state.released")).toHaveLength(8);
+    expect((await client.listEvents({})).filter(({ Type }) => Type === "state.released")).toHaveLength(16);
   },
 );
 
