@@ -114,7 +114,9 @@ export function attemptsOf({ t, w, n, tries = [] }: Notes): Partial<Draft> {
 function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
   return {
     Attempt: n,
-    ...(t !== undefined && { StartedAt: t, EndedAt: t + (ms ?? 0) }),
+    ...(t !== undefined && { StartedAt: t }),
+    // Nobody knows when a worker died.
+    ...(t !== undefined && ms !== undefined && { EndedAt: t + ms }),
     ...(w !== undefined && { Worker: w }),
     Error: errorOut(error),
   };

@@ -176,6 +176,7 @@ test("an attempt whose worker died is listed, and a message to an object is a ru
     Worker: "w2",
     Attempts: [{ Worker: "w1", Error: { Code: "worker_died" } }],
   });
+  expect(second?.Attempts?.[0]).not.toHaveProperty("EndedAt");
   expect(await cluster.client.getRun(call?.Child ?? "")).toMatchObject({ Parent: "main/1", Output: 1 });
   expect(await cluster.client.getTimeline(call?.Child ?? "")).not.toHaveProperty("Missing");
 });
