@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { atGate, limitWaitOut, type LimitFacts } from "../../protocol/waiting.js";
 import { encrypted } from "../../sdk/client.js";
 import { process, type ProcessDefinition } from "../../sdk/sdk.js";
+import { readFacts } from "../../src/cli/why/facts.js";
+import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "./fixture.js";
 
@@ -40,6 +42,18 @@ test.for([false, true])("the places are the order in which the runs start (weigh
   for (const { ID } of Runs.slice(2)) line[((await limitOf(ID))?.Place ?? 0) - 1] = ID;
   for (const id of started) await cluster.client.tell(id, "go", null).then(() => pass(10));
   expect(started.slice(2)).toEqual(line);
+});
+
+test("`slct why` advises to change the limit at which the holders of a key wait", async () => {
+  const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
+  const job = process<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
+  startWorker({ processes: [job] });
+  for (const id of ["a1", "a2", "b1", "b2"]) await cluster.client.start(job, id.charAt(0), { id }).then(() => pass(10));
+  const why = async (id: string) => whyText(await readFacts(cluster.client, id));
+  expect(await why("export/a2")).toContain("--concurrency VALUE --key a export\n");
+  expect(await why("export/b2")).toMatch(/export\/b1: Waits for the concurrency limit export: .*VALUE export\n$/s);
+  await cluster.client.setLimit("export", { concurrency: 0, key: "b" }).then(() => pass(10));
+  expect(await why("export/b2")).toContain("--concurrency VALUE --key b export\n");
 });
 
 test("a codec hides neither the limit nor the place", async () => {

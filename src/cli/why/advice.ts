@@ -10,10 +10,12 @@ import { isOfLimit } from "../../../protocol/waiting.js";
 import { option, type Suggest } from "../suggestions.js";
 import type { Facts } from "./facts.js";
 
-export function adviceOf({ why, run, others, canRetry }: Facts, suggest: Suggest): string {
+export function adviceOf({ why, run, others, holder, canRetry }: Facts, suggest: Suggest): string {
   const { ID, Status, Callback } = why;
   const look = suggest(run ? "run show" : "history", ID);
-  const atLimit = run?.Limit && Status === "waiting" && !why.Circle && forLimit(ID, run.Limit, suggest);
+  // If a holder waits at the next limit, more room in this one only moves the run there.
+  const limit = holder?.Limit ?? run?.Limit;
+  const atLimit = limit && Status === "waiting" && !why.Circle && forLimit(ID, limit, suggest);
   if (atLimit) return atLimit;
   if (run?.Problem?.Code === "retrying" && others?.count)
     return suggest(`run ls ${option("type", run.Type)} --status retrying`);
@@ -91,7 +93,7 @@ function forCircle(links: readonly LinkOut[], suggest: Suggest): string | undefi
   return isOfSdk ? suggest("cancel", ID) : serve(ID, Op, Chan, suggest);
 }
 
-export const isAtLimit = ({ Chan }: WaitOut) => isOfLimit(Chan ?? "");
+const isAtLimit = ({ Chan }: WaitOut) => isOfLimit(Chan ?? "");
 
 /** The command that completes this case of the state `id`, with a value in the form that the state expects. */
 function serve(id: string, op: WaitOut["Op"], chan: string, suggest: Suggest): string {

@@ -15,6 +15,8 @@ export interface Facts {
   readonly run?: RunOut | undefined;
   /** Of a run that is retrying: how many others of its type are. */
   readonly others?: { readonly count: number; readonly isComplete: boolean } | undefined;
+  /** Of a run at a full limit: the last holder that is named. It may wait at the next limit. */
+  readonly holder?: RunOut | undefined;
   /** The beginning of each queue in which the state is not alone, by channel. */
   readonly queues?: ReadonlyMap<string, WaitersOut["Waiters"]>;
   /** Of a run that waits for a message: its inboxes that have unread ones. */
@@ -40,6 +42,8 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     Promise.all([...shared].map(readQueue)),
   ]);
   const others = run?.Problem?.Code === "retrying" ? await countOthers(client, run, options) : undefined;
+  const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
+  const holder = last && (await optional(client.getRun(last.ID, options)));
   const plan = run?.Status === "failed" ? await optional(client.previewRetry(id, options)) : undefined;
   const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
   const inboxes = isAtInbox
@@ -47,7 +51,7 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     : undefined;
   const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
   const asked = await readAsked(client, why, options);
-  return { why, run, others, unread, asked, queues: new Map(queues), canRetry: plan !== undefined };
+  return { why, run, others, holder, unread, asked, queues: new Map(queues), canRetry: plan !== undefined };
 }
 
 async function readAsked(client: Client, { ID, Waits }: WhyOut, options: CallOptions) {

@@ -60,13 +60,14 @@ function problemLines({ run, others }: Facts): Line[] {
   ];
 }
 
-function limitLines({ why, run }: Facts): Line[] {
+function limitLines({ why, run, holder }: Facts): Line[] {
   if (isOfLimit(why.ID)) return ["It is a part of a limit, and waits as long as the limit is in use."];
   const holders = why.Waits.flatMap(({ Chan, Partners }) => (gateAt(Chan) === undefined ? [] : Partners));
   const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
   return [
     run?.Limit?.Message,
     run?.Limit && names.length > 0 && `  ${holdersText(run.Limit, names.length)} ${names.join(", ")}`,
+    holder?.Limit && `  ${holder.ID}: ${holder.Limit.Message}`,
   ];
 }
 
