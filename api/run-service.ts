@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import type { Json } from "../protocol/answers.js";
 import { SlctError } from "../protocol/errors.js";
 import { invariant } from "../protocol/invariant.js";
+import { queryText } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
 import type { Request, Service } from "../runs/service.js";
@@ -67,11 +68,4 @@ async function holderOf({ api }: Exchange, id: string): Promise<Holder | undefin
   const lock = (await api.node.state(id, { stale: true, minIndex: 0 })).record?.state.lock;
   const details = lock?.details && (JSON.parse(decoder.decode(lock.details)) as Json);
   return lock && { lock: lock.token, worker: lock.worker, details };
-}
-
-function queryText(query: Request["query"] = {}): string {
-  const pairs = Object.entries(query).flatMap(([name, value]) =>
-    [value ?? []].flat().map((one) => `${name}=${encodeURIComponent(one)}`),
-  );
-  return pairs.length === 0 ? "" : `?${pairs.join("&")}`;
 }

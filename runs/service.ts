@@ -3,6 +3,7 @@
  */
 import type { Json } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
+import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
 
@@ -10,7 +11,7 @@ export interface Request {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   /** With its names percent-encoded: `/state/order%2F17/lock`. */
   readonly path: string;
-  readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+  readonly query?: Query;
   readonly body?: object;
   /** `Slct-Lock`, for a DELETE: proxies may drop its body. */
   readonly lock?: string;

@@ -4,6 +4,7 @@
  * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
  * endpoint is tried at once, and so it is if a node is too old for the route. When all have failed, a pause follows.
  */
+import { queryText } from "../../protocol/paths.js";
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { Cutoff } from "./cutoff.js";
@@ -300,17 +301,6 @@ function noAnswer(endpoint: string, cause: unknown, cut: Cut | undefined): SlctE
   return new SlctError("unreachable", `${endpoint} cannot be reached`, {
     cause: text === String(cause) ? cause : text,
   });
-}
-
-function queryText(query: Call["query"]): string {
-  let text = "";
-  for (const name in query) {
-    const value = query[name];
-    if (value == null) continue;
-    for (const one of Array.isArray(value) ? value : [value])
-      text += `${text === "" ? "?" : "&"}${name}=${encodeURIComponent(one as string)}`;
-  }
-  return text;
 }
 
 function addHeaders(headers: Record<string, string>, given: Call["headers"]): void {
