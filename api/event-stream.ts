@@ -9,17 +9,22 @@ export function wantsEvents({ req }: Exchange): boolean {
   return req.method !== "HEAD" && (req.headers.accept?.includes("text/event-stream") ?? false);
 }
 
-/** After this, an error can no longer be a problem document. */
-export function beginEvents({ api, res }: Exchange): void {
-  res.writeHead(200, {
-    "Content-Type": "text/event-stream",
+/** Of any answer that is sent piece by piece. */
+export function streamHeaders({ api }: Exchange, type: string) {
+  return {
+    "Content-Type": type,
     "Cache-Control": "no-store",
     "X-Content-Type-Options": "nosniff",
-    // Otherwise nginx holds the events back.
+    // Otherwise nginx holds the pieces back.
     "X-Accel-Buffering": "no",
     ...standingHeaders(api.node),
-  });
-  res.flushHeaders();
+  };
+}
+
+/** After this, an error can no longer be a problem document. */
+export function beginEvents(exchange: Exchange): void {
+  exchange.res.writeHead(200, streamHeaders(exchange, "text/event-stream"));
+  exchange.res.flushHeaders();
 }
 
 /** Waits for a slow client (backpressure). */

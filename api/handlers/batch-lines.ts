@@ -6,7 +6,8 @@ import { setMaxListeners } from "node:events";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { linesMax, linesPath, linesType, probeMs } from "../../protocol/batch.js";
 import { SlctError } from "../../protocol/errors.js";
-import { apiFor, neededBodyOf, reachMinIndex, signalOf, standingHeaders } from "../exchange.js";
+import { streamHeaders } from "../event-stream.js";
+import { apiFor, neededBodyOf, reachMinIndex, signalOf } from "../exchange.js";
 import type { BodyOf } from "../bodies.js";
 import type { Exchange, Handler, Reply } from "../exchange.js";
 import { openInner, type InnerRoutes } from "../inner.js";
@@ -128,21 +129,13 @@ class Lines {
   #take(): Buffer {
     const { api, res } = this.#whole;
     if (api.drain.begun) res.shouldKeepAlive = false;
-    if (!res.headersSent) res.writeHead(200, Object.assign(standingHeaders(api.node), streamHeaders));
+    if (!res.headersSent) res.writeHead(200, streamHeaders(this.#whole, linesType));
     const bytes = joinChunks(this.#unsent);
     this.#unsent = [];
     this.#unsentBytes = 0;
     return bytes;
   }
 }
-
-const streamHeaders = {
-  "Content-Type": linesType,
-  "Cache-Control": "no-store",
-  "X-Content-Type-Options": "nosniff",
-  // Otherwise nginx holds the lines back.
-  "X-Accel-Buffering": "no",
-} as const;
 
 function isRepeatable({ Method, RequestId }: Item): boolean {
   return Method === "GET" || RequestId != null;
