@@ -10,9 +10,9 @@ import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";
-import { get, getChannel, lockState, patchState, seeRun, seeState, unless } from "./states.js";
+import { get, getChannel, lockState, openSelects, patchState, seeRun, seeState, unless } from "./states.js";
+import { unlock, withJournal, withRun } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
-import { withJournal, withRun } from "./states.js";
 
 /**
  * A paused run is resumed, so that its code hears of it.
@@ -92,7 +92,7 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
   const Labels = withMark(state.Labels, "terminated");
   const patch = {
     ...{ Lock, ...(Labels && { Labels }) },
-    Cancel: Selects.flatMap(({ ID, Result }) => (Result ? [] : ID)),
+    Cancel: openSelects(Selects),
     Close: open.filter((_, at) => mayClose[at]),
   };
   const bare = { ...patch, Data: data, Journal: { Keep: 0 } };
@@ -140,10 +140,6 @@ async function dependents(service: Service, seen: Seen, result: object): Promise
 async function close(service: Service, { Chan, Value }: CloseItem): Promise<boolean> {
   const request = { method: "POST", path: channelPath(Chan, "/close"), body: { Value } } as const;
   return (await service.request(request).catch(unless("closed"))) !== undefined;
-}
-
-function unlock(service: Service, id: string, lock: string): Promise<unknown> {
-  return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
 }
 
 function resume(service: Service, id: string): Promise<unknown> {

@@ -11,7 +11,7 @@ import type { Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
-import { withJournal, withRun } from "./states.js";
+import { openSelects, unlock, withJournal, withRun } from "./states.js";
 
 export interface RetryOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
@@ -122,8 +122,7 @@ async function reopen(service: Service, state: StateOut, more: readonly string[]
   const { ID, Version } = state;
   const { Lock, Selects } = await lockEnded(service, state);
   const timer = repairTimer(Version, 2 * holdMs);
-  const earlier = Selects.filter(({ Result }) => Result === undefined).map((select) => select.ID);
-  await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: earlier });
+  await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: openSelects(Selects) });
   for (const chan of [...more, ...ownChannels(ID)])
     await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
   return { Lock, Cancel: [timer.ID] };
@@ -133,6 +132,6 @@ async function reopen(service: Service, state: StateOut, more: readonly string[]
 async function lockEnded(service: Service, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
   const held = await lockState(service, ID, { ifVersion: Version, forMs });
   if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
-  await service.request({ method: "DELETE", path: statePath(ID, "/lock"), lock: held.Lock });
+  await unlock(service, ID, held.Lock);
   throw service.error("version_mismatch", `${ID} is a new run.`);
 }

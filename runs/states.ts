@@ -61,6 +61,14 @@ export function lockState(
   });
 }
 
+export function unlock(service: Service, id: string, lock: string): Promise<unknown> {
+  return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
+}
+
+export function openSelects(selects: StateOut["Selects"]): string[] {
+  return selects.flatMap(({ ID, Result }) => (Result ? [] : ID));
+}
+
 /** Undefined if they are not all known. */
 export async function workersOf(service: Service, prefix: string): Promise<readonly WorkerOut[] | undefined> {
   const known = await service.workers?.(prefix);

@@ -14,7 +14,7 @@ import { see } from "../protocol/summary.js";
 import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
-import { get, getChannel, lockState, looksMax, patchState, seeRun, unless } from "./states.js";
+import { get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
@@ -270,8 +270,4 @@ async function store(
 /** A task whose journal the SDK's worker has moved out of its data gets it back. */
 function dataOf({ state }: Task, data: Change["data"]): PatchBody {
   return { Data: "result" in data ? data : storedData(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
-}
-
-function openSelects(selects: StateOut["Selects"]): string[] {
-  return selects.flatMap(({ ID, Result }) => (Result ? [] : ID));
 }
