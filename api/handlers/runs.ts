@@ -13,6 +13,7 @@ import { newRun, startRun } from "../../runs/start.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
 import { runStatuses } from "../../protocol/runs.js";
+import { valueModes } from "../../protocol/timeline.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { afterOf, filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, letterOf, pointOf, selectionOf, startOf, statusFilters, textOf, valueOf } from "../wire/runs.js";
@@ -40,7 +41,7 @@ export const getTimeline: RunHandler = async (exchange, service) => {
     cursor: filterOf(query, "cursor"),
     limit: filterOf(query, "limit") === undefined ? undefined : limitOf(query),
     order: oneOf(["oldest", "newest"], filterOf(query, "order"), "order"),
-    values: oneOf(["cut", "full", "none"], filterOf(query, "values"), "values"),
+    values: oneOf(valueModes, filterOf(query, "values"), "values"),
   };
   return answer(exchange, await readTimeline(service, idOf(exchange), page));
 };

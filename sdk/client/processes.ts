@@ -12,7 +12,7 @@ import { inboxCalls } from "./inboxes.js";
 import { hasEnded } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store, toJson } from "../values/json.js";
-import { cancelChannel, heartbeatChannel, ownerOf, resultChannel } from "../../protocol/names.js";
+import { cancelChannel, heartbeatChannel, resultOwner } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { isDoneData, isProcessData } from "../../protocol/run.js";
 import { bugReason } from "../../protocol/pauses.js";
@@ -275,12 +275,7 @@ function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError
 /** Reads the processes whose results `state` waits for. Skips a failed lookup: it only adds to a message. */
 async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptions): Promise<StateOut[]> {
   const open = state.Status === "waiting" ? state.Selects.filter(({ Result }) => Result === undefined) : [];
-  const ids = open
-    .flatMap(({ Cases }) => Cases)
-    .flatMap(({ Chan }) => {
-      const id = ownerOf(String(Chan));
-      return id !== undefined && Chan === resultChannel(id) ? [id] : [];
-    });
+  const ids = open.flatMap(({ Cases }) => Cases).flatMap(({ Chan }) => resultOwner(Chan) ?? []);
   const look = (id: string) => states.getState(id, { ...options, journal: false, timeoutMs: lookupMs }).catch(() => []);
   return (await Promise.all(ids.slice(0, lookupsMax).map(look))).flat();
 }
