@@ -38,6 +38,7 @@ how
   --peer-cache DIR   where Restate and DBOS are installed when needed (slct-peers in the directory for temporary files)
   --out DIR          for figures.json and profiles (bench-out)
   --cpu-prof         a CPU profile of every node and the worker, and the functions that use the most CPU; also --profile
+  --workers N,N      has no effect: a node serves HTTP itself
 `;
 
 /** The mode that each flag selects. */
@@ -183,6 +184,7 @@ function parseFlags(argv: readonly string[]) {
     out: text,
     "cpu-prof": yes,
     profile: yes,
+    workers: text,
     help: yes,
   };
   return parseArgs({ args: [...argv], options: { ...what, ...how } }).values;
