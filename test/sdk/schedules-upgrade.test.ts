@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { createClient } from "../../sdk/client.js";
 import * as today from "../../sdk/schedules.js";
 import * as sdk from "../../sdk/sdk.js";
-import { cluster, listOf, quietWorker, useTestCluster } from "./cluster-fixture.js";
+import { cluster, dataOf, listOf, quietWorker, useTestCluster } from "./cluster-fixture.js";
 
 type Released = Pick<typeof sdk, "process" | "worker"> & typeof today & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../released/0.2.0/build/sdk.js", import.meta.url).href)) as Released;
@@ -71,4 +71,15 @@ test("workers and clients of both releases work side by side", async () => {
   expect(await runs()).toEqual(["00:02@2", "00:04@4", "00:06@6", "00:08@8"]);
   await cluster.complete(oldPlans.remove("s"));
   expect(await listOf(plans.list())).toEqual([]);
+});
+
+test("a schedule in version 2 stores this between two messages", async () => {
+  newWorker();
+  const times = { every: "2m", overlap: "queue", labels: { team: "a" } } as const;
+  await cluster.complete(today.schedules(cluster.client).set("s", job, "5m", times));
+  await cluster.advance("5m");
+  const { version, loops = {} } = await dataOf("slct.schedule/s");
+  expect(JSON.stringify([version, ...Object.values(loops).map(({ carry }) => carry)])).toMatchInlineSnapshot(
+    `"["2",{"plan":{"process":{"name":"job","version":"1"},"input":"5m","times":{"every":"2m","overlap":"queue"},"labels":{"team":"a"}},"runs":[{"id":"job/s-2030-01-01T00:02:00.000Z"},{"id":"job/s-2030-01-01T00:04:00.000Z","holder":"slct.schedule.queued/s-2030-01-01T00:04:00.000Z"}],"next":{"message":"slct.schedule.message/2a49c4f46828d335a306b0518d4cc1b6","at":1893456360000}}]"`,
+  );
 });

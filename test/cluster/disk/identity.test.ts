@@ -25,6 +25,16 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
+it("reads the identity of a restored node of release 0.3.0", () => {
+  const stored = { clusterId: "c", nodeId: "n1", instance: "i", epoch: 1, members };
+  writeFileSync(
+    join(root, "identity.json"),
+    JSON.stringify({ ...stored, restored: { backup: "b", index: 7 }, seed: "s" }),
+  );
+  const { restored, seed, epoch } = openIdentity(root, "c", "n1", members);
+  expect([restored?.backup, restored?.index, seed, epoch]).toEqual(["b", 7, "s", 2]);
+});
+
 it("counts the starts of a node", () => {
   expect(findIdentity(dir, "c", "n1")).toBeUndefined();
   expect(existsSync(dir)).toBe(false);

@@ -1,5 +1,5 @@
 /** Which member with other data stops the writes and for how long, and when a node may found its cluster. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -56,6 +56,14 @@ describe("other data", () => {
     writeFileSync(join(dir, "refusals.json"), text);
     expect(start).toThrow("refusals.json is damaged");
   });
+});
+
+test("refusals.json is read and written as in release 0.3.0", () => {
+  const { dir } = open();
+  const file = join(dir, "refusals.json");
+  writeFileSync(file, '{"n1":"removed","n2":"instance"}\n');
+  new Refusals(dir).note("n3", "other data");
+  expect(readFileSync(file, "utf8")).toBe('{"n1":"removed","n2":"instance","n3":"other data"}\n');
 });
 
 describe("founding", () => {

@@ -4,14 +4,25 @@ import { isRecord } from "../../../sdk/values/options.js";
 import type { SentRequest } from "../../../testkit/testing.js";
 import { checkTranscript } from "../../datadriven.js";
 import { play } from "./relay.js";
-import { stories } from "./stories.js";
+import { id, stories, type Story } from "./stories.js";
 
 /** Requests that timing decides: they take, keep and return locks. */
 const locking = /^\/(poll|lease)|\/(lock|extend|release)$/;
 
+/** Format 6. Workers of 0.2.0 leave such a run, so it is none of the stories that they take over. */
+const largeValues: Story = {
+  code({ sdk, step }) {
+    const child = sdk.process("child", { version: 1 }, (p, text: string) =>
+      p.loop([text], async (all, p) => (all.length === 4 ? p.done() : [...all, await step(p, `round ${all.length}`)])),
+    );
+    return { processes: [child], main: (p) => p.call(child, "x".repeat(5000), { id: "1" }) };
+  },
+  check: (client) => client.result(id),
+};
+
 test("the requests that store something are those of stored.txt", async () => {
   const written = new Map<string, string>();
-  for (const [name, story] of Object.entries(stories)) {
+  for (const [name, story] of Object.entries({ ...stories, "large values": largeValues })) {
     const requests: SentRequest[] = [];
     await play(story, { first: "today", client: "today", onRequest: (request) => requests.push(request) });
     written.set(name, write(requests));
