@@ -23,7 +23,10 @@ export const tiers: readonly Tier[] = [
   {
     name: "check",
     runs: "background",
-    paths: ["tidy", "tiers", "links", "scenarios/catalogue", ...below("sdk", "types", "examples/reference")],
+    paths: [
+      ...["tidy", "tiers", "links", "scenarios/catalogue", "e2e/compatibility/interface"],
+      ...below("sdk", "types", "examples/reference"),
+    ],
   },
   {
     name: "quick:isolated",
@@ -100,6 +103,7 @@ export const tiers: readonly Tier[] = [
     runs: "isolated",
     paths: [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
+      ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade"],
       ...below("e2e/cli", "errors", "messages", "search", "states", "why"),
       ...below("e2e/sdk", "places", "sdk-backend"),
     ],

@@ -65,7 +65,7 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     (await cluster.call<{ Data?: unknown }>(`${channelOf(chan)}/recv`, { method: "POST" })).body.Data;
 
   test("has every state, complete and waiting", async () => {
-    // The second list comes from the search index, which the release did not have.
+    // The second list comes from the search index, which 0.1.0 did not have.
     for (const order of ["id", "oldest"]) {
       const { body } = await cluster.call<{ States: State[] }>(`/state?limit=1000&order=${order}`);
       expect(body.States.map(({ ID }) => ID).sort()).toEqual([...states.map(({ name }) => name), held].sort());

@@ -35,43 +35,47 @@ function parse(path: string, text: string, how: ts.ScriptTarget | ts.CreateSourc
   return file;
 }
 
-/** Compiles the `files` of a project, given by name. */
-export function compile(files: Readonly<Record<string, string>>, settings: object): Compiled {
+/** The project with these `files`, given by name. Nothing is checked yet. */
+export function programOf(files: Readonly<Record<string, string>>, settings: object): ts.Program {
   const { options, errors } = ts.convertCompilerOptionsFromJson(
     { strict: true, target: "es2023", ...settings },
     project,
   );
   const own = new Map(Object.entries(files).map(([name, text]) => [`${project}/${name}`, text]));
   const host = ts.createCompilerHost(options);
-  const written: string[] = [];
   Object.assign(host, {
     getCurrentDirectory: () => project,
     realpath: (path: string) => path,
     fileExists: (path: string) => own.has(path) || ts.sys.fileExists(onDisk(path)),
-    directoryExists: (path: string) => path === project || ts.sys.directoryExists(onDisk(path)),
+    directoryExists: (path: string) =>
+      [...own.keys()].some((name) => name.startsWith(`${path}/`)) || ts.sys.directoryExists(onDisk(path)),
     getDirectories: (path: string) => ts.sys.getDirectories(onDisk(path)),
     readFile: (path: string) => own.get(path) ?? ts.sys.readFile(onDisk(path)),
     getSourceFile: (path: string, how: ts.ScriptTarget | ts.CreateSourceFileOptions) => {
       const text = own.get(path) ?? ts.sys.readFile(onDisk(path));
       return text === undefined ? undefined : parse(path, text, how);
     },
-    writeFile: (_: string, text: string) => written.push(text),
   } satisfies Partial<ts.CompilerHost>);
-  const program = ts.createProgram(
-    [...own.keys()].filter((name) => !name.endsWith("package.json")),
-    options,
-    host,
-  );
+  const rootNames = [...own.keys()].filter((name) => !name.endsWith("package.json"));
+  return ts.createProgram({ rootNames, options, host, configFileParsingDiagnostics: errors });
+}
+
+/** Compiles the `files` of a project, given by name. */
+export function compile(files: Readonly<Record<string, string>>, settings: object): Compiled {
+  const program = programOf(files, settings);
+  const own = new Set(program.getRootFileNames());
+  const written: string[] = [];
+  const emit = (file: ts.SourceFile) => program.emit(file, (_, text) => written.push(text)).diagnostics;
   const checked = program
     .getSourceFiles()
     .filter(({ fileName }) => own.has(fileName) || fileName.startsWith(`${installed}/slct/`));
   const found = [
-    ...errors,
+    ...program.getConfigFileParsingDiagnostics(),
     ...program.getOptionsDiagnostics(),
     ...program.getGlobalDiagnostics(),
     ...checked.flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)]),
     // Without a file, `emit` would check all packages.
-    ...(options.declaration ? checked.flatMap((file) => program.emit(file).diagnostics) : []),
+    ...(program.getCompilerOptions().declaration ? checked.flatMap(emit) : []),
   ];
   return {
     errors: found.map(({ file, code, messageText }) => {

@@ -5,15 +5,6 @@ import { compile } from "./consumer.js";
 
 const bundler = { module: "esnext", moduleResolution: "bundler", noEmit: true };
 
-test("programs for released versions compile", () => {
-  const programs = new URL("../released/0.1.0/programs/", import.meta.url);
-  const read = (name: string) => [name, readFileSync(new URL(name, programs), "utf8")];
-  const files = Object.fromEntries(readdirSync(programs).map(read)) as Record<string, string>;
-  expect(
-    compile({ "package.json": `{ "type": "module" }`, ...files }, { module: "nodenext", types: ["node"] }).errors,
-  ).toEqual([]);
-});
-
 test("W15 a library can export what is made with the SDK, with its declarations", () => {
   const program = `
     import { createClient, recv, type Client } from "slct/client";

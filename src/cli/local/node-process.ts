@@ -41,7 +41,7 @@ export const mainFile = builtFile("src/main.js");
 const stopMs = 8000;
 
 export function apiOf(member: ClusterMember): string {
-  return `http://${urlHost(member.host ?? loopback)}:${member.apiPort}`;
+  return `${member.scheme ?? "http"}://${urlHost(member.host ?? loopback)}:${member.apiPort}`;
 }
 
 export function startNode(

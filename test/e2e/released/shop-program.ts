@@ -1,0 +1,34 @@
+/**
+ * A worker or a customer of shop.ts, as a child process: `shop-program.js ROLE VERSION DIR ENDPOINT…`.
+ *
+ * It sends a message when it is ready, and a customer sends one after each command.
+ */
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { projectDir } from "../../../src/cli/local/project.js";
+import { Customer, type Command } from "./customer.js";
+import { namespace, shopOf, type Release } from "./shop.js";
+
+const [role, version = "", dir = "", ...endpoints] = process.argv.slice(2);
+const files =
+  version === "today"
+    ? ["client", "sdk", "schedules"].map((name) => `dist/sdk/${name}.js`)
+    : [`test/released/${version}/build/sdk.js`];
+const release = {} as Release;
+for (const file of files) Object.assign(release, await import(pathToFileURL(join(projectDir, file)).href));
+const client = release.createClient({ endpoints, namespace });
+
+process.on("disconnect", () => process.exit(1));
+if (role === "worker") {
+  const { processes, activities } = shopOf(release, dir);
+  // Without a lease of its own, a worker that stalls for 3.5 s on a busy machine loses its runs, and steps may repeat.
+  const worker = release.worker({ processes, activities, client, lease: "20s", grace: "1m", stopOn: ["SIGTERM"] });
+  void worker.stopped.then(() => process.exit(0));
+} else {
+  const customer = new Customer(release, client, dir);
+  process.on(
+    "message",
+    (command: Command) => void Promise.resolve(customer[command]()).then(() => process.send?.("done")),
+  );
+}
+process.send?.("ready");

@@ -1,0 +1,112 @@
+/** Three nodes with tokens, HTTPS and encrypted links, and the programs of shop.ts. Each process has its own release. */
+import { execFile, fork, type ChildProcess } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { Agent, setGlobalDispatcher } from "undici";
+import { expect, vi } from "vitest";
+import { hashOf } from "../../../api/access/tokens.js";
+import { openCluster } from "../../../src/cli/local/cluster-file.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
+import { mainFile } from "../../../src/cli/local/node-process.js";
+import { builtFile, projectDir } from "../../../src/cli/local/project.js";
+import { TestCluster } from "../harness.js";
+import type { Command } from "./customer.js";
+import { namespace } from "./shop.js";
+
+export type Version = "0.2.0" | "today";
+
+export interface Program {
+  /** @throws Error with the output of the program, if it has ended */
+  ask(command: Command): Promise<void>;
+  stop(): Promise<void>;
+}
+
+const run = promisify(execFile);
+const mains = { "0.2.0": join(projectDir, "test/released/0.2.0/build/src/main.js"), today: mainFile };
+
+export class Site {
+  readonly cluster: TestCluster;
+  readonly #children: ChildProcess[] = [];
+  #flags: readonly string[] = [];
+  /** What the workers and customers have written to stderr. */
+  output = "";
+
+  private constructor(cluster: TestCluster) {
+    this.cluster = cluster;
+  }
+
+  /** No node runs yet. From now on, `fetch` of this process trusts the nodes, and its token is that of an admin. */
+  static async open(): Promise<Site> {
+    const site = new Site(TestCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3));
+    await site.#configure();
+    return site;
+  }
+
+  get endpoints(): string[] {
+    return this.cluster.ids.map((id) => this.cluster.member(id).api);
+  }
+
+  file(name: string): string {
+    return join(this.cluster.dir, name);
+  }
+
+  startNode(id: string, version: Version): Promise<void> {
+    return this.cluster.startBuild(id, mains[version], this.#flags);
+  }
+
+  /** Runs the command of a release. @throws Error unless its exit code is 0 */
+  async slct(version: Version, ...args: readonly string[]): Promise<string> {
+    const env = { ...this.#env, SLCT_ENDPOINTS: this.endpoints.join() };
+    return (await run(process.execPath, [mains[version], ...args], { env, maxBuffer: Infinity })).stdout;
+  }
+
+  /** Its token allows only the namespace of the shop. */
+  async start(role: "worker" | "customer", version: Version): Promise<Program> {
+    const args = [role, version, this.cluster.dir, ...this.endpoints];
+    const env = { ...this.#env, SLCT_TOKEN: "shop-token" };
+    const child = fork(builtFile("test/e2e/released/shop-program.js"), args, { env, execArgv: [], silent: true });
+    this.#children.push(child);
+    child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
+    const ended = once(child, "close");
+    const fail = () => Promise.reject(new Error(`a ${role} of ${version} has ended`));
+    const answer = async () => void (await Promise.race([once(child, "message"), ended.then(fail)]));
+    await answer();
+    return {
+      ask: (command) => (child.send(command, () => undefined), answer()),
+      stop: async () => (child.kill(), expect(await ended).toEqual([0, null])),
+    };
+  }
+
+  close(): Promise<void> {
+    for (const child of this.#children) child.kill("SIGKILL");
+    return this.cluster.close();
+  }
+
+  get #env() {
+    return { ...process.env, NODE_EXTRA_CA_CERTS: this.file("tls-cert") };
+  }
+
+  async #configure(): Promise<void> {
+    const file = await openCluster(this.cluster.dir, { nodes: 3, port: this.cluster.port });
+    const members = file.members.map((member) => ({ ...member, scheme: "https" }));
+    writeFileSync(this.file("cluster.json"), JSON.stringify({ ...file, members }));
+    await run("openssl", [
+      ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "90"],
+      ...["-subj", "/CN=slct", "-addext", "subjectAltName=IP:127.0.0.1"],
+      ...["-keyout", this.file("tls-key"), "-out", this.file("tls-cert")],
+    ]);
+    const tokens = `ops admin ${hashOf("ops-token")}\nshop write ${namespace}: ${hashOf("shop-token")}\n`;
+    writeFileSync(this.file("tokens-file"), tokens, { mode: 0o600 });
+    writeFileSync(this.file("peer-key-file"), randomBytes(32).toString("hex"), { mode: 0o600 });
+    this.#flags = [
+      ...["tls-key", "tls-cert", "tokens-file", "peer-key-file"].flatMap((name) => [`--${name}`, this.file(name)]),
+      ...["--peer-tls", "require", "--drain-ms", "0"],
+    ];
+    vi.stubEnv("SLCT_TOKEN", "ops-token");
+    setGlobalDispatcher(new Agent({ connect: { ca: readFileSync(this.file("tls-cert")) } }));
+  }
+}

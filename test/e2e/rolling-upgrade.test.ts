@@ -1,0 +1,159 @@
+/** The upgrade from release 0.2.0 and the way back, as docs/upgrades.md describes them, with real builds of both. */
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
+import { createClient, type Fetch } from "../../sdk/client.js";
+import { process as workflow, worker } from "../../sdk/sdk.js";
+import { needs } from "../needs.js";
+import { waitFor } from "./harness.js";
+import type { Command } from "./released/customer.js";
+import { namespace, packersMax } from "./released/shop.js";
+import { Site, type Version } from "./released/site.js";
+import { agreedHash } from "./replicas.js";
+
+const ids = ["n1", "n2", "n3"];
+let site: Site;
+
+describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS", () => {
+  beforeAll(async () => {
+    site = await Site.open();
+    await Promise.all(ids.map((id) => site.startNode(id, "0.2.0")));
+    const version = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
+    await waitFor("cluster version 2", async () => (await version()) === 2);
+  });
+  afterAll(() => site.close());
+
+  test("takes today's checkpoints and signals once, with lost answers and late copies", async () => {
+    const checkpoints: (() => Promise<Response>)[] = [];
+    const lateStatuses = new Set<number>();
+    const seen = new Set<string>();
+    const faulty: Fetch = async (url, init) => {
+      const send = () => fetch(url, { ...init, signal: null });
+      const [headers, body] = [new Headers(init.headers), typeof init.body === "string" ? init.body : ""];
+      const isCheckpoint = headers.has("if-match") && !headers.has("request-id");
+      const isSignal = url.includes("/select") && body.includes('"Make"');
+      const answer = await fetch(url, init);
+      if (!(isCheckpoint || isSignal) || !answer.ok || seen.has(body)) return answer;
+      seen.add(body);
+      if (isCheckpoint) for (const late of checkpoints.splice(0, 1, send)) lateStatuses.add((await late()).status);
+      throw new TypeError("the answer is lost");
+    };
+    const client = createClient({ endpoints: site.endpoints, fetch: faulty });
+    const steps: number[] = [];
+    const counting = workflow("counting", { version: 1 }, async (p) => {
+      for (const n of [1, 2, 3, 4]) await p.step("count", () => steps.push(n));
+      return [await p.inbox("words"), await p.inbox("words")];
+    });
+    const run = await client.start(counting, null);
+    for (const word of ["a", "b"]) await client.tell(run.id, "words", word);
+    expect(seen.size, "signals with Make").toBe(2);
+    const running = worker({ processes: [counting], client, lease: "1m", warn: () => undefined });
+    expect(await client.result(run).finally(() => running.stop())).toEqual(["a", "b"]);
+    expect(steps).toEqual([1, 2, 3, 4]);
+    expect(lateStatuses).toContain(412);
+    expect(lateStatuses).not.toContain(200);
+  });
+
+  test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 400_000 }, async () => {
+    onTestFailed(() => console.error(site.output));
+    const workers = await Promise.all([site.start("worker", "0.2.0"), site.start("worker", "0.2.0")]);
+    const [old, today] = await Promise.all([site.start("customer", "0.2.0"), site.start("customer", "today")]);
+    const both = async (...commands: Command[]) => {
+      for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
+    };
+    /** Runs of every kind begin before the change and end after it. */
+    const across = async (change: () => Promise<void>) => {
+      await both("begin", "startLoad");
+      await Promise.all([change(), today.ask("burst")]);
+      await both("finish", "stopLoad");
+    };
+    const replaceWorker = async (version: Version) => {
+      await workers.shift()?.stop();
+      workers.push(await site.start("worker", version));
+    };
+
+    await old.ask("schedule");
+    // These runs wait during the whole upgrade.
+    await both("begin");
+    // In this order, workers of both releases meet every mix of nodes.
+    await across(() => replaceWorker("today"));
+    for (const id of ids) await across(() => replaceNode(id, "today"));
+    await across(() => replaceWorker("today"));
+    await today.ask("schedule");
+    await both("finish");
+    // Clients find the route for batches that wait. Below they lose it again.
+    await waitFor("batches in lines", () => today.ask("burst").then(hasServedLines));
+    await site.slct("today", "backup", site.file("backup"));
+    await site.slct("0.2.0", "restore", "--check", "--from", site.file("backup"));
+
+    await across(async () => {
+      for (const id of ids) await replaceNode(id, "0.2.0");
+    });
+    await both("beginWithoutLimits");
+    expect(await statesForNewWorkers()).toContain("shop:slct.schedule/clock");
+    // The state of a schedule stays if one of its runs is open, so it may need a second removal.
+    await expect.poll(() => today.ask("unschedule").then(statesForNewWorkers), { timeout: 60_000 }).toBe("");
+    const client = createClient({ endpoints: site.endpoints, namespace });
+    for await (const { ID } of client.states({ prefix: "tick/" })) await client.result(ID);
+    const ticks = effectsOf("tick")
+      .map((line) => Date.parse(line.slice(-24)))
+      .sort();
+    expect(ticks.length).toBeGreaterThan(1);
+    expect(ticks, "the schedule has missed no time").toEqual(ticks.map((_, n) => (ticks[0] ?? 0) + n * 1000));
+    await replaceWorker("0.2.0");
+    await replaceWorker("0.2.0");
+    await old.ask("schedule");
+    await both("finish", "begin", "finish");
+    await waitFor("a run of the new schedule", () => effectsOf("tick").length > ticks.length);
+    await old.ask("unschedule");
+
+    await Promise.all(workers.map((one) => one.stop()));
+    expect((await client.listStates({ status: "paused" })).States).toEqual([]);
+    expectEffects();
+    await agreedHash(site.cluster);
+  });
+});
+
+async function replaceNode(id: string, version: Version): Promise<void> {
+  await site.cluster.kill(id, "SIGTERM");
+  await site.startNode(id, version);
+  // An alarm, such as that for replicas that differ, would make it fail.
+  await site.slct(version, "wait", "--healthy");
+}
+
+async function hasServedLines(): Promise<boolean> {
+  const pages = await Promise.all(ids.map((node) => site.cluster.call<string>("/metrics", { node })));
+  return pages.some(({ body }) => /\/batch\/lines".*\} [1-9]/.test(body));
+}
+
+/** Runs the check of the manual. */
+async function statesForNewWorkers(): Promise<string> {
+  const page = readFileSync(new URL("../../docs/upgrades.md", import.meta.url), "utf8");
+  const [, filter = ""] = /slct state ls -o json \| jq -r '([^']+)'/.exec(page) ?? [];
+  const input = await site.slct("today", "state", "ls", "-o", "json");
+  return execFileSync("jq", ["-r", filter], { input, encoding: "utf8" });
+}
+
+function linesOf(name: string): string[] {
+  return readFileSync(site.file(name), "utf8").trimEnd().split("\n");
+}
+
+function effectsOf(...names: readonly string[]): string[] {
+  return linesOf("effects").filter((line) => names.some((name) => line.startsWith(`${name} `)));
+}
+
+function expectEffects(): void {
+  const numbers = effectsOf("ship").map((_, n) => `number ${n + 1}`);
+  expect(linesOf("effects").sort()).toEqual([...linesOf("expected"), ...numbers, ...new Set(effectsOf("tick"))].sort());
+  let packers = 0;
+  for (const line of effectsOf("enter", "leave")) {
+    packers += line.startsWith("enter") ? 1 : -1;
+    expect(packers, line).toBeLessThanOrEqual(packersMax);
+  }
+  const last = new Map<string, string>();
+  for (const line of effectsOf("open", "close")) {
+    const [, tenant = ""] = line.split(" ");
+    expect(line, "a tenant has one report at a time").not.toBe(last.get(tenant));
+    last.set(tenant, line);
+  }
+}

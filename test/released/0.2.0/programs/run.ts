@@ -1,0 +1,33 @@
+/**
+ * Runs an example against a cluster: `npm start`, and in another terminal `npm run example payment`.
+ *
+ * An example is a module with processes and a `demo` that reports what happens. Here the worker and the demo run in one
+ * program; they could run in two.
+ */
+import { existsSync } from "node:fs";
+import { createClient, type Client } from "slct/client";
+import { worker, type Implementation, type Interceptor, type ProcessDefinition } from "slct/sdk";
+
+export interface Example {
+  readonly processes: readonly ProcessDefinition<never, unknown>[];
+  readonly activities?: readonly Implementation[];
+  readonly interceptors?: readonly Interceptor[];
+  readonly demo: (client: Client, endpoints: readonly string[]) => AsyncIterable<string>;
+}
+
+const local = [8081, 8082, 8083].map((port) => `http://127.0.0.1:${port}`);
+
+async function run(name: string, given: readonly string[]): Promise<void> {
+  const endpoints = given.length > 0 ? given : local;
+  const { processes, activities = [], interceptors = [], demo } = (await import(`./${name}.js`)) as Example;
+  const running = worker({ processes, activities, interceptors, endpoints });
+  for await (const line of demo(createClient({ endpoints, interceptors }), endpoints)) console.log(line);
+  await running.stop();
+}
+
+const [name, ...endpoints] = process.argv.slice(2);
+if (name === undefined || !/^[a-z-]+$/.test(name) || !existsSync(new URL(`./${name}.js`, import.meta.url))) {
+  console.error("usage: npm run example <name> [endpoint…], names: docs/sdk/examples.md");
+  process.exit(2);
+}
+await run(name, endpoints);
