@@ -8,7 +8,7 @@ from ._streams import Published
 from ._task import Task
 from ._worker import Worker
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "AsyncClient",
