@@ -4,7 +4,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setInterval } from "node:timers/promises";
 import type { Client } from "../../../sdk/client.js";
-import { receiptLength, shopOf, type Release, type Shop } from "./shop.js";
+import { receiptLength, shopOf, tickEveryMs, type Release, type Shop } from "./shop.js";
 
 /** Lets runs that wait go on, and checks their ends. */
 type Finish = () => Promise<unknown>;
@@ -82,7 +82,7 @@ export class Customer implements Record<Command, () => unknown> {
   }
 
   schedule(): Promise<void> {
-    const times = { every: "1s", overlap: "allow", missed: "all" } as const;
+    const times = { every: tickEveryMs, overlap: "allow", missed: "all" } as const;
     return this.#release.schedules(this.#client).set("clock", this.#shop.tick, null, times);
   }
 
@@ -144,10 +144,10 @@ export class Customer implements Record<Command, () => unknown> {
   /** One run holds a limit, and one waits for it. The second gets its signal before it has begun. */
   async #reports(): Promise<Finish> {
     const client = this.#client;
-    const job = { tenant: this.#newId("open", "close", "open", "close"), text: "x".repeat(largeLength) };
-    const first = await client.start(this.#shop.report, job);
+    const job = { tenant: this.#newId("open 1", "close 1", "open 2", "close 2"), text: "x".repeat(largeLength) };
+    const first = await client.start(this.#shop.report, { ...job, n: 1 });
     await client.vars(first.id, { until: (vars) => vars["opened"] });
-    const runs = [await client.start(this.#shop.report, job), first];
+    const runs = [await client.start(this.#shop.report, { ...job, n: 2 }), first];
     return async () => {
       for (const run of runs) await client.tell(run.id, "go", null);
       for (const run of runs) deepStrictEqual(await client.result(run), largeLength);

@@ -9,6 +9,7 @@ export type Release = typeof sdk & typeof schedules & { readonly createClient: t
 export type Shop = ReturnType<typeof shopOf>;
 
 export const namespace = "shop";
+export const tickEveryMs = 2000;
 export const packersMax = 2;
 /** Today's workers move a result of this size out of the data of a run. Workers of 0.2.0 do not. */
 export const receiptLength = 3000;
@@ -56,12 +57,12 @@ export function shopOf(release: Release, dir: string) {
     await work(p, "enter", id);
     return work(p, "leave", id);
   });
-  type Job = { readonly tenant: string; readonly text: string };
+  type Job = { readonly tenant: string; readonly n: number; readonly text: string };
   const concurrency = { key: ({ tenant }: Job) => tenant, limit: 1 };
-  const report = process("report", { version, concurrency }, async (p, { tenant, text }: Job) => {
-    p.vars["opened"] = await work(p, "open", tenant);
+  const report = process("report", { version, concurrency }, async (p, { tenant, n, text }: Job) => {
+    p.vars["opened"] = await work(p, `open ${n}`, tenant);
     await p.inbox("go");
-    await work(p, "close", tenant);
+    await work(p, `close ${n}`, tenant);
     return text.length;
   });
 

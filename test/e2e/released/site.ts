@@ -104,7 +104,7 @@ export class Site {
     writeFileSync(this.file("peer-key-file"), randomBytes(32).toString("hex"), { mode: 0o600 });
     this.#flags = [
       ...["tls-key", "tls-cert", "tokens-file", "peer-key-file"].flatMap((name) => [`--${name}`, this.file(name)]),
-      ...["--peer-tls", "require", "--drain-ms", "0"],
+      ...["--peer-tls", "require", "--drain-ms", "0", "--election-timeout-ms", "1500"],
     ];
     vi.stubEnv("SLCT_TOKEN", "ops-token");
     setGlobalDispatcher(new Agent({ connect: { ca: readFileSync(this.file("tls-cert")) } }));
