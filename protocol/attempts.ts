@@ -3,7 +3,7 @@
  * step, so both must come to the same key and the same pauses.
  */
 import { inRound, keySeed, Random } from "./random.js";
-import type { JournalEntry, RunningData, WrittenError } from "./run.js";
+import type { JournalEntry, RunningData, StepRetry, WrittenError } from "./run.js";
 
 /** How often a step is tried, and with which pauses. */
 export interface Backoff {
@@ -22,6 +22,11 @@ const jitter = 0.2;
 /** The same for every attempt of a step, and different for all other steps of all runs. */
 export function idempotencyKey({ seed, retried }: Pick<RunningData, "seed" | "retried">, op: string): string {
   return new Random(keySeed(seed), `step ${inRound(op, retried?.keys)}`).uuid();
+}
+
+/** The attempts of a step that have ended, with those whose worker died. */
+export function attemptsMade(retry: StepRetry | undefined): number {
+  return (retry?.attempts ?? 0) + (retry?.lost ?? 0);
 }
 
 /** @param failures attempts that have failed, without those whose worker died */

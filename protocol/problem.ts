@@ -2,6 +2,7 @@
  * Says why a run does not go on, from its state, its data and the workers that a node has seen.
  */
 import type { StateOut } from "./answers.js";
+import { attemptsMade } from "./attempts.js";
 import { typeOf } from "./names.js";
 import { layouts, retrySelect, taskOf, type StoredData } from "./run.js";
 import { shortened } from "./shorten.js";
@@ -86,10 +87,7 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
 
 /** Of several steps, the one that has failed most often. */
 function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOut | undefined {
-  const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({
-    ...{ Op, ...step },
-    failures: step.attempts + (step.lost ?? 0),
-  }));
+  const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({ Op, ...step, failures: attemptsMade(step) }));
   const [worst] = steps.sort((one, other) => other.failures - one.failures);
   if (worst === undefined) return undefined;
   const { Op, is, attempts, failures, error, tries } = worst;

@@ -5,7 +5,8 @@
 import type { Json } from "./answers.js";
 import { cancelChannel, ownChannels } from "./names.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
-import { cancelSelect, layouts, startSelect, type ProcessHeaders, type RunningData, type StoredInput } from "./run.js";
+import { cancelSelect, layouts, startSelect } from "./run.js";
+import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
 
 export interface NewRun {
   readonly id: string;
@@ -85,6 +86,14 @@ export function interruption({ id, data: { timeoutMs }, startAt }: NewRun): Sele
   if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
   const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
   return { ID: cancelSelect, Cases: [...Cases, { Op: 3, ...end }] };
+}
+
+/** The error of a run when this case of its {@link interruption} has fired. */
+export function interruptionError({ timeoutMs }: RunningData, fired: number, reason: Json = null): WrittenError {
+  const message = typeof reason === "string" ? reason : "the process was cancelled";
+  if (fired === 0) return { message, code: "cancelled", details: reason };
+  const details = { Kind: "run", Details: null };
+  return { message: `the process took longer than ${timeoutMs} ms`, code: "timeout", details, maybeDone: true };
 }
 
 function msOf(time: number | string): number {

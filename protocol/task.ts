@@ -5,7 +5,7 @@
  * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
  */
 import type { Json, ResultOut, StateOut } from "./answers.js";
-import { died, hasAttemptLeft, lostEntry, pauseMs, withTry, type Backoff } from "./attempts.js";
+import { attemptsMade, died, hasAttemptLeft, lostEntry, pauseMs, withTry, type Backoff } from "./attempts.js";
 import { parseDuration } from "./duration.js";
 import { labelOf } from "./operation.js";
 import type { SelectBody } from "./requests.js";
@@ -23,7 +23,7 @@ import type {
   TaskInput,
   WrittenError,
 } from "./run.js";
-import { startNow } from "./start.js";
+import { interruptionError, startNow } from "./start.js";
 
 /** A task whose step has not ended. */
 export interface Task {
@@ -83,12 +83,8 @@ export function isLimited({ input, state, data }: Task): boolean {
 
 /** The cancellation of the task, or the end of its time. */
 export function interruptionOf({ state, data }: Task): WrittenError | undefined {
-  const { Case, Data = null } = resultOf(state, cancelSelect) ?? {};
-  if (Case === undefined) return undefined;
-  if (Case === 0)
-    return { message: typeof Data === "string" ? Data : "the process was cancelled", code: "cancelled", details: Data };
-  const details = { Kind: "run", Details: null };
-  return { message: `the process took longer than ${data.timeoutMs} ms`, code: "timeout", details, maybeDone: true };
+  const result = resultOf(state, cancelSelect);
+  return result && interruptionError(data, result.Case, result.Data);
 }
 
 // ----------------------------------------------------------------------------------------------------------- beginning
@@ -114,8 +110,9 @@ export function begin(task: Task, worker: string | undefined, nowMs: number): Be
   const isSleeping = state.Selects.some(({ ID, Result }) => Result === undefined && readRetrySelect(ID));
   if (isSleeping || data.journal.length === 0) return { data: next(data), add: [] };
   const counted = earlier ? withLost(task, earlier) : data;
-  const { attempts = 0, lost = 0, details } = counted.retries?.[taskOp] ?? {};
-  const attempt = { n: attempts + lost + 1, t: nowMs, heardAt: nowMs, w: worker, details: earlier?.details ?? details };
+  const retry = counted.retries?.[taskOp];
+  const details = earlier?.details ?? retry?.details;
+  const attempt = { n: attemptsMade(retry) + 1, t: nowMs, heardAt: nowMs, w: worker, details };
   if (isAtMostOnce(task)) return { attempt, checkpoint: { ...next(data), ended: [lostEntry({ op: taskOp, is })] } };
   return { attempt, ...(earlier && { checkpoint: next(counted) }) };
 }
@@ -124,9 +121,9 @@ export function begin(task: Task, worker: string | undefined, nowMs: number): Be
 
 /** The attempt that holds the task, or held it last. A lease has no details until it is first extended. */
 export function attemptOf({ state, data }: Task, details: Json | undefined, worker?: string): Attempt {
-  const { attempts = 0, lost = 0, details: before } = data.retries?.[taskOp] ?? {};
-  const n = attempts + lost + 1;
-  const { begun, heardAt, [taskOp]: last = before } = (details ?? {}) as LeaseDetails;
+  const retry = data.retries?.[taskOp];
+  const n = attemptsMade(retry) + 1;
+  const { begun, heardAt, [taskOp]: last = retry?.details } = (details ?? {}) as LeaseDetails;
   const { t = state.UpdatedAt, w = worker } = (begun instanceof Array && begun.find((one) => (one.n ?? 1) === n)) || {};
   return { n, t, heardAt: typeof heardAt === "number" ? Math.max(heardAt, t) : t, w, details: last };
 }

@@ -2,6 +2,7 @@
  * Puts the timeline of a run together: its start, a page of its journal, what is open now, and its end.
  */
 import type { Json, SelectOut } from "./answers.js";
+import { attemptsMade } from "./attempts.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
@@ -188,7 +189,7 @@ function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): 
   const steps = [...ops].map((Op): Draft => {
     const [retry, attempt] = [run.retries?.[Op], begun.get(Op)];
     const step = { Op, Kind: "step" as const, Name: (attempt ?? retry)?.is.replace(/^step /, "") };
-    const tries = retry && (retry.tries ?? [{ n: retry.attempts + (retry.lost ?? 0), error: retry.error }]);
+    const tries = retry && (retry.tries ?? [{ n: attemptsMade(retry), error: retry.error }]);
     const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
     if (attempt && (holder || state.Status === "running"))
       return { ...step, Status: "running", ...attempts, Output: details[Op] };

@@ -14,7 +14,8 @@ import {
   startSelect,
   type JournalEntry,
 } from "../../protocol/run.js";
-import { Failure, writeError } from "../values/errors.js";
+import { interruptionError } from "../../protocol/start.js";
+import { readError, writeError } from "../values/errors.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
 import { tellsLater } from "./earlier.js";
@@ -187,17 +188,10 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
 
 function cancel(run: Run, entry: JournalEntry): Turn | undefined {
   if (!("at" in entry) || (tellsLater(entry) && thrownBy(run))) return undefined;
-  const { data = null } = entry;
-  const text = typeof data === "string" ? data : "the process was cancelled";
-  const error = entry.case > 0 ? tooLate(run.data.timeoutMs) : new Failure(text, { code: "cancelled", details: data });
+  const error = readError(interruptionError(run.data, entry.case, entry.data));
   const aborted = run.main.thread.cancellation.begin(error, tellsLater(entry));
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
-}
-
-function tooLate(timeoutMs: number | undefined): Failure {
-  const details = { Kind: "run", Details: null };
-  return new Failure(`the process took longer than ${timeoutMs} ms`, { code: "timeout", details, maybeDone: true });
 }
 
 /** Nothing else runs any more. */

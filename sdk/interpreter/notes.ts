@@ -6,7 +6,7 @@
  */
 import { storedPast, withPast } from "../../protocol/past.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
-import { withTry } from "../../protocol/attempts.js";
+import { attemptsMade, withTry } from "../../protocol/attempts.js";
 import { shortError } from "../../protocol/shorten.js";
 import type { Begun, Notes, PastEntry, RunNotes, StepRetry, WrittenError } from "../../protocol/run.js";
 import type { Effect, Open, OpenStep, Run } from "./run.js";
@@ -56,8 +56,7 @@ export function effectNotes(run: Run, effect: Effect): Notes | undefined {
 
 /** The number of the attempt that runs or comes next. */
 export function attemptOf({ retries }: Run, op: string): number {
-  const { attempts = 0, lost = 0 } = retries.get(op) ?? {};
-  return attempts + lost + 1;
+  return attemptsMade(retries.get(op)) + 1;
 }
 
 function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {

@@ -17,7 +17,7 @@ import type { Awaiting, ProcessContext, RetryPolicy, StepContext, StepOptions } 
 import { process, type ProcessDefinition } from "../process/definition.js";
 import { isLimited, limitsOf, type Limits, type LimitsOf } from "../process/limits.js";
 import { activityKinds } from "../process/options.js";
-import { taskVersion } from "../../protocol/run.js";
+import { taskVersion, type TaskInput } from "../../protocol/run.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
@@ -72,15 +72,10 @@ export interface Implementation {
   readonly run: (input: never, context: ActivityContext) => unknown;
 }
 
-interface StoredLimits {
-  readonly timeout?: Duration;
-  readonly heartbeat?: Duration;
-  readonly retry?: Omit<RetryPolicy, "never"> & { readonly never?: readonly string[] };
-}
+type StoredLimits = Pick<TaskInput, "timeout" | "heartbeat" | "retry">;
 
 /** The input of the process of a task. */
-interface Task extends StoredLimits {
-  readonly activity: string;
+interface Task extends TaskInput {
   readonly input: Json;
   /** `input` came from outside, and is now the output of its schema. */
   readonly accepted?: true;
