@@ -3,9 +3,8 @@
  *
  * The schemas: api/openapi/inspection.ts.
  */
+import type { Status } from "./answers.js";
 import type { RunProblemOut } from "./runs.js";
-
-type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
 
 /** A state, a plain request, or a state that the token may not read. */
 export interface PartyOut {

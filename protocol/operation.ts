@@ -28,8 +28,12 @@ export function labelOfBodies(cases: readonly CaseShape[]): string {
   return cases.map(labelOfCase).join(" | ");
 }
 
+export function verbOf(op: CaseShape["Op"]): (typeof verbs)[keyof typeof verbs] {
+  return typeof op === "number" ? verbs[op] : op;
+}
+
 export function labelOfCase({ Op, Chan }: CaseShape): string {
-  const verb = typeof Op === "number" ? verbs[Op] : Op;
+  const verb = verbOf(Op);
   return verb === "recv" || verb === "send" ? `${verb} ${Chan ?? "nil"}` : verb;
 }
 

@@ -7,7 +7,7 @@
 import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
 import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
-import { labelOfCase, parseLabel, type CaseShape } from "./operation.js";
+import { labelOfCase, parseLabel, verbOf, type CaseShape } from "./operation.js";
 import { errorOf } from "./rollback.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
 import { withTry } from "./attempts.js";
@@ -124,12 +124,10 @@ function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
 
 // --------------------------------------------------------------------------------------------------------------- waits
 
-const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const;
-
 /** A wait as it is while no case has fired. Its cases tell its kind. */
 export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
   const Cases = cases.map(({ Op, Chan }): RecordCaseOut => {
-    const verb = typeof Op === "number" ? verbs[Op] : Op;
+    const verb = verbOf(Op);
     return verb === "time" || verb === "default"
       ? { Op: verb }
       : { Op: verb, Chan: Chan == null ? null : place.space + Chan };

@@ -3,6 +3,7 @@
  *
  * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/gaps.ts.
  */
+import { typeOf } from "./names.js";
 import { labelOf, parseLabel } from "./operation.js";
 import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
 
@@ -73,9 +74,7 @@ export function rollBack(
     at: from === true ? 0 : at,
     removed,
     awaited: removed.filter((entry) => "closed" in entry).map(closedChannel),
-    calls: calls.filter((id) =>
-      entries.some(({ is }) => is === labelOf({ kind: "spawn", name: id.split("/")[0] ?? "" })),
-    ),
+    calls: calls.filter((id) => entries.some(({ is }) => is === labelOf({ kind: "spawn", name: typeOf(id) }))),
   };
 }
 

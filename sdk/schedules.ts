@@ -3,12 +3,13 @@
  *
  * This is the client's half. The worker's half is in schedules/scheduler.ts.
  */
+import { scheduleName } from "../protocol/names.js";
 import type { Client } from "./client.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
 import { holderName } from "./library/schedules/runs.js";
-import { messages, objectName, runKey, type Plan } from "./library/schedules/scheduler.js";
+import { messages, runKey, type Plan } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
 export { scheduler } from "./library/schedules/scheduler.js";
@@ -51,7 +52,7 @@ export interface Schedules {
 
 /** How long a call waits for a worker. */
 const answerWait = "30s";
-const prefix = `${objectName}/`;
+const prefix = `${scheduleName}/`;
 
 /**
  * The schedules of a cluster.

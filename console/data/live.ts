@@ -1,5 +1,6 @@
 /** Reads that repeat while the tab is visible. Unlike a stream of events, they cost no more on a busy cluster. */
 import { useLayoutEffect, useState } from "preact/hooks";
+import { pageMax } from "../../protocol/paths.js";
 import type { SlctError } from "../../sdk/client.js";
 import type { Call } from "../../sdk/client/transport.js";
 import { cell } from "./cell.js";
@@ -15,7 +16,6 @@ export type Live<T> = { readonly data?: T; readonly error?: SlctError; readonly 
 export const pace = { following: 500, quick: 2000, steady: 5000, slow: 15_000, off: 0 };
 /** The effects of an action come soon, so the pauses begin short and double. */
 const firstPauseMs = 500;
-const limitMax = 1000;
 const bytesPerMsMax = { usual: 5, following: 200 };
 const scanRestMs = 20_000;
 const restMsMax = 600_000;
@@ -68,7 +68,7 @@ export const startAt = (prefix?: string): Places => scopes(prefix).map((prefix) 
 
 /** Reads up to `pagesMax` pages of a list, until it has `limit` items. */
 export async function readList<T>(get: Get, { path, member, query, from, limit = 100 }: Source, pagesMax = 3) {
-  const filter = { ...query, ...(path === "/state" && { data: false }), limit: Math.min(limit, limitMax) };
+  const filter = { ...query, ...(path === "/state" && { data: false }), limit: Math.min(limit, pageMax) };
   const list = { items: [] as T[], rest: from ?? startAt() };
   for (let page = 0; page < pagesMax && list.items.length < limit; page++) {
     const asked = list.rest.map((place) => get<Record<string, unknown>>(path, { ...filter, ...place }));

@@ -23,9 +23,7 @@ async function fetchAndNoteIndex(url: string, init: RequestInit) {
 const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, retry: { timeoutMs: 10_000 } };
 export const requester = new Requester(new Transport(options));
 export const client = createClient(options);
-export const statePath = (id: string) => `/state/${encodeURIComponent(id)}`;
 export const runPath = (id: string) => `/run/${encodeURIComponent(id)}`;
-export const channelPath = (chan: string) => `/channel/${encodeURIComponent(chan)}`;
 
 /** A process knows its children by their names within its namespace, so the client must use the same. */
 export function inNamespace(globalId: string) {

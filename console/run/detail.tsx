@@ -1,5 +1,6 @@
 /** All that is known of one record of a timeline. */
 import { useState } from "preact/hooks";
+import { statePath } from "../../protocol/paths.js";
 import { tokensText } from "../../protocol/agent.js";
 import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
@@ -7,7 +8,6 @@ import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl } from "../data/route.js";
 import { readWhole, type Place } from "../data/run.js";
-import { statePath } from "../data/session.js";
 import { Tree } from "../parts/code.js";
 import { showError } from "../parts/dialog.js";
 import { Icon } from "../parts/icon.js";

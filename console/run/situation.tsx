@@ -1,12 +1,13 @@
 /** The top of a run's page: what the run does now or why it has stopped, what helps, and with whom it waits. */
 import type { ComponentChild } from "preact";
+import { channelPath, statePath } from "../../protocol/paths.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
 import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, runsUrl, runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
-import { channelPath, mayWrite, statePath } from "../data/session.js";
+import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { chainOf, Diagram } from "../parts/diagram.js";
 import { Channel, Party, Process, WaitLine } from "../parts/names.js";

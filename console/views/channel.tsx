@@ -1,10 +1,11 @@
 /** One channel: senders, places and receivers, and what has passed through it. */
+import { channelPath } from "../../protocol/paths.js";
 import type { ChannelOut } from "../../protocol/answers.js";
 import { isSlctError } from "../../sdk/client.js";
 import type { TrafficOut, ValuesOut, WaitersOut } from "../../protocol/inspection.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { searchUrl } from "../data/route.js";
-import { channelPath, mayWrite } from "../data/session.js";
+import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { askToClose, askToReceive, askToSend } from "../parts/actions.js";
 import { Bars } from "../parts/bars.js";

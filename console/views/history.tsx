@@ -1,9 +1,9 @@
 /** The history of a state: its last changes. */
 import { useState } from "preact/hooks";
+import { statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/answers.js";
 import type { ChangeKind, ChangeOut, HistoryOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
-import { statePath } from "../data/session.js";
 import { Icon, type Glyph } from "../parts/icon.js";
 import { Channel, Party } from "../parts/names.js";
 import { Button, Progress, Section } from "../parts/page.js";

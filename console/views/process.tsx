@@ -1,11 +1,11 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
+import { statePath } from "../../protocol/paths.js";
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
 import { cancelSelect, isProcessData } from "../../protocol/run.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl, searchUrl } from "../data/route.js";
-import { statePath } from "../data/session.js";
 import { stateActions } from "../parts/actions.js";
 import { Buttons } from "../parts/buttons.js";
 import { SelectCode, Values } from "../parts/code.js";

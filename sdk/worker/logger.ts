@@ -3,6 +3,7 @@
  *
  * A text never breaks the line, so what comes from outside cannot look like a line of its own.
  */
+import { typeOf } from "../../protocol/names.js";
 import { Excerpt } from "../values/excerpt.js";
 import { unwatched } from "../process/guard.js";
 import type { Level } from "../process/log.js";
@@ -62,8 +63,7 @@ export function writeTo(logger: Logger, { level, text, subject, fields, isForeig
 }
 
 export function subjectOf(processId: string, version?: string): Subject {
-  const [process = ""] = processId.split("/");
-  return { processId, process, ...(version !== undefined && { version }) };
+  return { processId, process: typeOf(processId), ...(version !== undefined && { version }) };
 }
 
 /** `process order/17 (version 1), step charge, attempt 2` */

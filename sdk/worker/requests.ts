@@ -2,6 +2,7 @@
  * The calls of a session as requests of a client.
  */
 import { prefixOf } from "../../protocol/names.js";
+import { pageMax } from "../../protocol/paths.js";
 import type { Client } from "../client.js";
 import { randomHex, type CallOptions } from "../client/request.js";
 import type { StateOptions } from "../client/states.js";
@@ -9,8 +10,6 @@ import type { Call, Once } from "../session/types.js";
 
 /** Answers the calls of a session. callback.ts has one that needs no endpoints. */
 export type Service = (call: Call, options: Required<Pick<CallOptions, "signal" | "onUnknown" | "onRetry">>) => unknown;
-
-const leasesPageMax = 1000;
 
 /** What a worker says of itself. */
 interface Self {
@@ -63,7 +62,7 @@ export function serviceOf(client: Client, leaseMs: number, { worker, serves }: S
         return client.getState(call.id, { ...options, ...wait, ...after, journal: false });
       }
       case "leases": {
-        const page = { prefix: prefixOf(call.name), limit: leasesPageMax, ...(call.cursor && { cursor: call.cursor }) };
+        const page = { prefix: prefixOf(call.name), limit: pageMax, ...(call.cursor && { cursor: call.cursor }) };
         return client.listLeases(worker ?? "", { ...options, ...page, retry: !call.isLast });
       }
       case "probe":

@@ -3,6 +3,7 @@
  *
  * A senseless value that release 0.2.0 accepted gets a warning, so that its program goes on. All others are refused.
  */
+import { labelsMax } from "../../../protocol/labels.js";
 import { nearest } from "../../../protocol/near.js";
 import { durationMs, isLimit } from "../../values/duration.js";
 import { copyOfInput, storedInput } from "../../values/json.js";
@@ -35,7 +36,7 @@ const otherNames = new Map([
 ]);
 const everyMinMs = 1000;
 /** The service's limits. It would refuse each run, long after `set` has returned. */
-const labelLimits = { count: 16, nameBytes: 64, valueBytes: 256 };
+const labelLimits = { count: labelsMax, nameBytes: 64, valueBytes: 256 };
 
 /** @throws TypeError, RangeError */
 export function planOf<Input>(

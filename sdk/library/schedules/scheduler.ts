@@ -46,7 +46,6 @@ export interface Handlers {
   readonly due: (o: Schedule, at: number) => Promise<void>;
 }
 
-export const objectName = scheduleName;
 /** A run that begins later than this was missed. */
 const graceMs = 60_000;
 /** The headers of the common propagators of traces. With them, all runs would be one endless trace. */
@@ -112,7 +111,8 @@ const handlers: Handlers = {
   },
 };
 
-const define = (version: number) => object<State, Handlers>(objectName, { version }, { initial: () => ({}), handlers });
+const define = (version: number) =>
+  object<State, Handlers>(scheduleName, { version }, { initial: () => ({}), handlers });
 const schedule: ObjectDefinition<Handlers> = define(2);
 
 /** For clients. Workers of release 0.2.0 can take these messages too, and today's move them to their version. */
