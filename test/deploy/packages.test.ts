@@ -40,7 +40,9 @@ const installed = (name: string) =>
   readdirSync(join(dir, name, "node_modules", name), { recursive: true, encoding: "utf8" });
 
 test("slct has the manual and the production files, and no tests or leftovers of older builds", () => {
-  expect(installed("slct")).toEqual(expect.arrayContaining(["docs/production.md", "deploy/slct.service"]));
+  expect(installed("slct")).toEqual(
+    expect.arrayContaining(["docs/production.md", "deploy/slct.service", "dist/examples/hello.js"]),
+  );
   expect(installed("slct").filter((file) => /(^|\/)(test|sim|chaos)\/|orphan\./.test(file))).toEqual([]);
 });
 
