@@ -16,7 +16,11 @@ const ends = {
   paused: ["error", "is paused"],
   returned: ["warn", "is given back"],
   terminated: ["info", "was terminated"],
-  lost: ["warn", "was lost", "another worker may have it; a step that blocks this program needs a longer `lease`"],
+  lost: [
+    "warn",
+    "was lost",
+    "another worker may have it, or it was terminated; a step that blocks this program needs a longer `lease`",
+  ],
 } as const satisfies { readonly [end: string]: readonly [Level, string, advice?: string] };
 
 interface Failing {
