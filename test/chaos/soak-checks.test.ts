@@ -32,6 +32,10 @@ test("limits", () => {
 });
 
 test("growth counts after the first third", () => {
-  const samples = [50, 100, 150].map((leak) => ({ leak, cache: Math.min(leak, 100) }));
-  expect(checkGrowth(samples)).toEqual(["leak has grown from 100 to 150 MiB"]);
+  const samples = [50, 100, 150].map((mib) => ({
+    "records of a node": mib,
+    "disk of a node": mib,
+    "memory of a node": Math.min(mib, 100),
+  }));
+  expect(checkGrowth(samples)).toEqual(["records of a node grew from 100 to 150 MiB"]);
 });

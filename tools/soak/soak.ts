@@ -45,7 +45,7 @@ const storiesMax = 200;
 const samplesMax = 120;
 /** Runs are deleted soon, so that the size of the store must level off. Growth counts only in a test that is long enough for that. */
 const keptMs = 300_000;
-const levelMinutes = 30;
+const levelMinutes = 60;
 const flags = [
   "--retention-ms",
   keptMs,
@@ -163,18 +163,24 @@ class Soak {
 
   async #watch(): Promise<Sample[]> {
     const samples: Sample[] = [];
-    const memoryOf = (pid: number | undefined) => (pid === undefined ? NaN : Math.round(usageOf(pid).ownMiB));
+    const memoryOf = (pid: number | undefined) => pid && Math.round(usageOf(pid).ownMiB);
     while (Date.now() < this.#endMs) {
       samples.push({
         "memory of a node": memoryOf(this.#cluster.pids[0]),
         "memory of a TypeScript worker": memoryOf(this.workers.pidOf("typescript-1")),
         "memory of a Python worker": memoryOf(this.workers.pidOf("python-1")),
+        "records of a node": await this.#backupMiB().catch(() => undefined),
         "disk of a node": Math.round(diskBytes(this.#cluster.dataDir("n1")) / 2 ** 20),
       });
       this.#options.print(JSON.stringify(samples.at(-1)));
-      await pause(Math.max(2000, (this.#options.minutes * 60_000) / samplesMax));
+      await pause(Math.max(4000, (this.#options.minutes * 60_000) / samplesMax));
     }
     return samples;
+  }
+
+  async #backupMiB(): Promise<number> {
+    const backup = await this.#world.client.backup({ signal: AbortSignal.timeout(patienceMs) });
+    return Math.round((await new Response(backup).arrayBuffer()).byteLength / 2 ** 20);
   }
 
   /** All runs end, the object has got each message once, and the replicas agree. */
