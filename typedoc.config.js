@@ -25,7 +25,6 @@ export default {
     "sdk/values/web.ts:Response",
     "sdk/library/schedules/scheduler.ts:Handlers",
     "sdk/ai/options.ts:settingNames",
-    "protocol/inspection.ts:Status",
     "protocol/run.ts:Path",
     "protocol/runs.ts:runStatuses",
   ],

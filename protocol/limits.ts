@@ -142,7 +142,10 @@ export function ruleIn(data: unknown): Rule | undefined {
   return (data as Partial<Rule> | null | undefined)?.format === 1 ? (data as Rule) : undefined;
 }
 
-/** @internal `slct/client` exports it, so that the declarations of a library can name every member of a client. */
+/**
+ * `slct/client` exports it, so that the declarations of a library can name every member of a client.
+ * @internal
+ */
 export interface DeclaredRule {
   readonly rule: Rule;
   /** No worker had declared the limit before. */
