@@ -37,6 +37,27 @@ test("the backlog of one tenant does not keep another one waiting, and a raised 
   await explore(report, { ...single, scenario });
 });
 
+test("a deployment raises a limit for the runs that wait", async () => {
+  const jobWith = (concurrency: number) => held(process("job", { version: 1, concurrency }, () => Promise.resolve()));
+  const [old, raised] = [jobWith(1), jobWith(2)];
+  const before: number[] = [];
+  const scenario = async (cluster: TestCluster) => {
+    const deploy = (job: typeof old) => cluster.worker({ processes: [job], lease: "1s", warn: () => undefined });
+    await cluster.untilQuiescent();
+    deploy(old);
+    await cluster.advance("1m");
+    for (const id of ["1", "2", "3"]) await cluster.client.start(old, null, { id });
+    await cluster.advance(settled);
+    before.push((await begun(cluster)).length);
+    deploy(raised);
+    await cluster.advance("1m");
+    expect(await begun(cluster)).toHaveLength(2);
+  };
+  await explore(raised, { ...single, scenario });
+  // The worker that follows a crash has the raised limit, so an early crash is an early deployment.
+  expect(new Set(before)).toEqual(new Set([1, 2]));
+});
+
 test("two workflows that list two shared limits in opposite orders do not deadlock", async () => {
   const limits = ["x", "y"].map((name) => ({ name, limit: 1 }));
   const both = [limits, limits.toReversed()].map((concurrency, n) =>
