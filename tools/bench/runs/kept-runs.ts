@@ -105,7 +105,7 @@ export function growth(samples: readonly Sample[]): Values {
   return { ...line("heap"), ...line("own") };
 }
 
-/** For each run in the store of a stopped node: records, their bytes, and the bytes on disk after a full compaction. */
+/** For each run in the store of a stopped node: records, their bytes in LevelDB without value files, and the bytes on disk after a full compaction. */
 async function stored(dir: string, runs: number): Promise<Values> {
   const level = new Level<Buffer, Buffer>(dir, {
     keyEncoding: "buffer",
@@ -122,5 +122,5 @@ async function stored(dir: string, runs: number): Promise<Values> {
   } finally {
     await level.close();
   }
-  return { records: records / runs, recordBytes: bytes / runs, diskBytes: diskBytes(dir) / runs };
+  return { records: records / runs, levelBytes: bytes / runs, diskBytes: diskBytes(dir) / runs };
 }
