@@ -82,7 +82,11 @@ test("the leader is lost", async () => {
   // On a busy machine a node may not take over in time.
   await waitFor("n1 to lead", async () => (await slct("lead", "n1")).out === "n1 is the leader\n");
   await stop(1, "SIGKILL");
-  const { code, out } = await slct("status");
+  // Until the others have a leader, the advice is to keep the directory of n1.
+  const { code, out } = await waitFor("another leader", async () => {
+    const status = await slct("status");
+    return /^n[234] +\S+ +leader /m.test(status.out) && status;
+  });
   expect([code, out]).toEqual([1, expect.stringMatching(/n1 is unreachable.*slct member rm n1/)]);
   expect((await slct("wait", "--healthy", "--timeout", "0s")).code).toBe(75);
   expect(await ok("member", "rm", "n1")).toBe("n1 is removed\n");
