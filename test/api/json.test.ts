@@ -165,6 +165,7 @@ describe("agreement with JSON.parse", () => {
         expect(compact(JSON.stringify(value, null, indent))).toBe(JSON.stringify(value));
         expect(plain(parse(`{"Data":${text}}`))).toEqual({ Data: `raw ${JSON.stringify(value)}` });
       }),
+      { seed: 1 },
     );
   });
 
@@ -208,7 +209,7 @@ describe("agreement with JSON.parse", () => {
           else expect(ours === "accepted" || documented.has(ours) || hasDuplicate(text)).toBe(true);
         }
       }),
-      { numRuns: 5000 },
+      { numRuns: 5000, seed: 1 },
     );
   });
 

@@ -94,6 +94,7 @@ describe("time", () => {
       fc.property(fc.integer({ min: 0, max: 253402300799999 }), (ms) => {
         expect(instantMs(new Date(ms).toISOString(), "At")).toBe(ms);
       }),
+      { seed: 1 },
     );
   });
 });

@@ -40,6 +40,7 @@ describe("names", () => {
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
         expect(cursorOf(new Map([["cursor", cursorText(name) ?? ""]]))).toBe(name);
       }),
+      { seed: 1 },
     );
     expect(outcome(() => cursorOf(new Map([["cursor", "!"]])))).toBe("bad_request");
   });

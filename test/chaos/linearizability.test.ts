@@ -121,7 +121,7 @@ test("random small histories are judged by the definition", () => {
       seen[expected]++;
       expect(check(calls).kind).toBe(expected);
     }),
-    { numRuns: 5000 },
+    { numRuns: 5000, seed: 1 },
   );
   expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(500);
 });

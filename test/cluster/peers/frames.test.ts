@@ -41,7 +41,7 @@ describe("frames", () => {
           hexed(frame),
         ]);
       }),
-      { numRuns: 500 },
+      { numRuns: 500, seed: 1 },
     );
   });
 
@@ -61,7 +61,7 @@ describe("frames", () => {
         const expected = list.flatMap((frame) => [hexed(frame), "ping"]);
         expect(found.map((one) => (one === "ping" ? one : hexed(one)))).toEqual(expected);
       }),
-      { numRuns: 200 },
+      { numRuns: 200, seed: 1 },
     );
   });
 
@@ -106,7 +106,7 @@ describe("frames", () => {
         }
         expect(frames).toEqual([]);
       }),
-      { numRuns: 2000, examples: [[heartbeatAnswer, 3, bytesOf(heartbeatAnswer)[3] ?? 0]] },
+      { numRuns: 2000, examples: [[heartbeatAnswer, 3, bytesOf(heartbeatAnswer)[3] ?? 0]], seed: 1 },
     );
   });
 
@@ -121,7 +121,7 @@ describe("frames", () => {
           expect(error).toBeInstanceOf(FrameError);
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: 2000, seed: 1 },
     );
   });
 
@@ -155,7 +155,7 @@ describe("frames", () => {
       fc.property(fc.uint8Array({ minLength: 0, maxLength: 200 }), (bytes) => {
         expect(() => decodeFrame(Buffer.from(bytes))).toThrow(FrameError);
       }),
-      { numRuns: 2000 },
+      { numRuns: 2000, seed: 1 },
     );
   });
 });
