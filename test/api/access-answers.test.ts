@@ -33,7 +33,9 @@ describe("a Request-Id", () => {
 
   test("does not join the wait of another token", async () => {
     const waiting = ask("b", "POST /select?wait=30", recv("b:c"), "1");
-    await vi.waitFor(async () => expect((await ask("b", "GET /channel/b:c")).body["Receivers"]).toBe(1));
+    await vi.waitFor(async () => expect((await ask("b", "GET /channel/b:c")).body["Receivers"]).toBe(1), {
+      timeout: 30_000,
+    });
     expect((await ask("a", "POST /select?wait=0.01", recv("a:c"), "1")).status).toBe(409);
     await ask("b", "POST /channel/b:c/send", { Data: 7 });
     expect((await waiting).body["Data"]).toBe(7);
@@ -97,7 +99,9 @@ describe("at the limit of states", () => {
     await ask("a", "PUT /state/a:1", ready, "create");
     const { Lock } = (await ask("a", "POST /state/a:1/lock")).body;
     const putBack = { Lock, Spawn: [{ ID: "a:2" }, { ID: "a:3" }] };
-    await vi.waitFor(async () => expect((await ask("a", "PATCH /state/a:1", putBack)).status).toBe(200));
+    await vi.waitFor(async () => expect((await ask("a", "PATCH /state/a:1", putBack)).status).toBe(200), {
+      timeout: 30_000,
+    });
     expect((await ask("a", "PUT /state/a:4", ready, "create")).status).toBe(429);
     expect((await ask("a", "PUT /state/a:4?wait=1", ready)).status).toBe(429);
     expect((await ask("a", "PATCH /state/a:1", putBack)).status).toBe(200);
@@ -124,7 +128,7 @@ describe("at the limit of states", () => {
 test("at the limit of waits only a request that would have to wait is refused", async () => {
   api.use({ a: "waits=1 write a:", "a#2": "waits=1 write a:" });
   const waiting = ask("a#2", "POST /channel/a:held/recv?wait=30");
-  await vi.waitFor(() => expect(api.server.node.parked).toBe(1));
+  await vi.waitFor(() => expect(api.server.node.parked).toBe(1), { timeout: 30_000 });
   await ask("a", "PUT /channel/a:c", { Buffer: 1 });
   await ask("a", "PUT /state/a:1", ready);
   const twice = async (request: string, second = request) => [

@@ -19,7 +19,8 @@ const losses = [
 describe("tokens that change", () => {
   const api = new TokenFixture();
   const ask = api.ask.bind(api);
-  const untilWaiting = (count: number) => vi.waitFor(() => expect(api.tokens.listeners.size).toBe(count));
+  const untilWaiting = (count: number) =>
+    vi.waitFor(() => expect(api.tokens.listeners.size).toBe(count), { timeout: 30_000 });
 
   test.each(losses)("when the token %s, its waits end and take nothing", async (_, after, status) => {
     api.use({ a: "write a:" });

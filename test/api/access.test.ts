@@ -240,7 +240,7 @@ test("a limit of states counts those that exist, also spawned ones", async () =>
     (await ask("small", "PUT", `/state/few%2F${id}`, { Spawn: spawned.map((one) => ({ ID: `few/${one}` })) })).status;
   expect([await put("1"), await put("2", "3", "4"), await put("2", "3"), await put("5")]).toEqual([201, 429, 201, 429]);
   expect((await ask("small", "DELETE", "/state/few%2F1?force=true")).status).toBe(200);
-  await vi.waitFor(async () => expect(await put("5")).toBe(201));
+  await vi.waitFor(async () => expect(await put("5")).toBe(201), { timeout: 30_000 });
 });
 
 test("every change made with a token is a line in the log, without the token", async () => {

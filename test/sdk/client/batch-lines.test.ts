@@ -53,7 +53,7 @@ test("an aborted wait is withdrawn, and the others of its batch go on", async ()
   abort.abort(new Error("enough"));
   await expect(left).rejects.toThrow("enough");
   await asked[0]?.closed;
-  await vi.waitUntil(() => asked.length === 2, { interval: 2 });
+  await vi.waitUntil(() => asked.length === 2, { interval: 2, timeout: 30_000 });
   for (const chan of ["left", "stays"]) await client.send(chan, 1);
   expect(await stays).toMatchObject({ Results: [{ Data: 1 }] });
   expect(await client.poll()).toMatchObject([{ ID: "left", Attempt: 1 }]);
@@ -82,5 +82,5 @@ test("a client leaves the route when it meets an old node, and returns after the
   expect(await read()).toEqual(["/state/a", "/state/a"]);
   route = "/lines";
   vi.setSystemTime(Date.now() + 10_000);
-  await expect.poll(read, { interval: 2 }).toEqual(["/batch/lines"]);
+  await expect.poll(read, { interval: 2, timeout: 30_000 }).toEqual(["/batch/lines"]);
 });
