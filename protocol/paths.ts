@@ -1,7 +1,8 @@
 /**
- * The paths of states and channels in the HTTP API, the text of a query, and the size of a page.
+ * The paths of runs, states and channels in the HTTP API, the text of a query, and the size of a page.
  */
 
+export const runPath = (id: string, rest = ""): string => `/run/${encodeURIComponent(id)}${rest}`;
 export const statePath = (id: string, rest = ""): string => `/state/${encodeURIComponent(id)}${rest}`;
 export const channelPath = (chan: string, rest = ""): string => `/channel/${encodeURIComponent(chan)}${rest}`;
 

@@ -1,8 +1,10 @@
 /** Follows one run: the run, one page of its timeline, and the timelines of its unfolded children. */
+import { isEnd } from "../../protocol/summary.js";
+import { runPath } from "../../protocol/paths.js";
 import type { RecordOut, RunOut, RunSummaryOut, TimelineOut } from "../../protocol/runs.js";
 import type { SlctError } from "../../sdk/client.js";
 import { pace, useLive, type Get } from "./live.js";
-import { readOnce, runPath } from "./session.js";
+import { readOnce } from "./session.js";
 
 /** A page of a timeline. It is reached from one end through `cursors`. */
 export type Place = { readonly order: "newest" | "oldest"; readonly cursors: readonly string[] };
@@ -20,7 +22,7 @@ export const unfoldedMax = 20;
 /** Children, running steps, workers and the place at a limit change while the version of the run stays. */
 const waitMs = { busy: 1500, calm: 10_000 };
 
-export const hasEnded = ({ Status }: RunSummaryOut) => !["pending", "running", "waiting", "paused"].includes(Status);
+export const hasEnded = ({ Status }: RunSummaryOut) => isEnd(Status);
 export const recordsOf = (timeline: TimelineOut | SlctError | undefined) =>
   timeline && "Records" in timeline ? timeline.Records : [];
 

@@ -23,7 +23,6 @@ async function fetchAndNoteIndex(url: string, init: RequestInit) {
 const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, retry: { timeoutMs: 10_000 } };
 export const requester = new Requester(new Transport(options));
 export const client = createClient(options);
-export const runPath = (id: string) => `/run/${encodeURIComponent(id)}`;
 
 /** A process knows its children by their names within its namespace, so the client must use the same. */
 export function inNamespace(globalId: string) {

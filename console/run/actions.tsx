@@ -1,10 +1,11 @@
 /** What a person can do to runs. */
+import { runPath } from "../../protocol/paths.js";
 import type { AgainOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { unless } from "../../sdk/values/errors.js";
 import { readJson } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
-import { mayWrite, post, requester, runPath } from "../data/session.js";
+import { mayWrite, post, requester } from "../data/session.js";
 import { resume } from "../parts/actions.js";
 import { Buttons, type Action } from "../parts/buttons.js";
 import { question, showError, toast } from "../parts/dialog.js";

@@ -1,13 +1,12 @@
 /** The page of one run. */
 import { useEffect, useState } from "preact/hooks";
-import { statePath } from "../../protocol/paths.js";
+import { runPath, statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/answers.js";
 import { isProcessData } from "../../protocol/run.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl, stateUrl } from "../data/route.js";
 import { theEnd, unfoldedMax, useRun } from "../data/run.js";
-import { runPath } from "../data/session.js";
 import { Process } from "../parts/names.js";
 import { Head, Link, Progress } from "../parts/page.js";
 import { RunStatus } from "../parts/status.js";

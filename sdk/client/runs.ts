@@ -24,7 +24,7 @@ import { unless } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
 import type { Started } from "../values/start.js";
 import { inLegs, pages, type CallOptions, type MutationOptions, type Page, type ReadOptions } from "./request.js";
-import { pageMax } from "../../protocol/paths.js";
+import { runPath, pageMax } from "../../protocol/paths.js";
 import type { RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
 import { streamCalls, streamLength } from "./streams.js";
@@ -93,9 +93,7 @@ export function runCalls(access: Access) {
   return { ...reads(access), ...changes(access) };
 }
 
-/** checks.ts has replaced a handle by its ID. */
-const runPath = (run: RunRef, rest = "") => `/run/${encodeURIComponent(run as string)}${rest}`;
-
+/** Here and below, `run` is a string: checks.ts has replaced a handle by its ID. */
 function reads(access: Access) {
   const { requester, codecs } = access;
   const list =
@@ -111,7 +109,7 @@ function reads(access: Access) {
       const { until, after, wait = 0 } = options;
       let found!: RunOut;
       await inLegs(requester, wait, async ({ waitMs }) => {
-        found = await requester.call<RunOut>("GET", runPath(run), options, {
+        found = await requester.call<RunOut>("GET", runPath(run as string), options, {
           query: { until, after },
           waitMs: waitMs || undefined,
         });
@@ -134,7 +132,7 @@ function reads(access: Access) {
     async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
       const { cursor, limit, order, values } = options;
       const query = { cursor, limit, order, values };
-      const asked = requester.call<TimelineOut>("GET", runPath(run, "/timeline"), options, { query });
+      const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
       return (await asked.catch(unless("encoded"))) ?? readTimeline(serviceOf(access, options), run as string, query);
     },
@@ -158,7 +156,7 @@ function changes(access: Access) {
      * @returns false if it had ended in another way. @throws SlctError `not_found`
      */
     async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
-      const asked = requester.call("POST", runPath(run, "/terminate"), options, { body: { Reason: reason } });
+      const asked = requester.call("POST", runPath(run as string, "/terminate"), options, { body: { Reason: reason } });
       return (await asked.catch(unless("ended"))) !== undefined;
     },
 

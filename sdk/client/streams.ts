@@ -1,6 +1,7 @@
 /**
  * Reads what the steps of a run publish. protocol/streams.ts has the format.
  */
+import { runPath } from "../../protocol/paths.js";
 import type { Json } from "../../protocol/answers.js";
 import { partOf, resultChannel, streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch } from "../../protocol/run.js";
@@ -109,7 +110,7 @@ async function* valuesFrom(access: Access, first: Question): AsyncGenerator<Stre
 
 /** @throws SlctError `not_ready` if all nodes are of release 0.2.0 */
 function askRoute({ requester }: Access, { id, name, from, run, waitMs, options }: Question): Promise<StreamOut> {
-  const path = `/run/${encodeURIComponent(id)}/stream/${encodeURIComponent(partOf(name))}`;
+  const path = runPath(id, `/stream/${encodeURIComponent(partOf(name))}`);
   return requester.call("GET", path, options, { query: { from, run }, waitMs: waitMs || undefined });
 }
 
