@@ -1,4 +1,4 @@
-/** The upgrade from release 0.2.0 and the way back, as docs/upgrades.md describes them, with real builds of both. */
+/** The upgrade from a release and the way back, as docs/upgrades.md describes them, with real builds of both. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
@@ -16,12 +16,7 @@ const ids = ["n1", "n2", "n3"];
 let site: Site;
 
 describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS", () => {
-  beforeAll(async () => {
-    site = await Site.open();
-    await Promise.all(ids.map((id) => site.startNode(id, "0.2.0")));
-    const version = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
-    await waitFor("cluster version 2", async () => (await version()) === 2);
-  });
+  beforeAll(() => startCluster("0.2.0"));
   afterAll(() => site.close());
 
   test("takes today's checkpoints and signals once, with lost answers and late copies", async () => {
@@ -56,23 +51,7 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
   });
 
   test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
-    onTestFailed(() => console.error(site.output));
-    const workers = await Promise.all([site.start("worker", "0.2.0"), site.start("worker", "0.2.0")]);
-    const [old, today] = await Promise.all([site.start("customer", "0.2.0"), site.start("customer", "today")]);
-    const both = async (...commands: Command[]) => {
-      for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
-    };
-    /** Runs of every kind begin before the change and end after it. */
-    const across = async (change: () => Promise<void>) => {
-      await both("begin", "startLoad");
-      await Promise.all([change(), today.ask("burst")]);
-      await both("finish", "stopLoad");
-    };
-    const replaceWorker = async (version: Version) => {
-      await workers.shift()?.stop();
-      workers.push(await site.start("worker", version));
-    };
-
+    const { old, today, both, across, replaceWorker, expectEnd } = await startPrograms("0.2.0");
     await old.ask("schedule");
     // These runs wait during the whole upgrade.
     await both("begin");
@@ -113,13 +92,73 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
     await both("finish", "begin", "finish");
     await waitFor("a run of the new schedule", () => effectsOf("tick").length > ticks.length);
     await old.ask("unschedule");
+    await expectEnd();
+  });
+});
 
+describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () => {
+  beforeAll(() => startCluster("0.3.0"));
+  afterAll(() => site.close());
+
+  test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
+    const { old, both, across, replaceWorker, expectEnd } = await startPrograms("0.3.0");
+    const replaceNodes = async (version: Version) => {
+      for (const id of ids) await replaceNode(id, version);
+    };
+    await old.ask("schedule");
+    // These runs wait during the upgrade and the way back.
+    await both("begin");
+    await across(() => replaceWorker("today").then(() => replaceNodes("today")));
+    await across(() => replaceWorker("today"));
+    await site.slct("today", "backup", site.file("backup"));
+    await site.slct("0.3.0", "restore", "--check", "--from", site.file("backup"));
+    await across(async () => {
+      await replaceWorker("0.3.0");
+      await replaceNodes("0.3.0");
+      await replaceWorker("0.3.0");
+    });
+    await both("finish");
+    const ticks = effectsOf("tick").length;
+    await waitFor("a run of the schedule", () => effectsOf("tick").length > ticks);
+    await old.ask("unschedule");
+    await expectEnd();
+  });
+});
+
+async function startCluster(version: Version): Promise<void> {
+  site = await Site.open();
+  await Promise.all(ids.map((id) => site.startNode(id, version)));
+  const agreed = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
+  await waitFor("cluster version 2", async () => (await agreed()) === 2);
+}
+
+/** Starts two workers and a customer of a release, and a customer of today. */
+async function startPrograms(release: Version) {
+  onTestFailed(() => console.error(site.output));
+  const workers = await Promise.all([site.start("worker", release), site.start("worker", release)]);
+  const [old, today] = await Promise.all([site.start("customer", release), site.start("customer", "today")]);
+  const both = async (...commands: Command[]) => {
+    for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
+  };
+  /** Runs of every kind begin before the change and end after it. */
+  const across = async (change: () => Promise<void>) => {
+    await both("begin", "startLoad");
+    await Promise.all([change(), today.ask("burst")]);
+    await both("finish", "stopLoad");
+  };
+  const replaceWorker = async (version: Version) => {
+    await workers.shift()?.stop();
+    workers.push(await site.start("worker", version));
+  };
+  const expectEnd = async () => {
     await Promise.all(workers.map((one) => one.stop()));
+    const client = createClient({ endpoints: site.endpoints, namespace });
     expect((await client.listStates({ status: "paused" })).States).toEqual([]);
     expectEffects();
     await agreedHash(site.cluster);
-  });
-});
+  };
+  return { old, today, both, across, replaceWorker, expectEnd };
+}
 
 async function replaceNode(id: string, version: Version): Promise<void> {
   await site.cluster.kill(id, "SIGTERM");

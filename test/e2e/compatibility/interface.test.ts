@@ -57,7 +57,8 @@ describe.for(readdirSync(released).filter((name) => /^\d/.test(name)))("release 
   });
 
   test("its programs compile", () => {
-    const programs = readdirSync(join(released, version, "programs")).filter((name) => name.endsWith(".ts"));
+    const all = readdirSync(join(released, version, "programs"), { recursive: true, encoding: "utf8" });
+    const programs = all.filter((name) => name.endsWith(".ts"));
     const files = Object.fromEntries(programs.map((name) => [name, String(read(version, "programs", name))]));
     expect(compile({ ...manifest, ...files }, settings).errors).toEqual([]);
   });

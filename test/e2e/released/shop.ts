@@ -1,4 +1,4 @@
-/** An application that uses every kind of workflow of release 0.2.0. It runs with that SDK and with today's. */
+/** An application that uses every kind of workflow of release 0.2.0. It runs with that SDK and with later ones. */
 import { appendFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { createClient } from "../../../sdk/client.js";

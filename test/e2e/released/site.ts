@@ -17,7 +17,7 @@ import { TestCluster } from "../harness.js";
 import type { Command } from "./customer.js";
 import { namespace } from "./shop.js";
 
-export type Version = "0.2.0" | "today";
+export type Version = "0.2.0" | "0.3.0" | "today";
 
 export interface Program {
   /** @throws Error with the output of the program, if it has ended */
@@ -26,7 +26,8 @@ export interface Program {
 }
 
 const run = promisify(execFile);
-const mains = { "0.2.0": join(projectDir, "test/released/0.2.0/build/src/main.js"), today: mainFile };
+const mainOf = (version: Version) =>
+  version === "today" ? mainFile : join(projectDir, "test/released", version, "build/src/main.js");
 
 export class Site {
   readonly cluster: TestCluster;
@@ -55,13 +56,13 @@ export class Site {
   }
 
   startNode(id: string, version: Version): Promise<void> {
-    return this.cluster.startBuild(id, mains[version], this.#flags);
+    return this.cluster.startBuild(id, mainOf(version), this.#flags);
   }
 
   /** Runs the command of a release. @throws Error unless its exit code is 0 */
   async slct(version: Version, ...args: readonly string[]): Promise<string> {
     const env = { ...this.#env, SLCT_ENDPOINTS: this.endpoints.join() };
-    return (await run(process.execPath, [mains[version], ...args], { env, maxBuffer: Infinity })).stdout;
+    return (await run(process.execPath, [mainOf(version), ...args], { env, maxBuffer: Infinity })).stdout;
   }
 
   /** Its token allows only the namespace of the shop. */

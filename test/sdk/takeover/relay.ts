@@ -3,15 +3,11 @@
  * after its result is stored, and that no run is paused.
  */
 import { expect } from "vitest";
-import { createClient, type Clock, type Fetch } from "../../../sdk/client.js";
-import * as sdk from "../../../sdk/sdk.js";
+import type { Clock, Fetch } from "../../../sdk/client.js";
 import { chanceOf } from "../../../testkit/plan.js";
 import { createTestCluster, type SentRequest, type TestCluster } from "../../../testkit/testing.js";
-import type { Parts, Release, Story, World } from "./stories.js";
-
-const path = new URL("../../released/0.2.0/build/sdk.js", import.meta.url).href;
-const releases = { "0.2.0": (await import(path)) as Release, today: { ...sdk, createClient } };
-export type Version = keyof typeof releases;
+import { releases, type Version } from "../releases.js";
+import type { Parts, Story, World } from "./stories.js";
 
 /** How a worker leaves. A stop has no grace, so it cuts steps off; a drain lets them end. */
 export const exits = [
@@ -24,8 +20,9 @@ export const exits = [
 export type Exit = (typeof exits)[number];
 
 export interface Relay {
-  /** The release of the first worker. Its successor has the other one, and so on. */
+  /** The releases of the first worker and of its successor. Further workers have them in turn. */
   readonly first: Version;
+  readonly second: Version;
   readonly client: Version;
   readonly exit?: Exit;
   /** A worker leaves at this one of its put-backs or steps, from 1. */
@@ -50,7 +47,8 @@ export async function play(story: Story, relay: Relay): Promise<number> {
   const stage = new Stage(cluster, story, relay);
   try {
     stage.startWorker(relay.first);
-    if (story.needsToday) cluster.time.after(lateMs, () => stage.startWorker("today", true));
+    if (story.needsNewer && [relay.first, relay.second].includes("0.2.0"))
+      cluster.time.after(lateMs, () => stage.startWorker("today", true));
     const client = stage.clientOf(relay.client, cluster.fetch, cluster.time);
     await client.start({ name: "main", version: "1" }, null, { id: "1" });
     await cluster.complete(story.check(client, stage.world), { within: "2h" });
@@ -88,11 +86,11 @@ class Stage {
   }
 
   startWorker(version: Version, isStaying = false): void {
-    const { exit, at = 1, exitsMax = Infinity } = this.#relay;
+    const { first, second, exit, at = 1, exitsMax = Infinity } = this.#relay;
     const { time } = this.#cluster;
     const crash = new AbortController();
     const dead = AbortSignal.any([crash.signal, this.#closed.signal]);
-    const succeed = () => this.startWorker(version === "today" ? "0.2.0" : "today");
+    const succeed = () => this.startWorker(version === first ? second : first);
     let chances = 0;
     const mayLeave = (...ways: readonly Exit[]) => {
       if (isStaying || exit === undefined || !ways.includes(exit) || ++chances !== at || this.exits >= exitsMax) return;

@@ -24,7 +24,12 @@ test("the requests that store something are those of stored.txt", async () => {
   const written = new Map<string, string>();
   for (const [name, story] of Object.entries({ ...stories, "large values": largeValues })) {
     const requests: SentRequest[] = [];
-    await play(story, { first: "today", client: "today", onRequest: (request) => requests.push(request) });
+    await play(story, {
+      first: "today",
+      second: "today",
+      client: "today",
+      onRequest: (request) => requests.push(request),
+    });
     written.set(name, write(requests));
   }
   checkTranscript(import.meta.dirname, "stored.txt", (name) => written.get(name) ?? "no such story");

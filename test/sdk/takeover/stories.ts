@@ -34,7 +34,7 @@ export interface Story {
     readonly main: (p: ProcessContext) => PromiseLike<unknown>;
   };
   /** A worker of 0.2.0 leaves a part of it to others, once a newer one has had it. */
-  readonly needsToday?: true;
+  readonly needsNewer?: true;
   /** Talks to the run `main/1`, which has started, and checks its end. */
   readonly check: (client: Client, world: World) => Promise<unknown>;
 }
@@ -185,7 +185,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   "a large carry": {
-    needsToday: true,
+    needsNewer: true,
     code: ({ step }) => ({
       main: (p) =>
         p.loop<string[], number>(["x".repeat(5000)], async (all, p) =>
@@ -196,7 +196,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 
   limits: {
-    needsToday: true,
+    needsNewer: true,
     code({ sdk, step }) {
       const job = sdk.process("job", { version: 1, concurrency: 1 }, async (p, name: string) => {
         await step(p, name);

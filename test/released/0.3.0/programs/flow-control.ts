@@ -1,0 +1,65 @@
+/**
+ * Limits for a service that many tenants share: for each tenant and for all, by tokens, after a 429, and at a full limit.
+ * queues.ts shows priorities and time limits.
+ */
+import type { Client } from "slct/client";
+import { activity, implement, process as durable } from "slct/sdk";
+
+type Report = { tenant: string; pages: number };
+type Prompt = { text: string; tokens: number };
+
+export const report = durable(
+  "report",
+  { version: 1, concurrency: [{ key: (job: Report) => job.tenant, limit: 2 }, 3] },
+  async (p, { tenant, pages }: Report) => {
+    await p.sleep(pages * 100);
+    return `${tenant}: ${pages} pages`;
+  },
+);
+
+const tokens = { name: "model", limit: "1000/s", weight: (prompt: Prompt) => prompt.tokens, attempts: true };
+export const summarise = activity<Prompt, string>("ai", "summarise", { rate: tokens });
+export const translate = activity<Prompt, string>("ai", "translate", { rate: tokens });
+
+const summarising = implement(summarise, async (prompt, step) => {
+  const answer = await outside.model(prompt);
+  if (answer.status !== 429) return answer.text;
+  step.holdQueue(`${answer.retryAfter}s`);
+  throw new Error("the model is overloaded");
+});
+
+const byName = (name: string) => name;
+
+export const sync = durable("sync", { version: 1, concurrency: { key: byName, limit: 1, full: "drop" } }, (p) =>
+  p.sleep("2s"),
+);
+export const build = durable("build", { version: 1, concurrency: { key: byName, limit: 1, full: "replace" } }, (p) =>
+  p.sleep("2s"),
+);
+
+export const outside = {
+  /** A stand-in for a model's API. */
+  model: ({ text }: Prompt) => Promise.resolve({ status: 200, retryAfter: 0, text: text.slice(0, 7) }),
+};
+
+export const processes = [report, sync, build];
+export const activities = [summarising, implement(translate, async (prompt) => (await outside.model(prompt)).text)];
+
+export async function* demo(client: Client): AsyncGenerator<string> {
+  yield await client.result(await client.start(report, { tenant: "shop", pages: 3 }));
+  await client.setLimit("report", { concurrency: 10 });
+  await client.setLimit("report", { concurrency: 5, key: "shop" });
+  for (const { Name, Keyed, Value, Keys } of await client.listLimits())
+    if (Name === "report") yield Keyed ? `each tenant ${Value}, the shop ${Keys[0]?.Value ?? Value}` : `all ${Value}`;
+  yield await client.result(await client.start(summarise, { text: "A long text", tokens: 600 }));
+  for (const workflow of [sync, build]) {
+    const first = await client.start(workflow, "main");
+    await client.getRun(first, { after: 2, until: "waiting", wait: "10s" });
+    const second = await client.start(workflow, "main");
+    for (const run of [first, second])
+      yield await client.result(run).then(
+        () => `${workflow.name}: done`,
+        (error: Error) => `${workflow.name}: ${error.message}`,
+      );
+  }
+}
