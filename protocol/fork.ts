@@ -23,7 +23,7 @@ export interface Fork {
   readonly random: string;
 }
 
-/** @param old with its whole journal. @returns the data of the new run, or why there can be none */
+/** @param old with its journal, or the outline of that. @returns the data of the new run, or why there can be none */
 export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData | string {
   const { state, ownId, done } = seen;
   const { from, version = old.version, request, nowMs, random } = fork;
@@ -117,7 +117,7 @@ function casesIn(label: string): readonly CaseShape[] {
 }
 
 /** The code names its own channels after its ID. The input of a child may have the ID too, so it is no longer compared. */
-function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
+export function renamed(entry: JournalEntry, oldId: string, newId: string): JournalEntry {
   const own = <T>(chan: T): T | string =>
     typeof chan === "string" && ownerOf(chan) === oldId ? newId + chan.slice(oldId.length) : chan;
   const operation = parseLabel(entry.is);

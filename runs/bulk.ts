@@ -1,12 +1,13 @@
 /**
  * Cancels, terminates or retries one page of the runs that pass a filter.
  */
-import type { RunsChangedOut, RunStatusFilter } from "../protocol/runs.js";
-import { isEnd, type Seen } from "../protocol/summary.js";
+import type { RunsChangedOut, RunStatus, RunStatusFilter } from "../protocol/runs.js";
+import { isEnd } from "../protocol/summary.js";
 import { cancel, terminate } from "./end.js";
-import { findRuns } from "./list.js";
+import { findRuns, type RunQuery } from "./list.js";
 import { retry } from "./retry.js";
 import type { Service } from "./service.js";
+import { apart } from "./states.js";
 
 export const actions = ["cancel", "terminate", "retry"] as const;
 export type Action = (typeof actions)[number];
@@ -22,6 +23,12 @@ export interface Selection {
   readonly Reason?: string | undefined;
   readonly From?: string | undefined;
   readonly requestId?: string | undefined;
+}
+
+interface Found {
+  readonly ID: string;
+  readonly CreatedAt: number;
+  readonly status: RunStatus;
 }
 
 /** Runs that are changed at the same time. */
@@ -42,7 +49,7 @@ export async function changeRuns(service: Service, action: Action, selection: Se
   if (Cursor && cursor === undefined)
     throw service.error("bad_request", "This is not a cursor of an action by filter.");
   const label = Object.entries(Labels).map(([name, value]) => `${name}=${value}`);
-  const page = await findRuns(service, {
+  const page = await findIds(service, {
     type,
     prefix,
     label,
@@ -53,16 +60,18 @@ export async function changeRuns(service: Service, action: Action, selection: Se
   // The clock of the log may be ahead of this one.
   const firstMs = time
     ? Number(time)
-    : Math.ceil(Math.max(service.nowMs(), ...page.runs.map(({ state }) => state.CreatedAt)));
+    : Math.ceil(Math.max(service.nowMs(), ...page.runs.map(({ CreatedAt }) => CreatedAt)));
   const runs = page.runs.filter(
-    ({ state, status }) => state.CreatedAt <= firstMs && (action === "retry" || !isEnd(status)),
+    ({ CreatedAt, status }) => CreatedAt <= firstMs && (action === "retry" || !isEnd(status)),
   );
   const [Changed, Refused]: [string[], RunsChangedOut["Refused"][number][]] = [[], []];
   for (let at = 0; at < runs.length; at += parallelMax) {
     const some = runs.slice(at, at + parallelMax);
-    const outcomes = await Promise.allSettled(some.map((seen) => change(service, action, seen, selection)));
+    const outcomes = await Promise.allSettled(
+      some.map(({ ID }) => apart(service, (own) => change(own, action, ID, selection))),
+    );
     for (const [n, outcome] of outcomes.entries()) {
-      const { ID } = (some[n] as Seen).state;
+      const { ID } = some[n] as Found;
       const { code = "", message = "" } =
         outcome.status === "rejected" ? (outcome.reason as { code?: string; message?: string }) : {};
       if (outcome.status === "fulfilled") Changed.push(...(outcome.value ? [ID] : []));
@@ -71,6 +80,14 @@ export async function changeRuns(service: Service, action: Action, selection: Se
     }
   }
   return { DryRun, Changed, Refused, Cursor: page.cursor && `${firstMs}.${page.cursor}` };
+}
+
+/** The data of the runs is dropped before the first one is changed. */
+function findIds(service: Service, query: RunQuery): Promise<{ runs: Found[]; cursor: string | null }> {
+  return apart(service, async (own) => {
+    const { runs, cursor } = await findRuns(own, query);
+    return { runs: runs.map(({ state: { ID, CreatedAt }, status }) => ({ ID, CreatedAt, status })), cursor };
+  });
 }
 
 function checkSelection(service: Service, action: Action, { Type, Prefix, Status }: Selection): void {
@@ -85,10 +102,9 @@ function checkSelection(service: Service, action: Action, { Type, Prefix, Status
 async function change(
   service: Service,
   action: Action,
-  seen: Seen,
+  ID: string,
   { DryRun, Reason, From, requestId }: Selection,
 ): Promise<boolean> {
-  const { ID } = seen.state;
   if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun, requestId }));
   if (DryRun) return true;
   return action === "cancel" ? cancel(service, ID, Reason) : terminate(service, ID, Reason);

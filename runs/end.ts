@@ -4,14 +4,14 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { cancelSelect, layouts, type DoneData } from "../protocol/run.js";
+import { cancelSelect, layouts, type DoneData, type JournalEntry } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";
 import { get, getChannel, lockState, openSelects, patchState, seeRun, seeState, unless } from "./states.js";
-import { unlock, withJournal, withRun } from "./states.js";
+import { holdMs, journalPages, unlock, withRun } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
 
 /**
@@ -66,11 +66,15 @@ function checkTerminable(service: Service, { ownId }: Seen): void {
   throw service.error("bad_request", `${ownId} enforces a limit. Terminate the runs that hold the limit instead.`);
 }
 
-/** Takes the lock of a paused run, also from a worker. */
-async function seize(service: Service, { state }: Seen): Promise<StateOut & { Lock: string }> {
+/** Entries of a journal that a busy node reads in a millisecond. */
+const entriesPerMs = 10;
+
+/** Takes the lock of a paused run, also from a worker. The lease is long enough to read the journal of a loop. */
+async function seize(service: Service, { state, run }: Seen): Promise<StateOut & { Lock: string }> {
   const holder = await service.holder?.(state.ID);
   if (holder) await unlock(service, state.ID, holder.lock).catch(unless("lock_error"));
-  const held = await lockState(service, state.ID, { Paused: true }).catch(unless("busy"));
+  const forMs = holdMs + (run?.loops ? Math.floor((state.JournalLength ?? 0) / entriesPerMs) : 0);
+  const held = await lockState(service, state.ID, { Paused: true, forMs }).catch(unless("busy"));
   if (held !== undefined) return held;
   if (state.Status !== "paused") await resume(service, state.ID);
   throw service.error("not_ready", "A run can be terminated when all nodes run release 0.2.0 or a later one.");
@@ -115,7 +119,7 @@ const closesMax = 1023;
 
 /** What ends with the run: the tasks that it awaits, and the messages to an object. Other children go on. */
 async function dependents(service: Service, seen: Seen, result: object): Promise<CloseItem[]> {
-  const { state, run, space, ownId } = seen;
+  const { state, space, ownId } = seen;
   const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
@@ -125,15 +129,31 @@ async function dependents(service: Service, seen: Seen, result: object): Promise
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: "who called it has ended" });
   }
   const inbox = inboxChannel(state.ID);
-  const journal = run?.loops ? (await withJournal(service, state, run)).journal : [];
-  const taken = [
-    ...state.Results.flatMap(({ Chan, Data }) => (Chan === inbox ? [Data] : [])),
-    ...journal.flatMap((entry) => ("data" in entry && entry.is === `recv ${inboxChannel(ownId)}` ? [entry.data] : [])),
-  ];
-  const replies = new Set(taken.map((message) => (message as { readonly reply?: unknown } | null)?.reply));
-  for (const reply of replies) if (typeof reply === "string") items.push({ Chan: space + reply, Value: result });
-  if (taken.length > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
+  const replies = await repliesOf(service, seen);
+  for (const reply of replies) if (reply !== undefined) items.push({ Chan: space + reply, Value: result });
+  if (replies.size > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
   return items.slice(0, closesMax);
+}
+
+/** No channel has a longer name. */
+const replyLengthMax = 256;
+
+/** The channels for the replies to the messages that an object has taken. Undefined stands for those that expect none. */
+async function repliesOf(service: Service, { state, run, ownId }: Seen): Promise<ReadonlySet<string | undefined>> {
+  const replies = new Set<string | undefined>();
+  const add = (message: Json | undefined) => {
+    const reply = (message as { readonly reply?: unknown } | null)?.reply;
+    if (replies.size < closesMax)
+      replies.add(typeof reply === "string" && reply.length <= replyLengthMax ? reply : undefined);
+  };
+  const addAll = (entries: readonly JournalEntry[]) => {
+    for (const entry of entries) if ("data" in entry && entry.is === `recv ${inboxChannel(ownId)}`) add(entry.data);
+  };
+  for (const { Chan, Data } of state.Results) if (Chan === inboxChannel(state.ID)) add(Data);
+  if (!run?.loops) return replies;
+  addAll(run.journal ?? []);
+  for await (const entries of journalPages(service, state)) addAll(entries);
+  return replies;
 }
 
 /** @returns false if it was closed already */

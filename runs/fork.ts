@@ -2,16 +2,17 @@
  * Makes a new run that has the beginning of another one's journal. protocol/fork.ts decides what it gets.
  */
 import { longFingerprint } from "../protocol/fingerprint.js";
-import { planFork } from "../protocol/fork.js";
+import { planFork, renamed } from "../protocol/fork.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
-import { layouts, storedData, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { layouts, storedData, type DoneData, type JournalEntry, type RunningData } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
 import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
+import { originals, readOutline, storedLength } from "./outline.js";
 import type { Service } from "./service.js";
 import { checkId, create, taken } from "./start.js";
-import { checkReadable, encode, lockState, patchState, seeRun, unless, withJournal, withRun } from "./states.js";
+import { checkReadable, encode, lockState, patchState, seeRun, unless, unlock, withRun } from "./states.js";
 
 export interface ForkOptions {
   /** The ID of the new run, or only its key. Default: a random key. */
@@ -22,8 +23,8 @@ export interface ForkOptions {
   readonly requestId?: string | undefined;
 }
 
-/** Entries of a journal, and their characters, that one request stores. */
-const pieceMax = { entries: 200, length: 256 * 1024 } as const;
+/** Characters of a journal that one request stores. They cannot have more JSON values than a body may have. */
+const pieceLengthMax = 96 * 1024;
 
 /**
  * The same fork with the same ID is made once.
@@ -56,9 +57,10 @@ export function fork(
       nowMs: service.nowMs(),
       random: service.newSeed(),
     };
-    const old = await withJournal(service, state, run);
-    const data = planFork(seen, { ...old, journal: old.journal.filter((entry) => !isSpillEntry(entry)) }, given);
-    if (typeof data === "string") throw service.error("bad_request", data);
+    const old = await readOutline(service, state, run, { from });
+    const plan = planFork(seen, { ...old, journal: old.journal.filter((entry) => !isSpillEntry(entry)) }, given);
+    if (typeof plan === "string") throw service.error("bad_request", plan);
+    const data: RunningData = { ...plan, ...(plan.gaps && { gaps: { ...plan.gaps, at: storedLength(plan.journal) } }) };
     const labels = withoutMark(state.Labels);
     const own = {
       id: newId,
@@ -72,7 +74,7 @@ export function fork(
     } else {
       const head = { slct: layouts.whole, process: data.process, version: data.version, request };
       if (!known) await create(service, ID, { Data: { ...head, ...unfinished } satisfies DoneData, Failed: true });
-      const Lock = await storeJournal(service, ID, data.journal);
+      const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, given.id));
       await patchState(service, ID, { ...content, Lock, Add: Selects });
     }
     return { id: newId, isCreated: true };
@@ -89,19 +91,38 @@ function isUnfinished({ done }: Seen): boolean {
   return done !== undefined && "error" in done.result && done.result.error.code === unfinished.result.error.code;
 }
 
+async function* copiesOf(
+  service: Service,
+  { state, ownId }: Seen,
+  outline: readonly JournalEntry[],
+  newId: string,
+): AsyncGenerator<object> {
+  for await (const entry of originals(service, state, outline)) yield encode(service, renamed(entry, ownId, newId));
+}
+
 /** @returns the lock of the run */
-async function storeJournal(service: Service, id: string, journal: readonly JournalEntry[]): Promise<string> {
+async function storeJournal(service: Service, id: string, entries: AsyncIterable<object>): Promise<string> {
   const { Lock } = await lockState(service, id, {});
-  for (let Keep = 0; Keep < journal.length;) {
-    const Add: object[] = [];
-    for (let length = 0; Keep + Add.length < journal.length && Add.length < pieceMax.entries;) {
-      const entry = await encode(service, journal[Keep + Add.length] as JournalEntry);
-      length += JSON.stringify(entry).length;
-      if (length > pieceMax.length && Add.length > 0) break;
-      Add.push(entry);
-    }
+  const piece: object[] = [];
+  let [Keep, length] = [0, 0];
+  const store = async () => {
+    const Add = piece.splice(0);
     await patchState(service, id, { Lock, Hold: true, Journal: { Keep, Add } });
-    Keep += Add.length;
+    [Keep, length] = [Keep + Add.length, 0];
+  };
+  try {
+    for await (const entry of entries) {
+      const added = JSON.stringify(entry).length;
+      if (length + added > pieceLengthMax && piece.length > 0) await store();
+      piece.push(entry);
+      length += added;
+    }
+    await store();
+  } catch (error) {
+    // If the original has changed meanwhile, the fork begins again and needs the lock.
+    unless("version_mismatch")(error);
+    await unlock(service, id, Lock);
+    throw error;
   }
   return Lock;
 }

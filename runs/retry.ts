@@ -5,13 +5,16 @@ import type { StateOut } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
 import { ownChannels, resultChannel } from "../protocol/names.js";
 import { againOf, noSuchPoint, planRetry, repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
-import { journalChange, storedData, type DoneData } from "../protocol/run.js";
+import type { FailedRun, RetryPlan } from "../protocol/retry.js";
+import { journalChange, storedData, type DoneData, type RunningData, type StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
+import type { PatchBody } from "../protocol/requests.js";
+import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
-import { openSelects, unlock, withJournal, withRun } from "./states.js";
+import { openSelects, unlock, withRun } from "./states.js";
 
 export interface RetryOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
@@ -29,8 +32,10 @@ interface Lists {
 const listedMax = 1000;
 /** The lease for a deletion. If its caller dies, others who restart the run wait so long. */
 const deleteMs = 2000;
+/** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
+const movedLengthMax = 20 * 1024 * 1024;
 
-/** @throws `not_found`, `not_failed`, `encoded`; `bad_request` if it has kept no journal, or that does not have `from` */
+/** @throws `not_found`, `not_failed`, `encoded`; `bad_request` if it has kept no journal, or that does not have `from`; `too_large` */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
   const { isDryRun = false, requestId } = options;
   return withRun(service, id, async (seen) => {
@@ -74,24 +79,18 @@ async function revive(
   if (run === undefined || !("error" in result))
     throw service.error("bad_request", `${state.ID} has kept no journal for a retry: start it again.`);
   const { undone, ...stored } = run;
-  const old = await withJournal(service, state, stored);
-  const plan = planRetry({ id: ownId, data: old, error: result.error, undone }, from);
-  if (plan === undefined) throw service.error("bad_request", noSuchPoint(state.ID, old, from ?? ""));
+  const plan = await planOf(service, state, stored, { id: ownId, error: result.error, undone, from });
   const { again, maybe } = againOf(plan, seen);
-  lists.Again.push(...again);
-  lists.MaybeAgain.push(...maybe);
+  // One more than is listed shows that the list is not complete.
+  lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
+  lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
   const children: Record<string, boolean> = {};
   for (const child of plan.children) children[child] = await goesOn(service, space + child, { isDryRun, lists });
   for (const child of plan.calls) await goesOn(service, space + child, { isDryRun, lists });
-  if (isDryRun) return;
+  if (isDryRun) return dropOutline(service, state);
   const request = requestId === undefined ? undefined : fingerprint(requestId);
   const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
-  const change = journalChange(data, old.journal);
-  const Add = await Promise.all(change?.add.map((entry) => encode(service, entry)) ?? []);
-  const patch = {
-    Data: await encode(service, storedData(data)),
-    ...(change && { Journal: { Keep: change.keep, Add } }),
-  };
+  const patch = await patchOf(service, state, data, plan.run.data);
   const held = await reopen(
     service,
     state,
@@ -102,7 +101,51 @@ async function revive(
     Add: retriedSelects(state.ID, data),
     ...held,
     Own: ownChannels(state.ID),
+  }).catch((error: unknown) => {
+    if (patch.Journal?.Add?.length) unless("too_large", "too_many")(error);
+    throw patch.Journal?.Add?.length ? movesTooMuch(service, state) : error;
   });
+  await dropOutline(service, state);
+}
+
+/** Plans on the outline of the journal. The steps that the plan removes or moves have entries of their own there. */
+async function planOf(
+  service: Service,
+  state: StateOut,
+  stored: StoredData,
+  { from, ...failed }: Omit<FailedRun, "data"> & Pick<RetryOptions, "from">,
+  stepsFrom = Infinity,
+): Promise<RetryPlan> {
+  const data = await readOutline(service, state, stored, { from, stepsFrom });
+  const plan = planRetry({ ...failed, data }, from);
+  if (plan === undefined) throw service.error("bad_request", noSuchPoint(state.ID, data, from ?? ""));
+  const { keep = Infinity } = journalChange({ ...data, journal: plan.rollback.journal }, data.journal) ?? {};
+  if (stepsFrom < Infinity || !hidesSteps(data.journal.slice(keep))) return plan;
+  return planOf(service, state, stored, { from, ...failed }, storedLength(data.journal.slice(0, keep)));
+}
+
+/** Both have the outline of their journal, and the patch has the stored entries and their positions. */
+async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
+  const change = journalChange(data, old.journal);
+  if (change === undefined) return { Data: await encode(service, storedData(data)) };
+  const Add: object[] = [];
+  let length = 0;
+  for await (const entry of originals(service, state, change.add)) {
+    length += JSON.stringify(entry).length;
+    if (length > movedLengthMax) throw movesTooMuch(service, state);
+    Add.push(await encode(service, entry));
+  }
+  const positionOf = (at: number) => at + storedLength(data.journal.slice(0, at)) - Math.min(at, data.journal.length);
+  const gaps = data.gaps && { gaps: { ...data.gaps, at: positionOf(data.gaps.at) } };
+  return {
+    Data: await encode(service, storedData({ ...data, ...gaps })),
+    Journal: { Keep: positionOf(change.keep), Add },
+  };
+}
+
+function movesTooMuch(service: Service, { ID }: StateOut): Error {
+  const why = `The results that ${ID} got after its failed step are too large to be kept in one request.`;
+  return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
 }
 
 /** Retries a called run. @returns false if the caller has to start another one */

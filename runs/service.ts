@@ -40,6 +40,13 @@ export interface Service {
   workers?(prefix: string): Promise<WorkersOut | undefined>;
   /** Only a node knows who holds a state. Undefined: nobody does. */
   holder?(id: string): Promise<Holder | undefined>;
+  /**
+   * Only a node limits its memory. The caller now keeps so many bytes for this run, in place of those that it has named
+   * before. Waits until the node has them. @throws `too_large`
+   */
+  reserve?(id: string, bytes: number): Promise<void>;
+  /** Runs `work` with memory of its own, which is free again afterwards. The caller keeps no run meanwhile. */
+  apart?<T>(work: (service: Service) => Promise<T>): Promise<T>;
   /** The offset of the next value of a stream that has at least `known` values. */
   streamLength?(id: string, name: string, known: number): Promise<number>;
 }

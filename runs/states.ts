@@ -4,16 +4,9 @@
 import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import type { PatchBody } from "../protocol/requests.js";
-import {
-  isApart,
-  isDoneData,
-  isEnvelope,
-  type JournalEntry,
-  type RunningData,
-  type StoredData,
-} from "../protocol/run.js";
+import { isDoneData, isEnvelope, type JournalEntry } from "../protocol/run.js";
 import type { WorkerOut } from "../protocol/runs.js";
-import { inputKey, joined, valueIn } from "../protocol/spill.js";
+import { inputKey, valueIn } from "../protocol/spill.js";
 import { see, type Seen } from "../protocol/summary.js";
 import type { Request, Service } from "./service.js";
 import { channelPath, pageMax, statePath } from "../protocol/paths.js";
@@ -28,6 +21,11 @@ export function unless(...codes: readonly ErrorCode[]): (error: unknown) => unde
   return (error) => {
     if (!codes.includes((error as { readonly code?: ErrorCode } | null)?.code as ErrorCode)) throw error;
   };
+}
+
+/** See {@link Service.apart}. */
+export function apart<T>(service: Service, work: (service: Service) => Promise<T>): Promise<T> {
+  return service.apart?.(work) ?? work(service);
 }
 
 export function get<T>(service: Service, path: string, query: Request["query"] = {}): Promise<T> {
@@ -129,20 +127,24 @@ export async function journalPage(
   return { ...page, entries: entries as unknown as readonly JournalEntry[] };
 }
 
-/** @throws `version_mismatch` if entries were dropped since the state was read */
-export async function withJournal(service: Service, state: StateOut, data: StoredData): Promise<RunningData> {
-  if (!isApart(data)) return { journal: [], ...data };
-  const journal: JournalEntry[] = [];
-  for (const length = state.JournalLength ?? 0; journal.length < length;) {
-    const page = await journalPage(service, state.ID, {
-      from: journal.length,
-      limit: Math.min(pageMax, length - journal.length),
-    });
-    if (page.JournalID !== state.JournalID)
-      throw service.error("version_mismatch", `The journal of ${state.ID} has changed.`);
-    journal.push(...page.entries);
+/**
+ * A page of the journal as it was when the state was read.
+ * @throws `version_mismatch` if entries were dropped since
+ */
+export async function storedEntries(service: Service, state: StateOut, from: number): Promise<readonly JournalEntry[]> {
+  const { ID, JournalID, JournalLength = 0 } = state;
+  const page = await journalPage(service, ID, { from, limit: Math.min(pageMax, JournalLength - from) });
+  if (page.JournalID !== JournalID) throw service.error("version_mismatch", `The journal of ${ID} has changed.`);
+  return page.entries;
+}
+
+/** The journal of a state, page by page. @throws as {@link storedEntries} */
+export async function* journalPages(service: Service, state: StateOut): AsyncGenerator<readonly JournalEntry[]> {
+  for (let from = 0; from < (state.JournalLength ?? 0);) {
+    const entries = await storedEntries(service, state, from);
+    from += entries.length;
+    yield entries;
   }
-  return joined({ ...data, journal });
 }
 
 /** The run with its input, if that is in its journal. It has none if its worker has just moved that. */
