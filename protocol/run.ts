@@ -426,6 +426,10 @@ export type WrittenError = {
   /** Own fields of an error that is no {@link Failure}, in short. */
   readonly fields?: Fields;
   readonly cause?: WrittenError;
+  /** The class of what was thrown, unless it is `Error` or one of the SDK's. SDKs up to 0.3 neither write nor read it. */
+  readonly class?: string;
+  /** Where it was thrown, the innermost call first: `total (src/invoice.ts:41:7)`. As `class`; trace.ts has the limits. */
+  readonly frames?: readonly string[];
   /** See {@link Failure.maybeDone}. */
   readonly maybeDone?: true;
   /** The body of a loop threw it, and it is no {@link Failure}: if nothing catches it, the process is paused. */

@@ -29,6 +29,10 @@ export interface ErrorOut {
   readonly Code?: string;
   readonly Details?: Json;
   readonly Cause?: ErrorOut;
+  /** The class of what the code threw, such as `TypeError`. A plain `Error` or `Failure` has none. */
+  readonly Class?: string;
+  /** The stack frames of the user's code, the innermost first: `total (src/invoice.ts:41:7)`. */
+  readonly Frames?: readonly string[];
 }
 
 export const problemCodes = [
@@ -99,7 +103,7 @@ export interface RunSummaryOut {
   readonly EndedAt?: number;
   /** Grows with each change. Pass it as `after` to wait for the next one. */
   readonly Version: number;
-  /** In a list, only the beginning of `Message`, and `Code`. */
+  /** In a list, only the beginning of `Message`, `Code` and `Class`. */
   readonly Error?: ErrorOut;
   readonly Problem?: RunProblemOut;
   readonly Limit?: LimitWaitOut;

@@ -6,10 +6,11 @@ import type { WrittenError } from "./run.js";
 /** Characters of a message in {@link shortError}. */
 const shortLengthMax = 200;
 
-export function shortError({ message, code }: WrittenError): WrittenError {
+export function shortError({ message, code, class: name }: WrittenError): WrittenError {
   return {
     message: shortened(message, shortLengthMax),
     ...(code !== undefined && { code: shortened(code, shortLengthMax) }),
+    ...(typeof name === "string" && { class: shortened(name, shortLengthMax) }),
   };
 }
 

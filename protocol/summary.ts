@@ -6,6 +6,7 @@ import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
 import { problemOf } from "./problem.js";
 import { isEnvelope, isProcessData, layouts, runOf, taskOf } from "./run.js";
 import { shortError } from "./shorten.js";
+import { traceIn } from "./trace.js";
 import { markLabel, withoutMark } from "./labels.js";
 import type { DoneData, StepRetry, StoredData, WrittenError } from "./run.js";
 import type { ErrorOut, RunOut, RunStatus, RunSummaryOut, WorkerOut } from "./runs.js";
@@ -106,12 +107,16 @@ export function inputOf(run: StoredData): RunOut["Input"] {
   return run.none ? undefined : (taskOf(run) ?? run).input;
 }
 
-export function errorOut({ message, code, details, fields, cause }: WrittenError): ErrorOut {
+export function errorOut(error: WrittenError): ErrorOut {
+  const { message, code, details, fields, cause } = error;
+  const { class: Class, frames: Frames } = traceIn(error);
   const Details = details ?? fields;
   return {
     Message: message,
     ...(code !== undefined && { Code: code }),
     ...(Details !== undefined && { Details }),
     ...(cause && { Cause: errorOut(cause) }),
+    ...(Class !== undefined && { Class }),
+    ...(Frames && { Frames }),
   };
 }

@@ -18,7 +18,19 @@ const limit = maybe(ref<LimitWaitOut>("RunLimit"));
 const records = list(ref<RecordOut>("RunRecord"));
 export const problemCode = Type.Enum(problemCodes, { type: "string" });
 
-const RunError = Type.Object({ Message: text, Code: maybe(text), Details: json("Any JSON."), Cause: maybe(error) });
+const RunError = Type.Object({
+  Message: text,
+  Code: maybe(text),
+  Details: json("Any JSON."),
+  Cause: maybe(error),
+  Class: about("The class of what the code threw."),
+  Frames: maybe(
+    Type.Unsafe<readonly string[]>({
+      ...list(text),
+      description: "The stack frames of the user's code, the innermost first.",
+    }),
+  ),
+});
 
 const RunLimit = Type.Object(
   {

@@ -4,6 +4,7 @@ import { statePath } from "../../protocol/paths.js";
 import { tokensText } from "../../protocol/agent.js";
 import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
+import { titleOf } from "../../protocol/trace.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl } from "../data/route.js";
@@ -17,6 +18,7 @@ import { problemWords } from "../parts/problems.js";
 import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
 import { isOpen } from "../timeline/pieces.js";
 import { askToFork, askToRetry, mayFork, mayRetry } from "./actions.js";
+import { Trace } from "./trace.js";
 import { caseText, nameOf } from "./words.js";
 
 /** `of` is the run that has the record: `run` itself, or an unfolded child. */
@@ -27,6 +29,10 @@ const errorDetailsMax = 500;
 
 export function Detail({ run, of, place, record }: Props) {
   const { Op, Kind, Status, Problem, Cases = [], Attempts = [], Error, Past, Limit } = record;
+  // The list has only the beginning of each error. While the step is retrying, the record has the whole of the last.
+  const attempts = Attempts.map((one) =>
+    Error && Status === "retrying" && one === Attempts.at(-1) ? { ...one, Error } : one,
+  );
   const isPlace = of === run.ID && !Past && /^\d/.test(Op);
   const buttons = [
     isPlace && mayRetry(run) && <Button text="Retry from here…" run={() => askToRetry(run, record)} />,
@@ -45,7 +51,7 @@ export function Detail({ run, of, place, record }: Props) {
       <Times of={of} record={record} />
       {Cases.length > 1 && !Limit && <Choice of={of} record={record} />}
       {Error && !(Status === "retrying" && Attempts[0]) && [<h4>Error</h4>, <Failure error={Error} />]}
-      {Attempts[0] && [<h4>Failed attempts</h4>, <ol>{Attempts.map(attempt)}</ol>]}
+      {Attempts[0] && [<h4>Failed attempts</h4>, <ol>{attempts.map(attempt)}</ol>]}
       <Output key={`${Status} ${record.Cut}`} of={of} place={place} record={record} />
       {buttons[0] && <div class="row">{buttons}</div>}
     </div>
@@ -117,10 +123,12 @@ function attempt({ Attempt, StartedAt, EndedAt, Worker, Error }: AttemptOut, n: 
   );
 }
 
-function Failure({ error: { Message, Code, Details, Cause } }: { error: ErrorOut }) {
+function Failure({ error }: { error: ErrorOut }) {
+  const { Code, Class, Details, Frames = [], Cause } = error;
   return (
     <div class="failure">
-      <code>{Message}</code> {Code && <small>code {Code}</small>}
+      <code>{titleOf(error)}</code> {Code && Code !== Class && <small>code {Code}</small>}
+      <Trace lines={Frames.map((frame) => `at ${frame}`)} />
       {Details !== undefined && <p class="soft">{excerpt(Details, errorDetailsMax)}</p>}
       {Cause && [<small> caused by</small>, <Failure error={Cause} />]}
     </div>

@@ -4,6 +4,7 @@ import { channelPath, statePath } from "../../protocol/paths.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { isInboxOf, ownerOf } from "../../protocol/names.js";
 import type { LimitWaitOut, RecordOut, RunOut, RunProblemOut } from "../../protocol/runs.js";
+import { titleOf, traceOfRun } from "../../protocol/trace.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, runsUrl, runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
@@ -16,6 +17,7 @@ import { problemWords } from "../parts/problems.js";
 import { Age, Countdown, number, timeSpan } from "../parts/time.js";
 import { aboutCircle, helpWith, waitLine } from "../views/why.js";
 import { askToTell } from "./actions.js";
+import { Trace } from "./trace.js";
 import { caseText, inboxesOf, nameOf } from "./words.js";
 
 const thingsMax = 4;
@@ -47,6 +49,7 @@ export function Situation({ run }: { run: RunOut }) {
             <p class="lead">
               {Problem?.Message ?? (why?.Circle ? aboutCircle(ID, why.Circle, "runs") : sentence(run))}
             </p>
+            <Trace lines={traceOfRun(run)} />
             {Problem && <p class="soft">{help(Problem)}</p>}
             {Limit && (Problem || why?.Circle || !isWaiting) && <p>{Limit.Message}</p>}
             {blocked && <p class="bad">{[<Process id={blocked} />, ": ", blocker?.Error]}</p>}
@@ -113,7 +116,7 @@ function sentence({
     case "completed":
       return `Completed in ${took}.`;
     case "failed":
-      return `Failed after ${took}${because(Error?.Message)}`;
+      return `Failed after ${took}${because(Error && titleOf(Error))}`;
     case "cancelled":
     case "terminated":
       return `Was ${Status} after ${took}${because(Error?.Message === Status ? undefined : Error?.Message)}`;

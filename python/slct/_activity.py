@@ -16,7 +16,7 @@ from typing import Any
 
 from ._decode import decode
 from ._encode import encode
-from ._errors import Failure, SlctError, describe
+from ._errors import Failure, SlctError, describe, trace_of
 from ._request import given
 from ._task import Task
 
@@ -31,8 +31,11 @@ class Outcome:
     body: dict[str, Any]
 
 
-def failed(code: str, message: str, details: Any = None, *, is_final: bool = False) -> Outcome:
-    return Outcome("fail", {"Error": given(Message=message, Code=code, Details=details), "Final": is_final})
+def failed(
+    code: str, message: str, details: Any = None, *, is_final: bool = False, trace: dict[str, Any] | None = None
+) -> Outcome:
+    error = {**given(Message=message, Code=code, Details=details), **(trace or {})}
+    return Outcome("fail", {"Error": error, "Final": is_final})
 
 
 class Activity:
@@ -188,14 +191,15 @@ def _returned(output: object) -> Outcome:
 
 def _raised(error: BaseException, task: Task) -> Outcome:
     code, message = describe(error)
+    trace = trace_of(error)
     if not task.cancelled:
-        trace = None if isinstance(error, Failure) else error
         log.warning(
-            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=trace
+            "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
         )
     if not isinstance(error, Failure):
-        return failed(code, message)
+        return failed(code, message, trace=trace)
     try:
-        return failed(code, message, encode(error.details, "details"), is_final=True)
+        return failed(code, message, encode(error.details, "details"), is_final=True, trace=trace)
     except Exception as problem:
-        return failed(code, f"{message} (its details are left out: {describe(problem)[1]})", is_final=True)
+        message = f"{message} (its details are left out: {describe(problem)[1]})"
+        return failed(code, message, is_final=True, trace=trace)

@@ -1,10 +1,19 @@
 """The two exceptions of the package, and the form in which an exception travels."""
 
+import os
 import re
+import sysconfig
+import traceback
 from collections.abc import Mapping
 from typing import Any
 
 MESSAGE_LENGTH_MAX = 8192
+# The service keeps no more than these.
+FRAMES_MAX = 8
+CAUSES_MAX = 4
+
+_OWN = os.path.dirname(__file__) + os.sep
+_STANDARD = sysconfig.get_path("stdlib") + os.sep
 
 
 class SlctError(Exception):
@@ -29,7 +38,14 @@ class SlctError(Exception):
 
 
 class Failure(Exception):
-    """The error with which a run has ended. If an activity raises it, its task fails without another attempt."""
+    """The error with which a run has ended. If an activity raises it, its task fails without another attempt.
+
+    In the error of a run, `class_name` is the class of what its code threw, and `frames` says where: the innermost call
+    comes first.
+    """
+
+    class_name: str | None = None
+    frames: tuple[str, ...] = ()
 
     def __init__(self, message: str, code: str = "failed", details: Any = None) -> None:
         super().__init__(message)
@@ -40,6 +56,12 @@ class Failure(Exception):
 
 def read_error(wire: Mapping[str, Any]) -> Failure:
     failure = Failure(wire.get("Message", ""), wire.get("Code", "failed"), wire.get("Details"))
+    if "Class" in wire:
+        failure.class_name = wire["Class"]
+    if "Frames" in wire:
+        failure.frames = tuple(wire["Frames"])
+        # A traceback shows the notes from Python 3.11 on.
+        vars(failure)["__notes__"] = [f"  at {frame}" for frame in failure.frames]
     if "Cause" in wire:
         failure.__cause__ = read_error(wire["Cause"])
     return failure
@@ -53,6 +75,41 @@ def describe(error: BaseException) -> tuple[str, str]:
     except Exception:
         message = ""
     return _sendable(str(code)), _sendable(message or type(error).__name__)
+
+
+def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, Any]:
+    """The fields `Class`, `Frames` and `Cause` of an error in a request. They have no source text and no variables."""
+    name = None if type(error) in (Failure, SlctError) else type(error).__name__
+    trace: dict[str, Any] = {"Class": name, "Frames": _frames_of(error)}
+    if type(error) is Failure and error.frames:
+        # It is the error of another run.
+        trace = {"Class": error.class_name, "Frames": list(error.frames)}
+    # As in a traceback: the exception that was being handled counts, unless `from` has replaced it.
+    cause = error.__cause__ if error.__suppress_context__ else error.__context__
+    if cause is not None and causes_left > 0:
+        code, message = describe(cause)
+        trace["Cause"] = {"Message": hide_secrets(message), "Code": code, **trace_of(cause, causes_left - 1)}
+    return {field: value for field, value in trace.items() if value}
+
+
+def _frames_of(error: BaseException) -> list[str]:
+    """Those of the user's code. If a library has raised the exception, that line comes first."""
+    places = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
+    frames: list[str] = []
+    for code, line in reversed(places):
+        file = code.co_filename
+        is_library = "site-packages" in file or "dist-packages" in file
+        is_python = not is_library and file.startswith((_STANDARD, "<frozen "))
+        if not (file.startswith(_OWN) or is_python or (is_library and frames)):
+            frames.append(_sendable(hide_secrets(f"{code.co_name} ({_relative(file)}:{line})")))
+    return frames[:FRAMES_MAX]
+
+
+def _relative(file: str) -> str:
+    try:
+        return file.removeprefix(os.path.join(os.getcwd(), ""))
+    except OSError:
+        return file
 
 
 def _sendable(text: str) -> str:

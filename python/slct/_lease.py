@@ -180,4 +180,5 @@ def _in_place_of(refused: Outcome, refusal: SlctError) -> Outcome:
         return failed(refusal.code, f"The result cannot be stored: {refusal.message}", is_final=True)
     error = refused.body["Error"]
     message = f"{error['Message']} (its details are left out: {refusal.message})"
-    return failed(error["Code"], message, is_final=refused.body["Final"])
+    trace = {field: error[field] for field in ("Class", "Frames") if field in error}
+    return failed(error["Code"], message, is_final=refused.body["Final"], trace=trace)

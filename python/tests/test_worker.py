@@ -3,6 +3,8 @@
 import asyncio
 import functools
 import itertools
+import json
+import re
 import threading
 from dataclasses import dataclass
 
@@ -10,6 +12,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, wait_for
+from slct._errors import read_error, trace_of
 
 ONCE = {"attempts": 1}
 TWICE = {"attempts": 2, "first": 1}
@@ -83,6 +86,36 @@ def test_an_exception_is_retried_by_the_policy_of_the_caller(call, serve, caplog
     assert seen == [(1, seen[0][1], None), (2, seen[0][1], {"page": 1})]
     assert caplog.records[0].exc_info[0] is ValueError
     assert failure_of(call("flaky", retry={"never": ["ValueError"]})).message.endswith("1")
+
+
+def test_the_trace_of_an_exception_has_only_the_code_of_the_user():
+    def parse():
+        json.loads("{")
+
+    def scan():
+        try:
+            parse()
+        except ValueError as error:
+            raise LookupError("no page") from error
+
+    def hide():
+        try:
+            parse()
+        except ValueError:
+            raise slct.Failure("no page") from None
+
+    with pytest.raises(LookupError) as scanned:
+        scan()
+    with pytest.raises(slct.Failure) as hidden:
+        hide()
+    trace = trace_of(scanned.value)
+    assert (trace["Class"], trace["Cause"]["Class"]) == ("LookupError", "JSONDecodeError")
+    assert re.fullmatch(r"scan \(\S*test_worker\.py:\d+\)", trace["Frames"][0])
+    assert [frame.split()[0] for frame in trace["Cause"]["Frames"]] == ["parse", "scan"]
+    assert list(trace_of(hidden.value)) == ["Frames"]
+    received = read_error({"Message": "no page", **trace})
+    assert (received.class_name, received.frames) == ("LookupError", tuple(trace["Frames"]))
+    assert trace_of(received) == trace
 
 
 def test_what_no_retry_can_mend_fails_at_once(call, serve):

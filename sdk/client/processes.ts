@@ -4,9 +4,10 @@
 import type { Json, StateOut } from "../../protocol/answers.js";
 import { serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
-import { decode } from "../values/codec.js";
+import { decode, sealed } from "../values/codec.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { isSlctError, readError, SlctError, unless, writeError } from "../values/errors.js";
+import { isSlctError, readError, SlctError, unless } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { inboxCalls } from "./inboxes.js";
 import { hasEnded } from "../values/topics.js";
@@ -30,7 +31,6 @@ import {
   type Started,
 } from "../values/start.js";
 import type { StateCalls } from "./states.js";
-import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
 import type * as web from "../values/web.js";
 import { cancel } from "../../runs/end.js";
@@ -83,7 +83,7 @@ const lookupMs = 1000;
 export type ProcessCalls = ReturnType<typeof processCalls>;
 
 export function processCalls(access: Access, hasToken: boolean) {
-  const own = { ...starts(access), ...runs(access), ...promises(access.calls) };
+  const own = { ...starts(access), ...runs(access), ...promises(access) };
   return {
     ...own,
     ...retryCalls(access),
@@ -208,7 +208,7 @@ function runs(access: Access) {
   };
 }
 
-function promises(channels: ChannelCalls) {
+function promises({ calls: channels, codecs }: Access) {
   return {
     /** Resolves a promise of a process. @throws SlctError `closed` if the promise is settled already */
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
@@ -235,7 +235,7 @@ function promises(channels: ChannelCalls) {
      * @throws SlctError `closed` if the promise is settled already
      */
     async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
-      await channels.closeChannel(promise, { error: writeError(error) }, options);
+      await channels.closeChannel(promise, await sealed(codecs, { error: writeThrown(error) }), options);
     },
   };
 }

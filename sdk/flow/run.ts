@@ -3,8 +3,9 @@
  *
  * No I/O. The functions change the {@link FlowRun} that they get, which the process keeps as the carry of its loop.
  */
-import { Failure, writeError } from "../values/errors.js";
+import { Failure, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
+import { traceIn, withoutTrace } from "../../protocol/trace.js";
 import { noStep } from "./graph.js";
 import { bytesOf, type Answer, type MessageData, type StoredInput } from "./message.js";
 import type { FlowStatus } from "./status.js";
@@ -96,14 +97,16 @@ export function endStep(run: FlowRun, id: string, outcome: MessageData | Failure
     return;
   }
   one.status = "failure";
-  one.error = writeError(outcome);
+  // The endpoint of a fallback gets this error, and the details of the flow's own have it.
+  const { class: name, frames, ...whole } = writeError(outcome);
+  one.error = withoutTrace(whole);
   const fallback = one.step.fallback;
   if (fallback !== undefined) find(run, fallback).standsFor = id;
   else if (run.onFailure === "suspend" || run.status === "suspend") run.status = "suspend";
   else {
     const details = { Step: id, Error: { ...one.error } };
-    const error = new Failure(`step ${id}: ${outcome.message}`, { code: "step_failed", details });
-    endRun(run, "failure", error);
+    const message = `step ${id}: ${outcome.message}`;
+    endRun(run, "failure", readError({ message, code: "step_failed", details, class: name, frames }));
   }
 }
 
@@ -132,7 +135,7 @@ export function beginUndo(run: FlowRun): StepRun | undefined {
 
 export function endUndo(run: FlowRun, id: string, outcome: MessageData | Failure): void {
   const one = find(run, id);
-  one.undo = outcome instanceof Failure ? writeError(outcome) : "done";
+  one.undo = outcome instanceof Failure ? withoutTrace(writeError(outcome)) : "done";
   if (one.undo === "done" && one.status === "success") one.status = "aborted";
 }
 
@@ -216,8 +219,8 @@ function failureOf(run: FlowRun, error: WrittenError): Failure {
   const broken = run.steps.flatMap(({ step, undo }) =>
     typeof undo === "object" ? [`; undoing ${step.id}: ${undo.message}`] : [],
   );
-  const { message, code = "failed", details } = error;
-  return new Failure(message + broken.join(""), { code, ...(details !== undefined && { details }) });
+  const { message, code, details } = error;
+  return readError({ message: message + broken.join(""), code, details, ...traceIn(error) });
 }
 
 /** @throws Failure `no_step` */

@@ -8,6 +8,7 @@ import { storedPast, withPast } from "../../protocol/past.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
 import { attemptsMade, withTry } from "../../protocol/attempts.js";
 import { shortError } from "../../protocol/shorten.js";
+import { hasFrames, withoutTrace } from "../../protocol/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, StepRetry, WrittenError } from "../../protocol/run.js";
 import type { Effect, Open, OpenStep, Run } from "./run.js";
 
@@ -89,7 +90,19 @@ export function failedNotes(
   return { tries: withTry(run.retries.get(op)?.tries, { ...span, ...ownNotes(run, op), error: shortError(error) }) };
 }
 
-/** The same if its worker has died or left. Only a checkpoint may have told when and where it began. */
+/** Each commit repeats the errors of all steps that will be tried again, so only so many of them have frames. */
+const tracedMax = 20;
+
+/** The error as the record of a step keeps it until the next attempt has ended. */
+export function retryError({ retries }: Run, op: string, error: WrittenError): WrittenError {
+  if (!hasFrames(error)) return error;
+  let traced = 0;
+  for (const [other, retry] of retries)
+    if (other !== op && hasFrames(retry.error) && ++traced >= tracedMax) return withoutTrace(error);
+  return error;
+}
+
+/** As {@link failedNotes}, if its worker has died or left. Only a checkpoint may have told when and where it began. */
 export function lostNotes(run: Run, op: string, n: number, error: WrittenError): Pick<StepRetry, "tries"> {
   if (isOff(run)) return {};
   const { t, w } = run.stored.data.begun?.find((one) => one.op === op && (one.n ?? 1) === n) ?? {};

@@ -8,13 +8,13 @@
  * ```
  */
 import type { Json } from "../../protocol/answers.js";
-import { retrySelect, type JournalEntry, type StepRetry, type Stored } from "../../protocol/run.js";
+import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { stepsOf } from "./operations.js";
 import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
 import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";
-import { attemptOf, failedNotes, lostNotes, stepNotes, type Span } from "./notes.js";
+import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
 /** An attempt that the worker is to run. */
 export interface DueStep {
@@ -26,10 +26,10 @@ export interface DueStep {
   readonly lastDetails: Json | undefined;
 }
 
-/** How an attempt ended. */
+/** How an attempt ended. `error` is what it threw, with its frames. */
 export type StepResult =
   | (Stored & { readonly lost?: string })
-  | { readonly thrown: unknown; readonly details?: Json; readonly next?: NextAttempt };
+  | { readonly thrown: unknown; readonly error?: WrittenError; readonly details?: Json; readonly next?: NextAttempt };
 
 /** When the next attempt begins, if the failed one has set it. */
 export type NextAttempt = { readonly After: number } | { readonly At: number };
@@ -84,8 +84,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
   if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span) };
-  const { thrown, details, next } = result;
-  const error = writeError(thrown);
+  const { thrown, error = writeError(thrown), details, next } = result;
   const { attempts: before = 0, lost } = run.retries.get(op) ?? {};
   if (isFinal || !mayRetry(run, step, thrown)) {
     // Only a Failure says that nothing was done, and only for its own attempt.
@@ -96,7 +95,13 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
   step.begunMs = undefined;
   const attempts = before + 1;
   const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
-  run.retries.set(op, { is, attempts, error, ...more, ...failedNotes(run, op, error, span) });
+  run.retries.set(op, {
+    is,
+    attempts,
+    error: retryError(run, op, error),
+    ...more,
+    ...failedNotes(run, op, error, span),
+  });
   const time = next ?? { After: pauseMs({ seed: run.data.seed, op }, attempts, backoffOf(step.policy)) };
   run.unstored.timers.set(retrySelect(op, attempts), { Op: 3, ...time });
   return undefined;

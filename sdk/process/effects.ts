@@ -7,7 +7,8 @@ import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
 import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
-import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
+import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
@@ -137,7 +138,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
     },
     resolve: (promise, value) =>
       close(scope, instance, promise, instance.values.message(value, "the value of a promise")),
-    reject: (promise, error) => close(scope, instance, promise, { error: { ...writeError(error) } }),
+    reject: (promise, error) => close(scope, instance, promise, { error: { ...writeThrown(error) } }),
   };
 }
 

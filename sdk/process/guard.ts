@@ -7,6 +7,7 @@
  * process code runs during a turn, see turn.ts.
  */
 import { SlctError } from "../values/errors.js";
+import { isOwnFile, lineIn } from "../values/frames.js";
 import { Swap, type Callable } from "./swap.js";
 
 export interface Guard {
@@ -138,7 +139,7 @@ function reportCall(call: string, instead: string, makesIds = false): void {
   const frame = isDirect ? caller : makesIds || idLibrary.test(caller) ? userOfLibrary(frames) : undefined;
   if (frame === undefined) return;
   const what = isDirect ? `${call} in the code of a process` : `${call} in a library that the code of a process calls`;
-  const message = `${what} gives another value at every replay: use ${isDirect ? instead : "p.uuid() or p.step()"} (${shorten(frame)})`;
+  const message = `${what} gives another value at every replay: use ${isDirect ? instead : "p.uuid() or p.step()"} (${lineIn(frame) ?? shorten(frame)})`;
   if (guard.mode === "throw") {
     const error = new SlctError("not_durable", message);
     if (isDirect) throw error;
@@ -157,9 +158,8 @@ const idLibrary = /node_modules[\\/](@[^\\/]+[\\/])?[^\\/]*(uuid|ulid|cuid|ksuid
 
 /** The frame of the user's code that called a library. Undefined if the SDK called it. */
 function userOfLibrary(frames: readonly string[]): string | undefined {
-  const isOwn = (frame: string) => ownPaths.some((path) => frame.includes(path));
-  const frame = frames.find((one) => isOwn(one) || (/:\d+:\d+/.test(one) && !/node_modules|node:/.test(one)));
-  return frame === undefined || isOwn(frame) ? undefined : frame;
+  const frame = frames.find((one) => isOwnFile(one) || (/:\d+:\d+/.test(one) && !/node_modules|node:/.test(one)));
+  return frame === undefined || isOwnFile(frame) ? undefined : frame;
 }
 
 /** Where the current operation was made. An `await` starts it later, from a stack without the user's code. */
@@ -199,25 +199,9 @@ export function stepSite(workflow: object, label: string, code: unknown): Site {
   return site;
 }
 
-/** The line of user code that called the SDK: the first of {@link userFrames}. */
+/** The line of user code that called the SDK. */
 export function placeOf(stack: string | undefined): string {
-  const [frame] = userFrames(stack);
-  return frame === undefined ? "an unknown place" : shorten(frame);
-}
-
-/** The frames of `stack` outside of the SDK and of libraries. */
-export function userFrames(stack = ""): string[] {
-  return framesOf(stack).filter(
-    (frame) => !ownPaths.some((path) => frame.includes(path)) && !/node_modules|node:/.test(frame),
-  );
-}
-
-/** The folder of the SDK as stacks name it, and that of its sources for stacks with source maps. None in a bundle. */
-const ownPaths = ownFolders(new Error().stack);
-
-function ownFolders(stack = ""): string[] {
-  const [, folder] = /(?:\(|at |@)(?:file:\/\/)?([^(\n]*[\\/]sdk[\\/])process[\\/]guard\.\w+:/.exec(stack) ?? [];
-  return folder === undefined ? [] : [folder, folder.replace(/[\\/](dist|commonjs)([\\/]sdk[\\/])$/, "$2")];
+  return lineIn(stack) ?? "an unknown place";
 }
 
 function framesOf(stack: string): string[] {

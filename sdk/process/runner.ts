@@ -14,6 +14,7 @@ import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
 import { mayRetry, type StepResult } from "../interpreter/steps.js";
 import { restartIteration } from "../interpreter/takeover.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
 import { intercept } from "../values/intercept.js";
 import { bugOf, isOutcome, causesOf } from "./thrown.js";
@@ -144,7 +145,7 @@ export class Runner {
     const { run, instance } = this;
     const isFirst = run.phase.is === "running";
     if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
-    let written = writeError(error);
+    let written = writeThrown(error);
     step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
     if (!isFirst) return;
     if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginUndo = resolve));

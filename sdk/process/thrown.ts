@@ -2,13 +2,12 @@
  * What an error of process code means. An outcome ends the process, which stores the operations that it came from, so that a
  * retry repeats exactly those. A bug pauses the process, so that it continues from its journal when the code is mended.
  */
-import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
+import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { bugReason } from "../../protocol/pauses.js";
-import { placeOf, userFrames } from "./guard.js";
-
-/** The most lines of a stack that are shown. */
-const framesMax = 5;
+import { errorOut } from "../../protocol/summary.js";
+import { traceLines } from "../../protocol/trace.js";
+import { lineIn, writeThrown } from "../values/frames.js";
 
 /** What the bodies of loops threw, by the Failure that the code around the loop gets. */
 const bugs = new WeakMap<Failure, unknown>();
@@ -28,16 +27,16 @@ export function isOutcome(thrown: unknown): boolean {
 export function bugOf(thrown: unknown): SlctError {
   const cause = thrown instanceof Failure ? (bugs.get(thrown) ?? thrown) : thrown;
   if (isSlctError(cause, "unknown_process")) return cause;
-  const stack = cause instanceof Error ? cause.stack : undefined;
-  const frames = userFrames(stack).slice(0, framesMax);
-  const place = frames.length === 0 ? "" : ` (${placeOf(stack)})`;
-  const name = cause instanceof Error && !(cause instanceof Failure) ? `${cause.name}: ` : "";
-  const message = `${bugReason}${name}${writeError(cause).message}${place}`;
-  return new SlctError("bug", [message, ...frames].join("\n"), { cause });
+  const error = writeThrown(cause);
+  const line = error.frames && lineIn((cause as Error).stack);
+  const name = error.class ?? (cause instanceof Error && !(cause instanceof Failure) ? cause.name : undefined);
+  const message = `${bugReason}${name === undefined ? "" : `${name}: `}${error.message}`;
+  const lines = line === undefined ? [message] : [`${message} (${line})`, ...traceLines(errorOut(error))];
+  return new SlctError("bug", lines.join("\n    "), { cause });
 }
 
 export function writeLoopError(thrown: unknown): WrittenError {
-  return { ...writeError(thrown), ...(!isOutcome(thrown) && { bug: true }) };
+  return { ...writeThrown(thrown), ...(!isOutcome(thrown) && { bug: true }) };
 }
 
 /** @param thrown what the body threw. Undefined in a replay, which has only what was written */

@@ -6,7 +6,8 @@
  * are there to be read by people.
  */
 import type { Json } from "../../protocol/answers.js";
-import { isEnvelope, type Envelope } from "../../protocol/run.js";
+import { isEnvelope, type Envelope, type WrittenError } from "../../protocol/run.js";
+import { hasFrames, withoutTrace } from "../../protocol/trace.js";
 import { SlctError } from "./errors.js";
 
 /** Turns JSON text into the bytes that are stored for a process, and back. Both functions may throw. */
@@ -34,8 +35,22 @@ export async function encode(codecs: Codecs, value: object): Promise<object> {
   return { codec: codec.name, bytes: toBase64(bytes) } satisfies Envelope;
 }
 
+/**
+ * The value with which a channel is closed. A rejected promise stays readable, but the trace of its error does not: the whole value
+ * is encoded in the member `sealed`.
+ */
+export async function sealed<T>(codecs: Codecs, value: T): Promise<T> {
+  const { error } = (value ?? {}) as { readonly error?: WrittenError | null };
+  if (codecs.length === 0 || typeof error?.message !== "string" || !hasFrames(error)) return value;
+  return { ...value, error: withoutTrace(error), sealed: await encode(codecs, value as object) };
+}
+
 /** @throws SlctError `bad_answer` when no codec in `codecs` can read `value`, now or ever */
 export async function decode(codecs: Codecs, value: Json | undefined): Promise<Json | undefined> {
+  const { error, sealed: whole } = (value ?? {}) as { readonly error?: Json; readonly sealed?: Json };
+  // A reader with another key still gets the error.
+  if (error && isEnvelope(whole) && codecs.some(({ name }) => name === whole.codec))
+    return decode(codecs, whole).catch(() => value);
   if (!isEnvelope(value)) return value;
   const codec = codecs.find(({ name }) => name === value.codec);
   const details = { Codec: value.codec };

@@ -7,6 +7,7 @@
 import type { Json, ProblemOut } from "../../protocol/answers.js";
 import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../protocol/run.js";
+import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../protocol/trace.js";
 
 /** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
 export type SlctErrorCode =
@@ -94,6 +95,13 @@ export class Failure extends Error {
   readonly fields?: Fields;
   /** The effect may have happened all the same: time, connection or worker were lost, or a bug came after it. */
   readonly maybeDone?: true;
+  /** Of the error of a step or of another run: the class of what was thrown there, such as `TypeError`. */
+  declare readonly className?: string;
+  /**
+   * Where that was thrown: the frames of your code, the innermost first. `stack` has them too. `className` and `frames` are not
+   * enumerable, so JSON leaves them out.
+   */
+  declare readonly frames?: readonly string[];
 
   constructor(message: string, more: FailureOptions = {}) {
     super(message, more.cause === undefined ? undefined : { cause: more.cause });
@@ -106,18 +114,34 @@ export class Failure extends Error {
 
 joinCopies(Failure, "Failure");
 
-/** How many causes of causes are kept. */
-const causesMax = 4;
 /** Levels of a thrown object that is no error. Errors keep one: behind it are sockets, requests and their secrets. */
 const thrownDepthMax = 3;
 const writtenApart: ReadonlySet<string> = new Set(["message", "stack", "code", "cause", "errors"]);
 
-/** Accepts any value, because code can throw any. */
-export function writeError(error: unknown): WrittenError {
-  return write(error, new Excerpt(), causesMax);
+type Tracer = (error: object) => Trace | undefined;
+
+/**
+ * Accepts any value, because code can throw any.
+ * @param traceOf by default only an error that was read keeps its trace: see `writeThrown` in frames.ts
+ */
+export function writeError(error: unknown, traceOf: Tracer = receivedTrace): WrittenError {
+  return withBoundedTrace(write(error, new Excerpt(), causesMax, traceOf));
 }
 
-function write(thrown: unknown, excerpt: Excerpt, causesLeft: number): WrittenError {
+/** Undefined unless {@link readError} has made the error. */
+export function receivedTrace(error: object): Trace | undefined {
+  if (!(error instanceof Failure) || Object.getOwnPropertyDescriptor(error, "frames")?.enumerable !== false)
+    return undefined;
+  return traceIn({ class: error.className, frames: error.frames });
+}
+
+/** Whether it is a {@link Failure} or a {@link SlctError}, and of no subclass. */
+export function isOwnClass(error: object): boolean {
+  const prototype = (Object.getPrototypeOf(error) ?? {}) as object;
+  return ["Failure", "SlctError"].some((name) => Object.hasOwn(prototype, markOf(name)));
+}
+
+function write(thrown: unknown, excerpt: Excerpt, causesLeft: number, traceOf: Tracer): WrittenError {
   if (typeof thrown !== "object" || thrown === null) return { message: wellFormed(String(thrown)) };
   const { message, cause } = thrown as { message?: unknown; cause?: unknown };
   const code = codeOf(thrown);
@@ -130,7 +154,10 @@ function write(thrown: unknown, excerpt: Excerpt, causesLeft: number): WrittenEr
     ...(details !== undefined && { details }),
     ...(Object.keys(fields).length > 0 && { fields }),
     ...(thrown instanceof Failure && thrown.maybeDone && { maybeDone: true }),
-    ...(cause !== undefined && cause !== null && causesLeft > 0 && { cause: write(cause, excerpt, causesLeft - 1) }),
+    ...(cause !== undefined &&
+      cause !== null &&
+      causesLeft > 0 && { cause: write(cause, excerpt, causesLeft - 1, traceOf) }),
+    ...traceIn(traceOf(thrown) ?? {}),
   };
 }
 
@@ -165,16 +192,32 @@ function written(details: unknown): Json | undefined {
 
 /** Accepts any value, because a promise may be rejected by hand, for example with curl. */
 export function readError(written: unknown): Failure {
-  const { message, code, details, fields, maybeDone, cause } = (
+  const { message, code, details, fields, maybeDone, cause, ...rest } = (
     typeof written === "object" && written !== null ? written : {}
   ) as Partial<Record<keyof WrittenError, unknown>>;
-  return new Failure(typeof message === "string" ? message : JSON.stringify(written), {
+  const failure = new Failure(typeof message === "string" ? message : JSON.stringify(written), {
     ...(typeof code === "string" && { code }),
     ...(details !== undefined && { details: details as Json }),
     ...(typeof fields === "object" && fields !== null && { fields: fields as Fields }),
     ...(maybeDone === true && { maybeDone }),
     ...(cause !== undefined && { cause: readError(cause) }),
   });
+  return withTrace(failure, traceIn(rest));
+}
+
+/** The stack in which a Failure is read has only the SDK, so the frames take its place. */
+function withTrace(failure: Failure, { class: className, frames = [] }: Trace): Failure {
+  const title = titleOf({ Message: failure.message, ...(className !== undefined && { Class: className }) });
+  if (frames.length > 0) failure.stack = [`Failure: ${title}`, ...frames].join("\n    at ");
+  const hidden = { configurable: true, writable: true };
+  return Object.defineProperties(failure, {
+    className: { ...hidden, value: className },
+    frames: { ...hidden, value: frames },
+  });
+}
+
+function markOf(name: string): symbol {
+  return Symbol.for(`slct.${name}`);
 }
 
 /**
@@ -182,7 +225,7 @@ export function readError(written: unknown): Failure {
  * This makes `instanceof` true for instances of the class from the other copy. `name` is the same in both.
  */
 function joinCopies(own: abstract new (...args: never) => object, name: string): void {
-  const mark = Symbol.for(`slct.${name}`);
+  const mark = markOf(name);
   Object.defineProperty(own.prototype, mark, { value: true });
   Object.defineProperty(own, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {

@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { writeThrown } from "../values/frames.js";
 import { withGetter } from "../values/getter.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
@@ -115,7 +116,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     const value = await Promise.race([intercepted(step, context, given), limits.exceeded]);
     return checked(value, step, runner);
   } catch (thrown) {
-    return { thrown, ...(details !== undefined && { details }), ...(next && { next }) };
+    return { thrown, error: writeThrown(thrown), ...(details !== undefined && { details }), ...(next && { next }) };
   } finally {
     limits.end();
   }

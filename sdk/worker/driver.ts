@@ -2,6 +2,7 @@
  * Performs the effects of a session, and turns each outcome into an event. It has the worker's one timer, and decides nothing.
  */
 import type { StateOut } from "../../protocol/answers.js";
+import { withoutPlaces } from "../../protocol/trace.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
 import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent, Settings } from "../session/types.js";
@@ -92,13 +93,21 @@ export class Driver {
     };
     let outcome: Outcome;
     try {
-      outcome = { answer: await this.#service(call, { signal: controller.signal, onUnknown, onRetry }) };
+      outcome = {
+        answer: await this.#service(this.#storable(call), { signal: controller.signal, onUnknown, onRetry }),
+      };
     } catch (error) {
       outcome = { error };
     }
     this.#requests.delete(request);
     if (!controller.signal.aborted) this.#spare.push(controller);
     this.step({ kind: "answered", request, outcome });
+  }
+
+  /** No codec covers the reason why a run is left. The log has its places. */
+  #storable(call: Call): Call {
+    const isHidden = this.#runtime.codecs.length > 0 && "reason" in call && typeof call.reason === "string";
+    return isHidden ? { ...call, reason: withoutPlaces(call.reason) } : call;
   }
 
   #open(handOut: HandOut, state: StateOut): void {

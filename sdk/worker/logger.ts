@@ -1,10 +1,13 @@
 /**
  * Writes lines to the logger of the user: `console`, pino, winston, bunyan, or anything with the same four methods.
  *
- * A text never breaks the line, so what comes from outside cannot look like a line of its own.
+ * A text never breaks the line, so what comes from outside cannot look like a line of its own. Only a stack has lines, all indented.
  */
 import { typeOf } from "../../protocol/names.js";
+import { errorOut } from "../../protocol/summary.js";
+import { titleOf, traceLines } from "../../protocol/trace.js";
 import { Excerpt } from "../values/excerpt.js";
+import { writeThrown } from "../values/frames.js";
 import { unwatched } from "../process/guard.js";
 import type { Level } from "../process/log.js";
 
@@ -36,6 +39,8 @@ export interface Line {
   readonly fields?: object | undefined;
   /** User code wrote it. The text names neither the subject nor the fields. */
   readonly isForeign?: true;
+  /** What was thrown. */
+  readonly error?: unknown;
 }
 
 /** Levels of objects that `console` shows. */
@@ -43,16 +48,19 @@ const depthMax = 4;
 const textLengthMax = 4000;
 
 /** Never throws: a logger that fails must not stop a process. */
-export function writeTo(logger: Logger, { level, text, subject, fields, isForeign }: Line): void {
+export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line): void {
   const own = fields instanceof Error ? { err: fields } : fields;
   const clean = oneLine(text);
   const write = () => {
+    const stack = stackOf(error);
     if (isConsole(logger)) {
-      if (!isForeign) return logger[level](clean);
+      if (!isForeign) return logger[level](stack === undefined ? clean : `${clean}\n  ${stack}`);
       const name = subject === undefined ? "" : `${nameOf(subject)}: `;
       return logger[level](`${name}${clean}${own === undefined ? "" : ` ${shortOf(own)}`}`);
     }
-    const all = { ...own, ...subject };
+    const all = { ...own, ...subject, ...(stack !== undefined && { stack }) };
+    // Loggers print all that is enumerable, and an error may hold a request with its secrets.
+    if (error != null) Object.defineProperty(all, "err", { value: error, configurable: true, writable: true });
     return takesFieldsFirst(logger) ? logger[level](all, clean) : logger[level](clean, all);
   };
   try {
@@ -60,6 +68,13 @@ export function writeTo(logger: Logger, { level, text, subject, fields, isForeig
   } catch {
     // There is no place where this could be said.
   }
+}
+
+/** The class, the message, the frames of the user's code and the causes. Undefined without frames. */
+function stackOf(thrown: unknown): string | undefined {
+  const error = errorOut(writeThrown(thrown));
+  const lines = traceLines(error);
+  return lines.length === 0 ? undefined : [titleOf(error), ...lines].map(oneLine).join("\n    ");
 }
 
 export function subjectOf(processId: string, version?: string): Subject {

@@ -3,7 +3,7 @@
  * these limits, so only the service can tell.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import { encode, type Codecs } from "../values/codec.js";
+import { encode, sealed, type Codecs } from "../values/codec.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../values/start.js";
 import { storedData } from "../../protocol/run.js";
@@ -27,6 +27,8 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const { data, journal } = commit.spilled ?? commit;
   const make = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const close = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
+  for (const [at, one] of codecs.length > 0 ? close.entries() : [])
+    if (one.Value) close[at] = { ...one, Value: await sealed(codecs, one.Value) };
   if (commit.published.size > 0) close.push(...(await closesOf(commit.published, codecs)).Close);
   if ("result" in data) close.push({ Chan: resultChannel(ID), Value: await encode(codecs, data.result) });
   close.push(...bound.map((id) => ({ Chan: cancelChannel(id), Value: "who called it has ended" })));

@@ -2,7 +2,7 @@
  * What a worker tells its operators: a line for each failure, and metrics.
  */
 import type { Clock } from "../client/clock.js";
-import { codeOf, writeError } from "../values/errors.js";
+import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { Ending } from "../interpreter/run.js";
 import { ProcessLog, type Level } from "../process/log.js";
@@ -25,6 +25,8 @@ const ends = {
 
 interface Failing {
   readonly error: unknown;
+  /** What the user's code threw, if `error` only tells of it. */
+  readonly thrown?: unknown;
   readonly advice?: string | undefined;
 }
 
@@ -53,6 +55,8 @@ export class Reports {
   readonly #repeats: Repeats;
   readonly #metrics: WorkerMetrics | undefined;
   readonly #warned = new Set<string>();
+  /** What the attempts threw that have ended their processes, until that is stored. */
+  readonly #lastErrors = new WeakMap<Subject, unknown>();
 
   constructor(options: ReportsOptions) {
     this.#options = options;
@@ -103,7 +107,7 @@ export class Reports {
   /** A process has ended, and that is stored. */
   ended(subject: Subject, { outcome, hasFailed }: Ending): void {
     const error = outcome && "error" in outcome ? outcome.error : undefined;
-    if (hasFailed) return this.left("failed", subject, error);
+    if (hasFailed) return this.left("failed", subject, error && readError(error));
     this.#metrics?.processes.add({ process: subject.process, result: error ? "cancelled" : "done" });
   }
 
@@ -114,12 +118,15 @@ export class Reports {
     const [level, what, advice] = ends[result];
     const where = step === undefined ? "" : ` in step ${step}, attempt ${attempt}`;
     const text = `${nameOf(one)} ${what}${where}`;
-    this.#failure(`${one.process} ${result}`, { level, subject, text, error, advice });
+    const isBug = isSlctError(error, "bug");
+    const thrown = result === "failed" ? this.#lastErrors.get(subject) : isBug ? error.cause : undefined;
+    this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
   }
 
   attempted(subject: Subject, { result, seconds, thrown, isLast }: Attempted): void {
     const { process, step = "" } = subject;
     this.#metrics?.steps.add({ process, step, result }, seconds);
+    if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
     const text = `${nameOf(subject)} failed${result === "retried" ? " and will be tried again" : ""}`;
     this.#failure(`${process} step ${step}`, { level: "warn", subject, text, error: thrown });
@@ -129,7 +136,7 @@ export class Reports {
   unread(subject: Subject, inboxes: string): void {
     const one = subjectOf(subject.processId, subject.version);
     const text = `${nameOf(one)} has ended with unread signals`;
-    this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes });
+    this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
   }
 
   /** Without a process, for example a call that was refused. */
@@ -143,18 +150,19 @@ export class Reports {
     warn?.(line.text);
   }
 
-  #failure(kind: string, { text, error, advice, ...line }: Omit<Line, "fields"> & Failing): void {
+  #failure(kind: string, { text, error, thrown = error, advice, ...line }: Omit<Line, "fields"> & Failing): void {
     const code = codeOf(error);
     const notes = [code === "failed" ? undefined : code, advice].flatMap((note) => (note ? ` (${note})` : []));
     const fields = code === undefined ? {} : { code };
-    this.#repeats.write(kind, { ...line, text: `${text}: ${oneLine(reasonOf(error))}${notes.join("")}`, fields });
+    const whole = `${text}: ${oneLine(reasonOf(error))}${notes.join("")}`;
+    this.#repeats.write(kind, { ...line, text: whole, fields, error: thrown });
   }
 }
 
 /** The message of an error and that of its first cause, such as `fetch failed: connect ECONNREFUSED 127.0.0.1:80`. */
 export function reasonOf(error: unknown): string {
   const { message: whole, cause } = writeError(error);
-  // A bug has its stack below. The reason of the pause shows it.
+  // The message of a bug has its stack.
   const [message = ""] = whole.split(/\n\s*at /);
   let first: WrittenError | undefined = cause;
   while (first?.cause) first = first.cause;

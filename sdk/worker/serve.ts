@@ -8,6 +8,7 @@ import type { StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
+import { withoutPlaces } from "../../protocol/trace.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { Namespace } from "../client/namespace.js";
 import { callable, duration, flag, listOf, text, type KindsOf } from "../values/options.js";
@@ -111,7 +112,9 @@ async function answer(state: StateOut, runtime: Runtime, space: Namespace): Prom
   if (left === undefined) return Response.json(space.global(call.answer()));
   // A 410 makes the service pause the process. After any other status it calls again.
   const status = isLasting(left.error) ? 410 : isSlctError(left.error, "unknown_process") ? 503 : 500;
-  return new Response((left.error as Error).message, { status });
+  // The service stores the text as it is.
+  const { message } = left.error as Error;
+  return new Response(runtime.codecs.length > 0 ? withoutPlaces(message) : message, { status });
 }
 
 /** Whether `work` ends in time. */

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import stringWidth from "string-width";
 import { expect, test } from "vitest";
 import type { RecordOut, RunOut } from "../../protocol/runs.js";
+import { traceLines } from "../../protocol/trace.js";
 import { runText } from "../../src/cli/runs/run-text.js";
 import type { Timeline } from "../../src/cli/runs/tree.js";
 import { suggester } from "../../src/cli/suggestions.js";
@@ -37,7 +38,16 @@ test("docs/sdk/debugging.md shows what the command prints", () => {
     { Attempt: 1, ...span(543, 543.25), ...busy },
     { Attempt: 2, ...span(640, 640.125), ...busy },
   ];
-  const retrying = { Status: "retrying", StartedAt: at(543), DueAt: at(760), Attempt: 2, Attempts, ...busy } as const;
+  const Error = { ...busy.Error, Frames: ["pay (src/bank.ts:12:11)", "src/order.ts:31:34"] };
+  const retrying = {
+    Status: "retrying",
+    StartedAt: at(543),
+    DueAt: at(760),
+    Attempt: 2,
+    Attempts,
+    ...busy,
+    Error,
+  } as const;
   const records: RecordOut[] = [
     { Op: "start", Kind: "start", ...done(0, 0) },
     { Op: "1", Kind: "step", Name: "reserve", ...done(0, 0.125), Worker: "pay-2", Output: { shelf: 4 } },
@@ -90,4 +100,19 @@ test.for([
   [{ namespace: "shop" }, "-a", "slct why --namespace shop -- -a"],
 ] as const)("with the flags %j, a suggestion for %j", ([flags, id, line]) => {
   expect(suggester(flags)("why", id)).toBe(line);
+});
+
+test("the frames of an error are shown once, and those of a bug below the problem", () => {
+  const Cause = { Message: "too much", Class: "RangeError", Frames: ["ask (bank.ts:1:2)"] };
+  const Error = { Message: "no money", Class: "Declined", Frames: ["pay (order.ts:3:4)"], Cause };
+  const trace = / {2}at pay \(order\.ts:3:4\)\n +caused by RangeError: too much\n +at ask \(bank\.ts:1:2\)\n/g;
+  const step: RecordOut = { Op: "1", Kind: "step", Name: "pay", Status: "failed", Attempt: 1, Error };
+  for (const records of [[], [step]]) {
+    const text = textOf({ Status: "failed", Error }, records);
+    expect(text).toContain("Error    Declined: no money");
+    expect(text.match(trace)).toHaveLength(1);
+  }
+  const PausedReason = `its code threw Declined: no money (order.ts:3) ${traceLines(Error).join(" ")}`;
+  const Problem = { Code: "bug", Message: "Its code threw Declined: no money (order.ts:3)", Since: 0 } as const;
+  expect(textOf({ Status: "paused", PausedReason, Problem }, []).match(trace)).toHaveLength(1);
 });

@@ -4,6 +4,7 @@
 import { tokensText } from "../../../protocol/agent.js";
 import { inboxPrefix, isInboxOf, resultOwner } from "../../../protocol/names.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
+import { titleOf, traceLines } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
 import { ageText, cut, spanText, timeText, visible } from "../text.js";
 import { isOpen } from "./tree.js";
@@ -63,9 +64,15 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
   };
 }
 
-export function errorText({ Message, Code, Cause }: ErrorOut): string {
-  const own = Code === undefined || Message === Code ? Message : `${Message} (${Code})`;
+export function errorText(error: ErrorOut): string {
+  const { Message, Code, Class, Cause } = error;
+  const own = Code === undefined || Code === Message || Code === Class ? titleOf(error) : `${titleOf(error)} (${Code})`;
   return Cause === undefined || own.includes(Cause.Message) ? own : `${own}, caused by: ${errorText(Cause)}`;
+}
+
+/** The frames of an error and of its causes, for the lines below its text. */
+export function frameLines(error: ErrorOut | undefined): string[] {
+  return error === undefined ? [] : traceLines(error).map((line) => `  ${line}`);
 }
 
 function nameOf({ Kind, Name = "", Cases = [], Case }: RecordOut, { id }: Setting): string {
@@ -154,21 +161,22 @@ function queueNote(ms: number | undefined, before = ""): Note {
 }
 
 function errorLines({ Kind, Status, Error, Attempts = [], Attempt }: RecordOut): string[] {
-  if (Error !== undefined && Attempt === 1 && Status === "failed") return [errorText(Error)];
+  if (Error !== undefined && Attempt === 1 && Status === "failed") return [errorText(Error), ...frameLines(Error)];
   // The record has the whole error of its last attempt, and the list only its beginning.
   const isLast = (one: AttemptOut) => Error !== undefined && one.Attempt === Attempt;
   const lines = Attempts.flatMap((one, at) => {
     const before = Attempts[at - 1]?.Attempt ?? one.Attempt - 1;
     const gap = one.Attempt - before - 1;
-    const line = attemptText(isLast(one) && Error ? { ...one, Error } : one);
-    if (gap < 1) return [line];
+    const whole = isLast(one) && Error ? { ...one, Error } : one;
+    const own = [attemptText(whole), ...frameLines(whole.Error)];
+    if (gap < 1) return own;
     return [
       gap === 1 ? `attempt ${before + 1} is not kept` : `attempts ${before + 1} to ${before + gap} are not kept`,
-      line,
+      ...own,
     ];
   });
   if (Error === undefined || Attempts.some(isLast)) return lines;
-  return [...lines, Kind === "retry" ? `it had failed: ${errorText(Error)}` : errorText(Error)];
+  return [...lines, Kind === "retry" ? `it had failed: ${errorText(Error)}` : errorText(Error), ...frameLines(Error)];
 }
 
 function attemptText(attempt: AttemptOut): string {

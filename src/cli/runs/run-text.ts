@@ -2,11 +2,12 @@
  * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
  */
 import { tokensOf, tokensText } from "../../../protocol/agent.js";
-import type { RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import type { ErrorOut, RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import { traceLinesIn } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
 import type { Suggest } from "../suggestions.js";
 import { ageText, countText, cut, spanText, timeText, visible, wrapped } from "../text.js";
-import { errorText } from "./record-text.js";
+import { errorText, frameLines } from "./record-text.js";
 import { timeSpent } from "./time-spent.js";
 import { timelineLines, type Layout } from "./timeline-text.js";
 import { childOf, endOf, type Tree } from "./tree.js";
@@ -26,7 +27,7 @@ export function runText(run: RunOut, tree: Tree, layout: Layout, suggest: Sugges
   const blocks = [
     [visible(headline(run)), ...fieldLines(factsOf(run, layout.nowMs), layout)],
     timelineLines(tree, layout),
-    fieldLines(outcomeOf(run, tree, layout.nowMs), layout),
+    fieldLines(outcomeOf(run, tree, layout), layout),
     hintsOf(run, tree, layout, suggest).map(visible),
   ];
   return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
@@ -65,7 +66,7 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, 
   ];
 }
 
-function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
+function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
   const { CreatedAt, EndedAt = nowMs, Output, Error, Problem, Limit, PausedReason } = run;
   const spent = timeSpent(tree, { fromMs: CreatedAt, toMs: EndedAt });
   const totals = (tree.root.Totals ?? []).map(({ Name, Count, Ms }, at): Field => {
@@ -82,12 +83,20 @@ function outcomeOf(run: RunOut, tree: Tree, nowMs: number): Field[] {
     ],
     ["Output", Output !== undefined && writeJson(Output)],
     ["Error", Error && errorText(Error), "prose"],
+    // A step or a child that has ended the run has shown them.
+    ...(isShown(Error, tree, last) ? [] : frameLines(Error)).map((line): Field => ["", line, "prose"]),
     ["Details", Error?.Details !== undefined && writeJson(Error.Details)],
     ["Problem", Problem && problemText(Problem, nowMs), "prose"],
+    ...traceLinesIn(PausedReason).map((line): Field => ["", `  ${line}`, "prose"]),
     // Without a timeline, as with a codec, no record tells it.
     ["Limit", !tree.root.Records.some((record) => record.Limit) && Limit?.Message, "prose"],
     ["Paused", Problem === undefined && PausedReason, "prose"],
   ];
+}
+
+function isShown(error: ErrorOut | undefined, { root }: Tree, last: number): boolean {
+  const text = frameLines(error).join();
+  return endOf(root, last).Records.some(({ Kind, Error }) => Kind !== "end" && frameLines(Error).join() === text);
 }
 
 function fieldLines(fields: readonly Field[], { columns, full }: Layout): string[] {

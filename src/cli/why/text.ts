@@ -4,6 +4,7 @@
 import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxChannel, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { LimitWaitOut } from "../../../protocol/runs.js";
+import { traceOfRun } from "../../../protocol/trace.js";
 import { gateAt, isOfLimit } from "../../../protocol/waiting.js";
 import { since } from "../describe.js";
 import { problemText } from "../runs/run-text.js";
@@ -56,6 +57,7 @@ function problemLines({ run, others }: Facts): Line[] {
   const many = `${isComplete ? "" : "At least "}${countText(count, "other run")}`;
   return [
     run?.Problem && problemText(run.Problem, Date.now()),
+    ...(run ? traceOfRun(run) : []).map((line) => `  ${line}`),
     count > 0 && `${many} of ${run?.Type} ${count === 1 ? "is" : "are"} retrying.`,
   ];
 }

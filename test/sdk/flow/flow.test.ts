@@ -51,6 +51,16 @@ describe("F1 a saga", () => {
     });
   });
 
+  test("fails with the frames of its step, which neither its details nor a fallback get", async () => {
+    const failed = await failureOf(shop.all.result(await shop.all.execute(trip, { bad: "car" })));
+    expect(failed.frames?.[0]).toContain("workshop.ts");
+    await shop.all.execute(flow("plan", [done("a", { fallback: "b" }), byHand("b")]), { bad: "a" });
+    await shop.cluster.untilQuiescent();
+    const error = { code: "sold_out", message: "sold out" };
+    expect(failed.details).toEqual({ Step: "car", Error: error });
+    expect(shop.open.get("b")?.input.failed).toEqual({ step: "a", error });
+  });
+
   test("stops what runs beside a step that fails, and undoes it: it may have had its effect", async () => {
     const both = flow("both", [byHand("slow"), done("bad"), done("never", { requires: ["slow"] })]);
     const id = await shop.all.execute(both, { bad: "bad" });

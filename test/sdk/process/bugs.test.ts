@@ -91,7 +91,9 @@ test("a bug in a loop is still one when it was caught, stored, and thrown again"
   cluster.worker({ processes: [late], cached: 0, warn: () => undefined });
   const { id } = await cluster.client.start(late, {});
   await cluster.advance("1h");
-  expect(await cluster.client.getState(id)).toMatchObject({ Status: "paused", PausedReason: "its code threw late" });
+  const { Status, PausedReason } = await cluster.client.getState(id);
+  expect(Status).toBe("paused");
+  expect(PausedReason).toMatch(/^its code threw TypeError: late \(bugs\.test\.ts:\d+\) at /);
 });
 
 test("the caller is told soon, and a replay shows the line", async () => {

@@ -51,6 +51,7 @@ function write(requests: readonly SentRequest[]): string {
       return [`${method} ${path}`, ...data].join(" ") + (lines.length > 0 ? `\n    ${lines.join(" ")}` : "");
     })
     .join("\n")
+    .replace(/\.ts:\d+:\d+/g, ".ts:<line>")
     .replace(/x{100,}/g, (padding) => `<${padding.length} x>`);
 }
 

@@ -147,7 +147,8 @@ describe("a line for each failure", () => {
     const { logger, lines } = collect();
     const { result } = await start(failing, { logger });
     await cluster.complete(result().catch(() => undefined));
-    const own = { processId: "test/1", process: "test", version: "1" };
+    const stack: unknown = expect.stringContaining("log.test.ts");
+    const own = { processId: "test/1", process: "test", version: "1", stack };
     const at = "process test/1 (version 1)";
     const again = "failed and will be tried again: fetch failed: connect ECONNREFUSED";
     expect(lines).toEqual([

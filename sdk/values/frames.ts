@@ -1,0 +1,112 @@
+/**
+ * Reads the frames of the user's code from a stack, and writes errors with them.
+ *
+ * It may read source maps from the disk, so the pure parts of the SDK get such errors from their drivers.
+ */
+import type { WrittenError } from "../../protocol/run.js";
+import type { Trace } from "../../protocol/trace.js";
+import { hideSecrets, isOwnClass, receivedTrace, writeError } from "./errors.js";
+import { originOf, pathOf, type Position } from "./source-maps.js";
+
+interface Frame extends Position {
+  /** The function, if it has a name. */
+  readonly name: string | undefined;
+}
+
+/** Lines of a stack that are looked at. */
+const linesMax = 100;
+/** A longer line has code in it, as that of a `data:` URL does. */
+const lineLengthMax = 1000;
+
+/** As {@link writeError}, with the class and the frames of the error and of its causes. Never throws. */
+export function writeThrown(thrown: unknown): WrittenError {
+  // A getter may throw, and so may the program's `Error.prepareStackTrace`.
+  const traced = () => writeError(thrown, (error) => receivedTrace(error) ?? traceOf(error));
+  for (const write of [traced, () => writeError(thrown)]) {
+    try {
+      return write();
+    } catch {
+      continue;
+    }
+  }
+  return { message: "an error that cannot be read" };
+}
+
+function traceOf(error: object): Trace {
+  const { name, message, stack } = error as { readonly [Member in "name" | "message" | "stack"]?: unknown };
+  if (typeof stack !== "string") return {};
+  // The message may have lines that look like frames, and those may have any data.
+  const messageAt = typeof message === "string" && message.includes("\n") ? stack.indexOf(message) : -1;
+  const frames = framesOf(messageAt < 0 ? stack : stack.slice(messageAt + (message as string).length));
+  // If a library has thrown the error, that line tells what the user's code has asked of it.
+  const kept = frames.filter(({ file }, at) => at === 0 || !isLibrary(file));
+  // A subclass may inherit its name, and a minifier renames classes.
+  const named = typeof name === "string" && name !== "Error" && name !== "Failure" ? name : error.constructor?.name;
+  return { ...(!isOwnClass(error) && named !== "Error" && { class: named }), frames: kept.map(frameText) };
+}
+
+/** The first line of the user's code in a stack: `order.ts:41`. */
+export function lineIn(stack = ""): string | undefined {
+  const frame = framesOf(stack).find(({ file }) => !isLibrary(file));
+  return frame && `${frame.file.split(/[\\/]/).at(-1)}:${frame.line}`;
+}
+
+/** Without those of the SDK and of the runtime. */
+function framesOf(stack: string): Frame[] {
+  const isKept = ({ file }: Frame) => !isOwnFile(file) && !/^(node:|data:|native)|<anonymous>/.test(file);
+  return parsed(stack)
+    .filter(isKept)
+    .map((frame) => (isLibrary(frame.file) ? frame : { ...frame, ...originOf(frame) }))
+    .filter(isKept);
+}
+
+/** V8 writes `at name (file:1:2)` or `at file:1:2`. Other engines write `name@file:1:2`, and no message. */
+function parsed(stack: string): Frame[] {
+  const form = /^\s+at /m.test(stack)
+    ? /^\s+at (?:async )?(?:(.+?) \()?(.+):(\d+):(\d+)\)?$/
+    : /^([^\s@]*)@(\S+):(\d+):(\d+)$/;
+  return stack.split("\n", linesMax).flatMap((text) => {
+    const [, name, file, line, column] = (text.length <= lineLengthMax && form.exec(text)) || [];
+    return file === undefined ? [] : { name, file: pathOf(file), line: Number(line), column: Number(column) };
+  });
+}
+
+/** `total (src/invoice.ts:41:7)`. The path is relative to the working directory if it is in there. A query may have a secret. */
+function frameText({ name, file, line, column }: Frame): string {
+  const folder = workingFolder();
+  const path = folder !== undefined && file.startsWith(folder) ? file.slice(folder.length) : file;
+  const place = `${path.replace(/\?.*/, "")}:${line}:${column}`;
+  // V8 adds how the SDK has called the function: `Object.charge [as run]`.
+  const own = name?.replace(/^Object\.| \[as .*\]$/g, "");
+  return hideSecrets(own && !own.endsWith("<anonymous>") ? `${own} (${place})` : place);
+}
+
+function workingFolder(): string | undefined {
+  try {
+    return process.cwd().replace(/[\\/]?$/, process.platform === "win32" ? "\\" : "/");
+  } catch {
+    // The runtime has none, or it was deleted.
+    return undefined;
+  }
+}
+
+function isLibrary(file: string): boolean {
+  return /[\\/]node_modules[\\/]/.test(file);
+}
+
+const ownStack = new Error().stack ?? "";
+/** The folder of the package. Null in a bundle without a source map, where nothing tells the SDK from the user's code. */
+let ownRoot: string | null | undefined;
+
+/** Whether a path, or a line of a stack, names a file of the SDK: a source, or one of its two builds. */
+export function isOwnFile(text: string): boolean {
+  ownRoot ??= rootOf(parsed(ownStack)[0]);
+  const at = ownRoot === null ? -1 : text.indexOf(ownRoot);
+  const rest = at < 0 ? "" : text.slice(at + (ownRoot ?? "").length);
+  return /^((dist|commonjs)[\\/])?(sdk|runs|protocol|testkit)[\\/]/.test(rest);
+}
+
+function rootOf(frame: Frame | undefined): string | null {
+  const form = /^(.*?[\\/])((dist|commonjs)[\\/])?sdk[\\/]values[\\/]frames\.\w+$/;
+  return (frame && (form.exec(frame.file) ?? form.exec(originOf(frame).file)))?.[1] ?? null;
+}
