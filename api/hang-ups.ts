@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 const recentMs = 1500;
 
 interface Line {
-  readonly worker: string;
+  readonly sender: string;
   readonly heardMs: number;
   /** Undefined after a single pulse: some clients open a connection for each. */
   readonly onHangUp: (() => void) | undefined;
@@ -16,9 +16,9 @@ interface Line {
 const lines = new WeakMap<Socket, Line>();
 
 /** To be called with each pulse. */
-export function watchHangUp(socket: Socket, worker: string, onHangUp: () => void): void {
+export function watchHangUp(socket: Socket, sender: string, onHangUp: () => void): void {
   const before = lines.get(socket);
-  lines.set(socket, { worker, heardMs: performance.now(), onHangUp: before?.worker === worker ? onHangUp : undefined });
+  lines.set(socket, { sender, heardMs: performance.now(), onHangUp: before?.sender === sender ? onHangUp : undefined });
   if (before) return;
   const onClosed = () => {
     const line = lines.get(socket);

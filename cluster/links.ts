@@ -4,6 +4,7 @@
  */
 import type { Address, Index, Message, NodeId, Role, Term } from "../raft/types.js";
 import type { ErrorCode } from "../protocol/errors.js";
+import type { Pulse } from "../select/inspect/pulse.js";
 
 /**
  * Links to the other members. `send` never waits and never throws. If a link is down or its queue is full, the frame is lost: Raft repeats
@@ -71,7 +72,7 @@ export type Frame =
   /** Status of a node for `GET /cluster`. */
   | { readonly kind: "status"; readonly status: NodeStatus }
   /** These workers send their pulses to this node now. From cluster version 2 on. */
-  | { readonly kind: "pulses"; readonly workers: readonly string[] }
+  | { readonly kind: "pulses"; readonly pulses: readonly Pulse[] }
   /** To the leader: add or remove a member, or transfer the leadership. `number` comes back with the answer. */
   | { readonly kind: "ask"; readonly number: number; readonly request: MembershipRequest }
   | { readonly kind: "told"; readonly number: number; readonly answer: MembershipAnswer };

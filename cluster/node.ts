@@ -5,6 +5,7 @@ import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
 import type { QueuesOut, WorkersOut } from "../protocol/runs.js";
+import type { Pulse } from "../select/inspect/pulse.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";
@@ -69,12 +70,13 @@ export interface Node {
     readonly signal: AbortSignal;
   }): Promise<readonly Event[]>;
   /**
-   * A worker is alive. When its pulses stop, it loses the leases of states that begin with one of `prefixes`.
+   * A worker is alive. When its pulses stop, it loses the leases of states that begin with one of its prefixes.
+   * @returns the pulse as it counts: a token narrows its prefixes
    * @throws SlctError `overloaded`, `no_leader`
    */
-  pulse(worker: string, prefixes: readonly string[]): void;
+  pulse(pulse: Pulse): Pulse;
   /** The connection of its last pulse was closed, so the worker has less time for the next one. */
-  hangUp(worker: string): void;
+  hangUp(pulse: Pulse): void;
   /** Status of every member, this one's own and the last one heard of the others. */
   cluster(): Promise<ClusterStatus>;
   /** Adds a member, removes one for good, or lets another one lead. @throws SlctError as `Membership.request` */

@@ -7,6 +7,7 @@
 import { SlctError } from "../protocol/errors.js";
 import { firstVersion, has, newestVersion, type Feature } from "../protocol/features.js";
 import type { Command } from "../select/command.js";
+import type { Pulse } from "../select/inspect/pulse.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
 import type { Ref } from "../select/types.js";
@@ -134,12 +135,13 @@ export class RestartingNode implements Node {
     return this.#serving().snapshots.backups.open();
   }
 
-  pulse(worker: string, prefixes: readonly string[]): void {
-    this.#serving().requests.pulses.hear(worker, prefixes);
+  pulse(pulse: Pulse): Pulse {
+    this.#serving().requests.pulses.hear(pulse);
+    return pulse;
   }
 
-  hangUp(worker: string): void {
-    this.#replica?.requests.pulses.onHangUp(worker);
+  hangUp(pulse: Pulse): void {
+    this.#replica?.requests.pulses.onHangUp(pulse);
   }
 
   /** It knows a leader, has applied what is committed, and the cluster has its settings. */

@@ -154,7 +154,7 @@ export class MemoryNode implements Node {
     Promise.reject(new SlctError("bad_request", "a cluster in memory has nothing to restore"));
 
   /** Leases last for their whole time here. */
-  pulse: Node["pulse"] = (worker) => this.#inspector.onPulses([worker]);
+  pulse: Node["pulse"] = (pulse) => (this.#inspector.onPulses([pulse]), pulse);
   hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
   metrics: Node["metrics"] = () => Promise.resolve("");

@@ -5,6 +5,7 @@
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
+import type { Pulse } from "../../select/inspect/pulse.js";
 import type { Answer, AnswerOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
@@ -133,15 +134,15 @@ export class GuardedNode implements Node {
     return events;
   }
 
-  pulse(worker: string, prefixes: readonly string[]): ReturnType<Node["pulse"]> {
+  pulse(pulse: Pulse): Pulse {
     const { admin, write } = this.#token.rights;
     checkRead(this.#token, true, write[0] ?? "");
-    return this.#node.pulse(worker, admin ? prefixes : write);
+    return this.#node.pulse(admin ? pulse : { worker: pulse.worker, prefixes: write.toSorted() });
   }
 
   /** It follows pulses, which were checked. */
-  hangUp(worker: string): ReturnType<Node["hangUp"]> {
-    return this.#node.hangUp(worker);
+  hangUp(pulse: Pulse): ReturnType<Node["hangUp"]> {
+    return this.#node.hangUp(pulse);
   }
 
   async change(request: Parameters<Node["change"]>[0]): ReturnType<Node["change"]> {

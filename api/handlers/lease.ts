@@ -3,6 +3,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
+import { senderOf } from "../../select/inspect/pulse.js";
 import type { LeasesOut } from "../../protocol/answers.js";
 import {
   accepted,
@@ -91,9 +92,8 @@ function namedWorkerOf(req: Exchange["req"]): string {
 
 /** A node that is not ready could not end the leases in time, so it sends the worker to another one. */
 export function takePulse({ api, req }: Exchange): Reply {
-  const worker = namedWorkerOf(req);
-  api.node.pulse(worker, [""]);
-  watchHangUp(req.socket, worker, () => api.node.hangUp(worker));
+  const pulse = api.node.pulse({ worker: namedWorkerOf(req), prefixes: [""] });
+  watchHangUp(req.socket, senderOf(pulse), () => api.node.hangUp(pulse));
   if (api.drain.begun || !api.node.ready())
     throw new SlctError(
       "no_leader",

@@ -7,7 +7,18 @@
 import { unreachable } from "../../protocol/invariant.js";
 import type { ConflictHint, Entry, Message } from "../../raft/types.js";
 import { membersMax } from "../../raft/configuration.js";
-import { answerCodes, frameItemsMax, kinds, messageTypes, refusals, requestKinds, roles } from "./frame-encoder.js";
+import type { Pulse } from "../../select/inspect/pulse.js";
+import {
+  answerCodes,
+  frameBytesMax,
+  frameItemsMax,
+  kinds,
+  messageTypes,
+  prefixBytesMax,
+  refusals,
+  requestKinds,
+  roles,
+} from "./frame-encoder.js";
 import { instancePattern } from "../disk/instances.js";
 import { FrameError, MsgpackReader } from "./msgpack-reader.js";
 import type { Forward, Frame, NodeStatus, MembershipAnswer, MembershipRequest } from "../links.js";
@@ -31,8 +42,8 @@ export function decodeFrame(bytes: Buffer): Frame {
   const blobs = new BlobReader(bytes, blobsAt);
   const fields = reader.array(fieldsMax);
   const kind = oneOf(kinds, reader);
-  const hasTokens = kind === "status" && fields === fieldCounts.status + 1;
-  if (fields !== fieldCounts[kind] && kind !== "raft" && !hasTokens)
+  const isFormat2 = (kind === "status" || kind === "pulses") && fields === fieldCounts[kind] + 1;
+  if (fields !== fieldCounts[kind] && kind !== "raft" && !isFormat2)
     throw new FrameError(`${kind} with ${fields} fields`);
   const frame = decodeFields(kind, fields, reader, blobs);
   reader.end();
@@ -97,7 +108,7 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
     case "status":
       return { kind, status: decodeStatus(reader, fields > fieldCounts.status) };
     case "pulses":
-      return { kind, workers: Array.from({ length: reader.array(frameItemsMax) }, () => reader.string(idBytesMax)) };
+      return { kind, pulses: decodePulses(reader, fields > fieldCounts.pulses) };
     case "ask":
       return { kind, number: reader.uint(), request: decodeRequest(reader) };
     case "told":
@@ -109,6 +120,21 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
     default:
       return unreachable(kind);
   }
+}
+
+/** The second list has, for each worker, the number of its prefixes and then these. */
+function decodePulses(reader: MsgpackReader, hasPrefixes: boolean): Pulse[] {
+  const workers = Array.from({ length: reader.array(frameItemsMax) }, () => reader.string(idBytesMax));
+  if (!hasPrefixes) return workers.map((worker) => ({ worker, prefixes: [""] }));
+  let left = reader.array(frameBytesMax);
+  const pulses = workers.map((worker) => {
+    if (left === 0) throw new FrameError("a pulse without prefixes");
+    const length = reader.uint(left - 1);
+    left -= 1 + length;
+    return { worker, prefixes: Array.from({ length }, () => reader.string(prefixBytesMax)) };
+  });
+  if (left > 0) throw new FrameError("prefixes without a pulse");
+  return pulses;
 }
 
 function pairs(reader: MsgpackReader): number {

@@ -10,6 +10,7 @@ import { crc32 } from "node:zlib";
 import { encode, entryBytesMax } from "../codec.js";
 import { invariant, unreachable } from "../../protocol/invariant.js";
 import type { Message, Role } from "../../raft/types.js";
+import type { Pulse } from "../../select/inspect/pulse.js";
 import type { Frame, NodeStatus, Refused } from "../links.js";
 import { snapshotSteps, alarmKinds, refusalCodes, type MembershipRequest } from "../links.js";
 
@@ -22,6 +23,8 @@ const frameHeadBytesMax = 64 * 1024;
 export const frameBytesMax = entryBytesMax + frameHeadBytesMax;
 /** The most entries, proposals or numbers in one frame. */
 export const frameItemsMax = 1 << 19;
+/** No ID of a state is longer, so a longer prefix of a token covers nothing. */
+export const prefixBytesMax = 4096;
 export const lengthBytes = 4;
 export const checksumBytes = 4;
 const headerAt = lengthBytes + checksumBytes;
@@ -146,7 +149,8 @@ function encodeFields(frame: Frame, fields: Field[]): readonly Blob[] {
       encodeStatus(frame.status, fields);
       return [];
     case "pulses":
-      fields.push(frame.workers);
+      fields.push(frame.pulses.map(({ worker }) => worker));
+      if (!frame.pulses.every(isForAll)) fields.push(frame.pulses.flatMap(countedPrefixes));
       return [];
     case "ask": {
       const { number, request } = frame;
@@ -227,9 +231,24 @@ function encodeStatus(status: NodeStatus, fields: Field[]): void {
   if (status.tokens !== undefined) fields.push(status.tokens);
 }
 
-/** The frame for a member that reads status format 1. It would close the link at a field or an alarm that it does not know. */
-export function inStatusFormat1(frame: Frame): Frame {
-  if (frame.kind !== "status") return frame;
+function countedPrefixes({ prefixes }: Pulse): (number | string)[] {
+  const usable = prefixes.filter((prefix) => Buffer.byteLength(prefix) <= prefixBytesMax);
+  return [usable.length, ...usable];
+}
+
+/** Format 1 of the frame has only such pulses. */
+function isForAll({ prefixes }: Pulse): boolean {
+  return prefixes.length === 1 && prefixes[0] === "";
+}
+
+/** The newest format of each frame that a member reads (docs/upgrades.md). */
+export type Formats = Readonly<Record<"status" | "pulses", number>>;
+
+/** The frame for a member that reads these formats. It would close the link at a field or an alarm that it does not know. */
+export function inFormats(frame: Frame, formats: Formats): Frame {
+  if (frame.kind === "pulses" && formats.pulses === 1)
+    return { ...frame, pulses: frame.pulses.map(({ worker }) => ({ worker, prefixes: [""] })) };
+  if (frame.kind !== "status" || formats.status > 1) return frame;
   const alarms = frame.status.alarms.filter(({ kind }) => alarmKinds.indexOf(kind) <= alarmKinds.indexOf("open"));
   const status = { ...frame.status, alarms };
   delete status.tokens;

@@ -10,6 +10,7 @@ import type { NodeId } from "../../raft/types.js";
 import { instancePattern } from "../disk/instances.js";
 import { bans, type Ban } from "../links.js";
 import type { ConnectionRule, Greeting, Refusal } from "./connection-rule.js";
+import type { Formats } from "./frame-encoder.js";
 
 export const peerPath = "/peer";
 /** Name and version of the protocol after the upgrade. */
@@ -117,6 +118,7 @@ export function welcome(self: NodeId, { instance, version }: Host): string {
     "slct-instance": instance,
     "slct-version": String(version),
     "slct-status": "2",
+    "slct-pulses": "2",
   });
   for (const [name, value] of Object.entries(own)) lines.push(`${name}: ${value}`);
   return `${lines.join("\r\n")}\r\n\r\n`;
@@ -129,9 +131,9 @@ export function welcomedBy(headers: IncomingHttpHeaders, to: NodeId): Host | und
   return instance === undefined ? undefined : { instance, version: decodeVersion(headers["slct-version"]) };
 }
 
-/** Which format of the frame `status` the node reads that sent this answer (docs/upgrades.md). */
-export function statusFormatOf(headers: IncomingHttpHeaders): number {
-  return decodeNumber(headers["slct-status"]) || 1;
+/** Which formats of frames the node reads that sent this answer. */
+export function formatsOf(headers: IncomingHttpHeaders): Formats {
+  return { status: decodeNumber(headers["slct-status"]) || 1, pulses: decodeNumber(headers["slct-pulses"]) || 1 };
 }
 
 /** Headers of a refusal. */

@@ -7,19 +7,10 @@
  */
 import { request } from "node:http";
 import type { Socket } from "node:net";
-import type { EncodedFrame } from "./frame-encoder.js";
+import type { EncodedFrame, Formats } from "./frame-encoder.js";
 import type { Ban } from "../links.js";
 import type { Greeting } from "./connection-rule.js";
-import {
-  banOf,
-  helloHeaders,
-  peerPath,
-  reasonOf,
-  statusFormatOf,
-  welcomedBy,
-  type Host,
-  type Lane,
-} from "./handshake.js";
+import { banOf, helloHeaders, peerPath, reasonOf, formatsOf, welcomedBy, type Host, type Lane } from "./handshake.js";
 import type { Dialer } from "./dialer.js";
 import { failureOf } from "./tls.js";
 import type { Address } from "../../raft/types.js";
@@ -76,7 +67,7 @@ export class Link {
   #socket: Socket | undefined;
   #retry: NodeJS.Timeout | undefined;
   #failures = 0;
-  #statusFormat = 1;
+  #formats: Formats = { status: 1, pulses: 1 };
   #corked = false;
   #closed = false;
 
@@ -94,8 +85,8 @@ export class Link {
   }
 
   /** That the other node reads. */
-  get statusFormat(): number {
-    return this.#statusFormat;
+  get formats(): Formats {
+    return this.#formats;
   }
 
   get queuedBytes(): number {
@@ -178,7 +169,7 @@ export class Link {
       }
       over = true;
       clearTimeout(patience);
-      this.#statusFormat = statusFormatOf(response.headers);
+      this.#formats = formatsOf(response.headers);
       this.#open(socket);
     });
     dialed.end();

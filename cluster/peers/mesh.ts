@@ -6,7 +6,7 @@
  * separate lane, so that heartbeats never wait behind entries.
  */
 import type { NodeId, Address } from "../../raft/types.js";
-import { encodeFrame, frameBytesMax, inStatusFormat1, lengthBytes } from "./frame-encoder.js";
+import { encodeFrame, frameBytesMax, inFormats, lengthBytes } from "./frame-encoder.js";
 import type { Instances } from "../disk/instances.js";
 import { Acceptor } from "./acceptor.js";
 import { ConnectionRule, type Greeting } from "./connection-rule.js";
@@ -119,7 +119,7 @@ class Mesh implements OpenPeers {
     const link = this.#links.get(to)?.[lane];
     // Encoding takes time, so a frame for a link that is down is not encoded.
     if (link === undefined || !link.up) return;
-    const encoded = encodeFrame(link.statusFormat > 1 ? frame : inStatusFormat1(frame));
+    const encoded = encodeFrame(inFormats(frame, link.formats));
     const sent = encoded.bytes - lengthBytes > frameBytesMax ? "too large" : link.send(encoded, isExpendable(frame));
     if (sent === "overflow" || sent === "too large") this.#emit({ kind: "dropped", node: to, lane, reason: sent });
   }

@@ -8,6 +8,7 @@ import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
+import type { Pulse } from "../../select/inspect/pulse.js";
 import { Reader } from "../../select/inspect/reader.js";
 import { historyOf, whyOf } from "../../select/inspect/state.js";
 import { Traffic } from "../../select/inspect/traffic.js";
@@ -56,10 +57,10 @@ export class Inspector {
     this.#workers.onApplied(command, applied, nowMs);
   }
 
-  /** This node or another one has got a pulse of each of these workers. */
-  onPulses(workers: readonly string[]): void {
+  /** This node or another one has got these pulses. */
+  onPulses(pulses: readonly Pulse[]): void {
     const nowMs = this.#nowMs();
-    for (const worker of workers) this.#workers.onPulse(worker, nowMs);
+    for (const pulse of pulses) this.#workers.onPulse(pulse, nowMs);
   }
 
   /** @param index the applied index. @throws SlctError `overloaded` */

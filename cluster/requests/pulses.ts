@@ -7,6 +7,7 @@
 import { SlctError } from "../../protocol/errors.js";
 import { has } from "../../protocol/features.js";
 import type { Command } from "../../select/command.js";
+import { BySender, covers, senderOf, type Pulse } from "../../select/inspect/pulse.js";
 import { versionIn } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";
@@ -15,7 +16,7 @@ export interface PulsesOptions {
   readonly store: Readable;
   readonly time: Pick<Time, "nowMs">;
   /** Tells the other members that this node has heard these workers. */
-  readonly tell: (workers: readonly string[]) => void;
+  readonly tell: (pulses: readonly Pulse[]) => void;
   /** A linearizable read. */
   readonly fresh: () => Promise<void>;
   readonly submit: (command: Command) => Promise<unknown>;
@@ -23,8 +24,9 @@ export interface PulsesOptions {
 }
 
 interface Watch {
-  /** Its token may write states that begin with one of these. */
-  readonly prefixes: readonly string[];
+  readonly pulse: Pulse;
+  /** Pulses of the same name with other prefixes since its last one, by sender. The leases that they cover may be theirs. */
+  readonly namesakes: Map<string, Pulse>;
   /** Rounds since its last pulse. Unlike a clock, they stand still while this node is stalled. */
   rounds: number;
   /** Another node has got one pulse since. That node may have read it late, and have given up its own watch for this one. */
@@ -46,8 +48,8 @@ const endedMax = 100;
 
 export class Pulses {
   readonly #options: PulsesOptions;
-  readonly #watches = new Map<string, Watch>();
-  readonly #untold = new Set<string>();
+  readonly #watches = new BySender<Watch>();
+  readonly #untold = new Map<string, Pulse>();
   #roundAtMs = 0;
   #isEnding = false;
   #isClosed = false;
@@ -57,25 +59,27 @@ export class Pulses {
   }
 
   /** @throws SlctError `overloaded` */
-  hear(worker: string, prefixes: readonly string[]): void {
+  hear(pulse: Pulse): void {
     // Without the feature, leases have no names of workers, and other members may not know the frame.
     if (!has(versionIn(this.#options.store), "pulses")) return;
-    if (this.#watches.size >= watchedMax && !this.#watches.has(worker))
+    if (this.#watches.size >= watchedMax && !this.#watches.get(pulse))
       throw new SlctError("overloaded", `this node watches ${watchedMax} workers already`);
-    this.#untold.add(worker);
-    if (!this.#isClosed) this.#watches.set(worker, { prefixes, rounds: 0 });
+    this.#untold.set(senderOf(pulse), pulse);
+    this.#noteAtNamesakes(pulse);
+    if (!this.#isClosed) this.#watches.set({ pulse, namesakes: new Map(), rounds: 0 });
   }
 
-  onHangUp(worker: string): void {
-    const watch = this.#watches.get(worker);
+  onHangUp(pulse: Pulse): void {
+    const watch = this.#watches.get(pulse);
     if (watch && !watch.isShared) watch.hasHungUp = true;
   }
 
-  onHeardElsewhere(workers: readonly string[]): void {
-    for (const worker of workers) {
-      const watch = this.#watches.get(worker);
-      if (watch?.isShared) this.#watches.delete(worker);
-      else if (watch) this.#watches.set(worker, { prefixes: watch.prefixes, rounds: 0, isShared: true });
+  onHeardElsewhere(pulses: readonly Pulse[]): void {
+    for (const pulse of pulses) {
+      this.#noteAtNamesakes(pulse);
+      const watch = this.#watches.get(pulse);
+      if (watch?.isShared) this.#watches.delete(watch);
+      else if (watch) this.#watches.set({ pulse, namesakes: new Map(), rounds: 0, isShared: true });
     }
   }
 
@@ -85,7 +89,7 @@ export class Pulses {
     const nowMs = time.nowMs();
     if (nowMs < this.#roundAtMs) return;
     this.#roundAtMs = nowMs - (nowMs % roundMs) + roundMs;
-    if (this.#untold.size > 0) tell([...this.#untold]);
+    if (this.#untold.size > 0) tell([...this.#untold.values()]);
     this.#untold.clear();
     const silent = new Set<Watch>();
     for (const watch of this.#watches.values())
@@ -106,6 +110,12 @@ export class Pulses {
     this.#watches.clear();
   }
 
+  #noteAtNamesakes(pulse: Pulse): void {
+    const own = this.#watches.get(pulse);
+    for (const watch of this.#watches.named(pulse.worker))
+      if (watch !== own) watch.namesakes.set(senderOf(pulse), pulse);
+  }
+
   async #endLeases(silent: ReadonlySet<Watch>): Promise<void> {
     const { store, time, fresh, submit } = this.#options;
     const askedMs = time.nowMs();
@@ -118,13 +128,18 @@ export class Pulses {
       const ends: Command[] = [];
       const query = { prefix: "", status: "running", limit: endedMax, ...(cursor && { cursor }) } as const;
       cursor = await search(store, query, ({ id, lock }) => {
-        const watch = this.#watches.get(lock?.worker ?? "");
-        if (!lock || !watch || !silent.has(watch) || !watch.prefixes.some((one) => id.startsWith(one))) return false;
+        const watch = this.#watches.named(lock?.worker ?? "").find((one) => silent.has(one) && isSoleHolder(one, id));
+        if (!lock || !watch) return false;
         idle.delete(watch);
         return ends.push({ kind: "lock", id, lock: lock.token, forMs: 0 }) >= endedMax;
       });
       await Promise.all(ends.map((command) => submit(command)));
     } while (cursor !== undefined);
-    for (const [worker, watch] of this.#watches) if (idle.has(watch)) this.#watches.delete(worker);
+    for (const watch of idle) this.#watches.delete(watch);
   }
+}
+
+/** Whether a lease of this state with the name of the watched worker can belong to no other worker that is alive. */
+function isSoleHolder({ pulse, namesakes }: Watch, id: string): boolean {
+  return covers(pulse, id) && ![...namesakes.values()].some((other) => covers(other, id));
 }

@@ -7,6 +7,7 @@ import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
+import type { Pulse } from "../../select/inspect/pulse.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { Host } from "../host.js";
@@ -132,7 +133,7 @@ export class Requests {
     this.pulses = new Pulses({
       store,
       time,
-      tell: (workers) => this.#tellPulses(workers),
+      tell: (pulses) => this.#tellPulses(pulses),
       fresh,
       submit: (command) => host.submit(command),
       onError: (message, error) => host.onError(message, error),
@@ -176,8 +177,8 @@ export class Requests {
   onFrame(from: NodeId, frame: Extract<Frame, { kind: "forward" | "refused" | "pulses" }>): void {
     if (frame.kind === "refused") return this.proposals.refused(frame);
     if (frame.kind === "pulses") {
-      this.inspector.onPulses(frame.workers);
-      return this.pulses.onHeardElsewhere(frame.workers);
+      this.inspector.onPulses(frame.pulses);
+      return this.pulses.onHeardElsewhere(frame.pulses);
     }
     this.intake.accept(from, frame.epoch, frame.term, frame.proposals);
     this.#options.host.wake();
@@ -238,11 +239,11 @@ export class Requests {
     this.reads.close();
   }
 
-  #tellPulses(workers: readonly string[]): void {
+  #tellPulses(pulses: readonly Pulse[]): void {
     const { host, config, raft } = this.#options;
-    this.inspector.onPulses(workers);
+    this.inspector.onPulses(pulses);
     for (const { id } of raft.configuration.members)
-      if (id !== config.id) host.links.send(id, { kind: "pulses", workers });
+      if (id !== config.id) host.links.send(id, { kind: "pulses", pulses });
   }
 
   #sendToLeader(leader: NodeId, term: Term, proposals: readonly Forward[]): void {

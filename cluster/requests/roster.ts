@@ -68,10 +68,10 @@ export class Roster {
   /** All of them, the active ones first. */
   async list({ reader, prefix, nowMs }: Scope): Promise<WorkerOut[]> {
     if (!this.#isLoaded) await this.#load(nowMs);
-    return this.#memory.list(
-      nowMs,
-      (name) => reader.sees(name) && (name.startsWith(prefix) || prefix.startsWith(name)),
-    );
+    return this.#memory.list(nowMs, {
+      sees: (name) => reader.sees(name),
+      isAsked: (name) => name.startsWith(prefix) || prefix.startsWith(name),
+    });
   }
 
   /** The log that a node applies after its start has neither the polls nor the leases that began earlier. */

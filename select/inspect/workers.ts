@@ -7,6 +7,7 @@ import type { WorkerOut } from "../../protocol/runs.js";
 import type { Command, CommandOf } from "../command.js";
 import type { Applied } from "../outcome.js";
 import type { Demand, Ref, State, StateId } from "../types.js";
+import { BySender, covers, type Pulse } from "./pulse.js";
 
 /** A worker that is gone stays in the list for so long. */
 export const rememberedMs = 5 * 60_000;
@@ -37,10 +38,22 @@ interface Parked {
   readonly sinceMs: number;
 }
 
-/** One worker, as it is at the time of a question. */
+interface Heard {
+  readonly pulse: Pulse;
+  readonly atMs: number;
+}
+
+/** The workers of one name, as they are at the time of a question. */
 interface Seen {
   readonly polls: Poll[];
   readonly leases: StateId[];
+}
+
+/** Both take the prefix of a poll, or the ID of a state. */
+export interface Sight {
+  /** The token may read it. Other leases may be those of another team's worker with the same name. */
+  readonly sees: (name: string) => boolean;
+  readonly isAsked: (name: string) => boolean;
 }
 
 export class Workers {
@@ -55,9 +68,9 @@ export class Workers {
   readonly #polls = new Map<string, Poll>();
   readonly #parked = new Map<string, Parked>();
   readonly #holders = new Map<StateId, string>();
-  /** When a lease of a worker last ended. */
-  readonly #releasedMs = new Map<string, number>();
-  readonly #pulsedMs = new Map<string, number>();
+  /** The last lease that has ended, for each worker and type. */
+  readonly #released = new Map<string, { readonly worker: string; readonly id: StateId; readonly atMs: number }>();
+  readonly #heard = new BySender<Heard>();
 
   /** @param waitMsMax no poll waits longer. If its node has died, it stays in the log until that node is back */
   constructor(sinceMs: number, waitMsMax = 60_000) {
@@ -88,8 +101,9 @@ export class Workers {
     this.#sweep(nowMs);
   }
 
-  onPulse(worker: string, nowMs: number): void {
-    this.#follow(this.#pulsedMs, worker, nowMs, nowMs);
+  onPulse(pulse: Pulse, nowMs: number): void {
+    if (this.#heard.size < followedMax || this.#heard.get(pulse)) this.#heard.set({ pulse, atMs: nowMs });
+    else this.#cutMs = nowMs;
     this.#sweep(nowMs);
   }
 
@@ -102,27 +116,25 @@ export class Workers {
 
   /** A lease from before this node started. Its holder may be too busy to poll, and has polled for that type earlier. */
   addRunning({ id, lock, updatedAtMs }: State, nowMs: number): void {
-    const [worker, prefix] = [lock?.worker, id.slice(0, id.indexOf("/") + 1)];
+    const [worker, prefix] = [lock?.worker, typePrefixOf(id)];
     if (worker === undefined || this.#holders.has(id)) return;
     this.#hold(id, worker, nowMs);
     if (prefix !== "") this.#poll({ prefix, worker }, updatedAtMs);
   }
 
-  /**
-   * @param isShown takes the prefix of a poll, or the ID of a state
-   * @returns the active workers first, then by name
-   */
-  list(nowMs: number, isShown: (name: string) => boolean): WorkerOut[] {
+  /** @returns the active workers first, then by name */
+  list(nowMs: number, { sees, isAsked }: Sight): WorkerOut[] {
     this.#sweep(nowMs);
+    const isShown = (name: string) => sees(name) && isAsked(name);
     const seen = new Map<string, Seen>();
     for (const poll of this.#polls.values()) {
       if (!isShown(poll.prefix)) continue;
       if (seen.get(poll.worker)?.polls.push(poll) === undefined) seen.set(poll.worker, { polls: [poll], leases: [] });
     }
     for (const [id, worker] of this.#holders) seen.get(worker)?.leases.push(id);
-    const waiting = this.#waiting(nowMs);
+    const now = { waiting: this.#waiting(nowMs), busy: this.#busy(nowMs, sees), nowMs };
     const workers = [...seen].map(([Name, { polls, leases }]): WorkerOut => {
-      const active = this.#activePolls(Name, { polls, leases }, { waiting, nowMs });
+      const active = polls.filter((poll) => this.#isActive(poll, now));
       return {
         Name,
         LastPollAt: Math.floor(polls.reduce((last, { polledMs }) => Math.max(last, polledMs), 0)),
@@ -138,12 +150,26 @@ export class Workers {
    * Pulses decide, if the worker sends them: a frozen one keeps its poll. A worker whose slots are busy does not poll. Otherwise each
    * poll counts by itself, because workers without a name share that of their address.
    */
-  #activePolls(worker: string, { polls, leases }: Seen, now: { waiting: Set<Poll>; nowMs: number }): readonly Poll[] {
-    const isRecent = (ms = -Infinity) => now.nowMs - ms <= quietMsMax;
-    const pulsedMs = this.#pulsedMs.get(worker);
-    if (pulsedMs !== undefined) return isRecent(pulsedMs) ? polls : [];
-    if (leases.length > 0 || isRecent(this.#releasedMs.get(worker))) return polls;
-    return polls.filter((poll) => now.waiting.has(poll) || isRecent(poll.seenMs));
+  #isActive(poll: Poll, now: { waiting: Set<Poll>; busy: Set<string>; nowMs: number }): boolean {
+    const isRecent = (ms: number) => now.nowMs - ms <= quietMsMax;
+    const heard = this.#heardFor(poll.worker, poll.prefix);
+    if (heard.length > 0) return heard.some(({ atMs }) => isRecent(atMs));
+    return now.busy.has(poll.worker) || now.waiting.has(poll) || isRecent(poll.seenMs);
+  }
+
+  #heardFor(worker: string, name: string): Heard[] {
+    return this.#heard.named(worker).filter(({ pulse }) => covers(pulse, name));
+  }
+
+  /** The workers without pulses that hold a lease, or have just held one. */
+  #busy(nowMs: number, sees: Sight["sees"]): Set<string> {
+    const busy = new Set<string>();
+    const add = (worker: string, id: StateId) => {
+      if (sees(id) && this.#heardFor(worker, id).length === 0) busy.add(worker);
+    };
+    for (const [id, worker] of this.#holders) add(worker, id);
+    for (const { worker, id, atMs } of this.#released.values()) if (nowMs - atMs <= quietMsMax) add(worker, id);
+    return busy;
   }
 
   #poll(asked: Pick<CommandOf<"demand">, "prefix" | "worker" | "serves">, nowMs: number): Poll {
@@ -155,7 +181,7 @@ export class Workers {
     poll.polledMs = Math.max(poll.polledMs, nowMs);
     poll.seenMs = Math.max(poll.seenMs, nowMs);
     // It is alive, so its pulses have failed or do not reach this node.
-    if (nowMs - (this.#pulsedMs.get(worker) ?? nowMs) > quietMsMax) this.#pulsedMs.delete(worker);
+    for (const heard of this.#heardFor(worker, prefix)) if (nowMs - heard.atMs > quietMsMax) this.#heard.delete(heard);
     if (this.#bytes > pollsBytesMax) this.#dropOldest(nowMs);
     return poll;
   }
@@ -196,7 +222,8 @@ export class Workers {
   #hold(id: StateId, worker: string | undefined, nowMs: number): void {
     const before = this.#holders.get(id);
     if (before === worker) return;
-    if (before !== undefined) this.#follow(this.#releasedMs, before, nowMs, nowMs);
+    if (before !== undefined)
+      this.#follow(this.#released, `${typePrefixOf(id)}\0${before}`, { worker: before, id, atMs: nowMs }, nowMs);
     if (worker === undefined) this.#holders.delete(id);
     else this.#follow(this.#holders, id, worker, nowMs);
   }
@@ -210,12 +237,19 @@ export class Workers {
     if (nowMs - this.#sweptMs < sweepMs) return;
     this.#sweptMs = nowMs;
     const waiting = this.#waiting(nowMs);
-    for (const [worker, ms] of this.#releasedMs) if (nowMs - ms > quietMsMax) this.#releasedMs.delete(worker);
-    for (const [worker, ms] of this.#pulsedMs) if (nowMs - ms > rememberedMs) this.#pulsedMs.delete(worker);
-    const busy = new Set([...this.#holders.values(), ...this.#releasedMs.keys(), ...this.#pulsedMs.keys()]);
-    for (const [key, poll] of this.#polls)
-      if (nowMs - poll.seenMs > rememberedMs && !busy.has(poll.worker) && !waiting.has(poll)) this.#drop(key);
+    for (const [key, { atMs }] of this.#released) if (nowMs - atMs > quietMsMax) this.#released.delete(key);
+    for (const heard of this.#heard.values()) if (nowMs - heard.atMs > rememberedMs) this.#heard.delete(heard);
+    const busy = this.#busy(nowMs, () => true);
+    for (const [key, poll] of this.#polls) {
+      if (nowMs - poll.seenMs <= rememberedMs || busy.has(poll.worker) || waiting.has(poll)) continue;
+      if (this.#heardFor(poll.worker, poll.prefix).length === 0) this.#drop(key);
+    }
   }
+}
+
+/** `order/` for `order/17`. Empty if the ID has no type. */
+function typePrefixOf(id: StateId): string {
+  return id.slice(0, id.indexOf("/") + 1);
 }
 
 /** `order/` is the type `order`. Any other prefix gets a star. */

@@ -19,7 +19,7 @@ test.each<[string, string[], End, string[]]>([
   const local = await startLocalServer();
   onTestFinished(() => local.close());
   const told: string[] = [];
-  local.node.hangUp = (worker) => void told.push(worker);
+  local.node.hangUp = ({ worker }) => void told.push(worker);
   const client = connect(local.port, "127.0.0.1");
   const [server] = (await once(local.server, "connection")) as [Socket];
   const closed = new Promise((resolve) => server.once("close", resolve));

@@ -17,7 +17,7 @@ export function describe(frame: Frame): string {
     case "snapshot":
       return `snapshot ${frame.step} ${frame.index}/${frame.lastTerm}`;
     case "pulses":
-      return `pulses ${frame.workers.join()}`;
+      return `pulses ${frame.pulses.map(({ worker }) => worker).join()}`;
     case "ask":
       return `ask ${frame.number} ${JSON.stringify(frame.request)}`;
     case "told":

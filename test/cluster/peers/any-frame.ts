@@ -163,6 +163,9 @@ export const anyFrame: fc.Arbitrary<Frame> = fc.oneof(
       }),
     ),
   }),
-  fc.record({ kind: fc.constant("pulses" as const), workers: fc.array(id) }),
+  fc.record({
+    kind: fc.constant("pulses" as const),
+    pulses: fc.array(fc.record({ worker: id, prefixes: fc.array(id, { maxLength: 3 }) })),
+  }),
   status.map((one) => ({ kind: "status" as const, status: one })),
 );

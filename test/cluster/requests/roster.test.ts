@@ -50,8 +50,8 @@ class World {
     this.engine.nowMs += ms;
   }
 
-  pulse(): void {
-    this.inspector.onPulses(["w"]);
+  pulse(prefix = "order/"): void {
+    this.inspector.onPulses([{ worker: "w", prefixes: [prefix] }]);
   }
 
   workers(name = "", visible?: string[]): Promise<WorkersOut> {
@@ -84,6 +84,10 @@ const steps = {
   run: (world: World) => world.start("order/1"),
   end: (world: World) => world.apply({ kind: "delete", id: "order/1", force: true }),
   forget: (world: World) => world.apply({ kind: "forget", node: "n1", epoch: 2 }),
+  // A worker of another team has the same name.
+  otherPulses: (world: World) => world.pulse("mail/"),
+  otherRuns: (world: World) => (world.start("mail/1"), world.poll({ prefix: "mail/" })),
+  otherEnds: (world: World) => world.apply({ kind: "delete", id: "mail/1", force: true }),
   restart: (world: World) => world.restart(),
   quiet: (world: World) => world.pass(quietMsMax + 1),
   minute: (world: World) => world.pass(60_000),
@@ -116,10 +120,16 @@ describe("workers", () => {
     ["parks restart quiet", "active"],
     ["parks run restart long", "active"],
     ["asks restart", "forgotten"],
+    ["parks pulses quiet otherPulses", "gone"],
+    ["parks pulses quiet otherRuns", "gone"],
+    ["parks otherPulses quiet", "active"],
+    ["asks otherRuns quiet", "gone"],
+    ["asks otherRuns quiet otherEnds", "gone"],
+    ["asks otherPulses long otherPulses", "forgotten"],
   ])("%s: %s", async (story, expected) => {
     const world = new World();
     for (const step of story.split(" ")) steps[step as keyof typeof steps](world);
-    const [worker] = (await world.workers()).Workers;
+    const [worker] = (await world.workers("", ["order/"])).Workers;
     expect(worker === undefined ? "forgotten" : worker.Active ? "active" : "gone").toBe(expected);
     if (worker) expect(worker.Types).toEqual([{ Type: "order" }]);
   });

@@ -1,8 +1,8 @@
-/** The bytes of the frame `status` in each of its formats (docs/upgrades.md). Release 0.2.0 wrote the first. */
+/** The bytes of the frames `status` and `pulses` in each of their formats (docs/upgrades.md). */
 import { expect, test } from "vitest";
 import type { Frame } from "../../../cluster/links.js";
 import { decodeFrame } from "../../../cluster/peers/frame-decoder.js";
-import { checksumBytes, encodeFrame, inStatusFormat1, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
+import { checksumBytes, encodeFrame, inFormats, lengthBytes } from "../../../cluster/peers/frame-encoder.js";
 
 const frame: Frame = {
   kind: "status",
@@ -25,14 +25,29 @@ const frame: Frame = {
   },
 };
 
+const pulses: Frame = {
+  kind: "pulses",
+  pulses: [
+    { worker: "v", prefixes: ["a:", "b/"] },
+    { worker: "w", prefixes: [""] },
+  ],
+};
+const oldest = { status: 1, pulses: 1 };
+
 test.for([
+  ["pulses 1", inFormats(pulses, oldest), "AAAAD3MAmJ0AAAAHkgeSoXahdw=="],
+  ["pulses 2", pulses, "AAAAGdJD4isAAAARkweSoXahd5UComE6omIvAaA="],
   [
-    1,
-    inStatusFormat1(frame),
+    "status 1",
+    inFormats(frame, oldest),
     "AAAAPyE1tH4AAAA33AATA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCTBQGhYQ==",
   ],
-  [2, frame, "AAAARtVsUFsAAAA+3AAUA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCWBQGhYQYCoWKiZjA="],
-] as const)("format %i is written and read", ([, sent, bytes]) => {
+  [
+    "status 2",
+    frame,
+    "AAAARtVsUFsAAAA+3AAUA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCWBQGhYQYCoWKiZjA=",
+  ],
+] as const)("format %s is written and read", ([, sent, bytes]) => {
   expect(Buffer.concat(encodeFrame(sent).pieces).toString("base64")).toBe(bytes);
   expect(decodeFrame(Buffer.from(bytes, "base64").subarray(lengthBytes + checksumBytes))).toEqual(sent);
 });
