@@ -5,7 +5,7 @@
 
 export interface Settings {
   readonly variables: Record<string, string>;
-  /** What this reader understands, but a shell, systemd or Docker would read in another way. */
+  /** What a shell, systemd or Docker would read in another way, and lines that seem to be joined. */
   readonly warnings: readonly string[];
 }
 
@@ -51,6 +51,7 @@ function unquoted(value: string): string {
 
 function doubtOf(sign: string, value: string, end: string): string | undefined {
   if (sign !== "=" && value !== "") return "a shell cannot read spaces around =";
+  if (/SLCT_[A-Z_]+=/.test(value)) return "its value has another setting in it, which needs a line of its own";
   if (end.includes("#")) return "systemd and Docker take the remark for a part of the value";
   const expands = /[$`]/.test(value.replace(pieces, (all) => (all.startsWith('"') ? all.replace(/\\[^]/g, "") : "")));
   if (expands || /[\s;&|<>()]|^~/.test(value.replace(pieces, "x")))

@@ -6,6 +6,7 @@ import { readTokens } from "../src/files.js";
 import { parseSettings } from "../src/settings-file.js";
 
 const [hash, other] = [hashOf("one"), hashOf("other")];
+const secret = `slct_${"x".repeat(43)}`;
 const none = { read: [], write: [], metrics: false, admin: false };
 
 describe("the tokens file", () => {
@@ -19,6 +20,11 @@ describe("the tokens file", () => {
     ["write order/ rtae=5", { write: ["order/", "rtae=5"] }, "is no limit"],
     ["write order/ Read stock/", { write: ["order/"], read: ["Read", "stock/"] }, "is not the right read"],
     ["read stock/ wirte order/", { read: ["stock/", "wirte", "order/"] }, "is not the right write"],
+    ["write order/ --read stock/", { write: ["order/"], read: ["--read", "stock/"] }, "is not the right read"],
+    ["write order/ read= stock/", { write: ["order/"], read: ["read=", "stock/"] }, "is not the right read"],
+    ["write order/ read=stock/", { write: ["order/", "read=stock/"] }, "is no right"],
+    [`write order/ ${other}`, { write: ["order/", other] }, "looks like a SHA-256"],
+    [`write ${secret}`, { write: [secret] }, "looks like a token"],
     ["write order/,paid-", { write: ["order/,paid-"] }, "is one prefix"],
     ['write "order/"', { write: ['"order/"'] }, "has quotes"],
     ["write “order/”", { write: ["“order/”"] }, "has quotes"],
@@ -32,7 +38,17 @@ describe("the tokens file", () => {
   });
 
   test("usual prefixes, and a remark after the hash, are no problem", () => {
-    const write = ["ready", "admin/", "state:", "rate:eur/", "tenant=42/", "room#1/", "订单/"];
+    const write = [
+      "ready",
+      "admin/",
+      "state:",
+      "rate:eur/",
+      "tenant=42/",
+      "room#1/",
+      "订单/",
+      `${other}/`,
+      `user-${other}`,
+    ];
     const { value, problems } = readTokens([`shop write ${write.join(" ")} ${hash} # was admin`]);
     expect([value, problems]).toEqual([[{ name: "shop", hash, rights: { ...none, write } }], []]);
   });
@@ -44,12 +60,20 @@ describe("the tokens file", () => {
     ]);
   });
 
+  test.for(["", " ", "\ufeff"])("two lines that are joined by %j are refused", (joint) => {
+    for (const first of ["write *", "read a/", "admin"])
+      for (const second of ["metrics", "admin", "read b/", "rate=5 write b/"])
+        expect(() => readTokens([`shop ${first} ${hash}${joint}beef ${second} ${other}\n`])).toThrow(
+          "a line of its own",
+        );
+  });
+
   test("no problem shows a token", () => {
-    expect(readTokens([`shop read "slct_${"x".repeat(43)}" ${hash}`]).problems.join()).not.toContain("xxx");
+    expect(readTokens([`shop read "${secret}" ${secret} ${hash}`]).problems.join()).not.toContain("xxx");
   });
 
   test("every prefix can be written so that it is read back without a problem", () => {
-    const pieces = [..."#;(/*-=,:'\"% \u200b“1é", "--", "read", "Admin", "wirte", "rate", "only", "*"];
+    const pieces = [..."#;(/*-=,:'\"% \u200b“1é", "--", "read", "Admin", "wirte", "rate", "only", "*", other, secret];
     const prefix = fc.array(fc.constantFrom(...pieces), { maxLength: 4 }).map((parts) => parts.join(""));
     const isReadBack = (write: string[]) => {
       const rights = { ...none, write };
@@ -85,6 +109,7 @@ describe("slct.env", () => {
     ["\ufeffA=1", "1", "byte order mark"],
     ["A = 1", "1", "spaces around ="],
     ["A=1 # one", "1", "remark"],
+    ["A=1SLCT_TOKENS_FILE=tokens", "1SLCT_TOKENS_FILE=tokens", "a line of its own"],
     ["A=a, b", "a, b", "single quotes"],
     ['A="$HOME"', "$HOME", "single quotes"],
   ])("%j is read, with a warning", ([text = "", A, warning = ""]) => {

@@ -37,6 +37,8 @@ export interface Token {
 type OnSlip = (text: string) => void;
 
 const hashPattern = /^[0-9a-f]{64}$/i;
+/** The SHA-256 at the end of a line, also with the name of the next line joined to it. */
+const lineEndPattern = /^[0-9a-f]{64}([\w.-]*)$/i;
 /** A word that begins a remark in this or another kind of file. */
 const remarkPattern = /^(#|;|\(|\/\/|\/\*|--$)|#$/;
 
@@ -77,8 +79,21 @@ function parseLine([name = "", ...words]: readonly string[], onSlip: OnSlip): To
   const hash = words[hashAt] ?? "";
   // The word is not repeated: somebody may have written the token itself.
   if (!hashPattern.test(hash)) throw new Error(`${name} has no SHA-256 at its end: 64 hexadecimal digits`);
+  if (hasLineEnd(words.slice(0, hashAt)))
+    throw new Error(`${name} has a SHA-256 and a second token among its rights: put each token on a line of its own`);
   if (remarked !== -1 && hashPattern.test(words.at(-1) ?? "")) onSlip("the SHA-256 in the remark is no token");
   return { name, rights: parseRights(words.slice(0, hashAt), onSlip), hash: hash.toLowerCase() };
+}
+
+/** Whether a SHA-256, a name and a right follow each other, as they do where two lines are joined. */
+function hasLineEnd(words: readonly string[]): boolean {
+  return words.some((word, at) => {
+    const joined = lineEndPattern.exec(word)?.[1];
+    if (joined === undefined) return false;
+    const [name = "", right = ""] = joined === "" ? words.slice(at + 1) : [joined, words[at + 1]];
+    const isRight = misspelt(right) !== undefined || limits.some((limit) => right.startsWith(`${limit}=`));
+    return memberIdPattern.test(name) && isRight;
+  });
 }
 
 export const limits = ["rate", "waits", "states"] as const;
@@ -102,7 +117,7 @@ export function parseRights(words: readonly string[], onSlip: OnSlip = () => und
       throw new Error(`"${word}" is no right: read, write, metrics, admin, rate=, waits=, states=`);
     else {
       const slip = slipIn(word);
-      if (slip !== undefined) onSlip(`"${word}" ${slip}. If it is a prefix, write ${writePrefix(word)}`);
+      if (slip !== undefined) onSlip(`"${word}" ${slip}${adviceFor(word)}`);
       isRemark = remarkPattern.test(word);
       if (misspelt(word) === "read") list = names.read;
       if (!isRemark) list.push(word === "*" ? "" : readPrefix(word));
@@ -111,12 +126,20 @@ export function parseRights(words: readonly string[], onSlip: OnSlip = () => und
   return { ...names, ...flags, ...numbers };
 }
 
+/** Nothing for a token, which would no longer be hidden in its encoded form. */
+function adviceFor(word: string): string {
+  return word.startsWith("slct_") ? "" : `. If it is a prefix, write ${writePrefix(word)}`;
+}
+
 /** Why the word is hardly meant as a prefix; undefined if it may be. */
 function slipIn(word: string): string | undefined {
   if (remarkPattern.test(word)) return "begins a remark, which gives no right and belongs after the SHA-256";
   if (/^(rate|wait|state)s?([=:][\w.,+-]*(\/s)?)$|^\w+=\d+$|^=/i.test(word) && !word.endsWith(":"))
     return "is no limit: these are rate=, waits= and states=, with a whole number above 0";
   if (misspelt(word) !== undefined) return `is not the right ${misspelt(word)}`;
+  if (/^-*(read|write|metrics|admin)=./i.test(word)) return "is no right: a space separates a right from its prefixes";
+  if (lineEndPattern.test(word)) return "looks like a SHA-256: a line has one, at its end";
+  if (/^slct_[\w-]{43}$/.test(word)) return "looks like a token: the file has only its SHA-256";
   if (/,|;$/.test(word)) return "is one prefix: only spaces separate prefixes";
   if (/["'`\p{Pi}\p{Pf}]/u.test(word)) return "has quotes, which count as part of the prefix";
   if (/.\*|\*./.test(word)) return "has a *, which stands for all names only if it is alone";
@@ -125,9 +148,9 @@ function slipIn(word: string): string | undefined {
 
 const rightNames = ["read", "write", "metrics", "admin"] as const;
 
-/** The right that the word is, apart from capitals, "only" or two letters that changed places. */
+/** The right that the word is, apart from capitals, the dashes of a flag, a final =, "only" or two letters that changed places. */
 function misspelt(word: string): string | undefined {
-  const plain = word.toLowerCase().replace(/-?only$/, "");
+  const plain = word.toLowerCase().replace(/^--?|(-?only|=)$/g, "");
   const swapped = (right: string, at: number) => right.slice(0, at) + right[at + 1] + right[at] + right.slice(at + 2);
   return rightNames.find(
     (right) => right === plain || [...right.slice(1)].some((_, at) => swapped(right, at) === plain),
