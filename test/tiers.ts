@@ -35,6 +35,7 @@ export const tiers: readonly Tier[] = [
       "e2e/sdk/kill",
       "cluster/store/overlay-heap",
       ...below("sdk", "examples/demos", "features/hooks", "worker/memory"),
+      ...below("sdk", "programs/programs", "takeover/stored", "takeover/takeover"),
     ],
   },
   {
