@@ -2,6 +2,7 @@
  * The clock of clients and workers, for deadlines, pauses and heartbeats. Tests replace it with virtual time.
  */
 import type * as web from "../values/web.js";
+import { offAbort, onAbort } from "./abort.js";
 
 /** Tells the time and calls back later. */
 export interface Clock {
@@ -33,7 +34,7 @@ export function sleep(clock: Clock, ms: number, signal?: web.AbortSignal): Promi
     if (signal?.aborted) return reject(signal.reason as Error);
     const end = () => {
       cancel();
-      signal?.removeEventListener("abort", abort);
+      offAbort(signal, abort);
     };
     const abort = () => {
       end();
@@ -43,6 +44,6 @@ export function sleep(clock: Clock, ms: number, signal?: web.AbortSignal): Promi
       end();
       resolve();
     });
-    signal?.addEventListener("abort", abort, { once: true });
+    onAbort(signal, abort);
   });
 }

@@ -2,6 +2,7 @@
  * Breaks off one request. It stands for an `AbortController`, which is costly to make, and has at most one listener.
  */
 import type * as web from "../values/web.js";
+import { onAbort } from "./abort.js";
 
 export class Cutoff {
   isCut = false;
@@ -13,7 +14,7 @@ export class Cutoff {
   static by(signal: web.AbortSignal): Cutoff {
     const cutoff = new Cutoff();
     if (signal.aborted) cutoff.cut(signal.reason);
-    else signal.addEventListener("abort", () => cutoff.cut(signal.reason), { once: true });
+    else onAbort(signal, () => cutoff.cut(signal.reason));
     return cutoff;
   }
 

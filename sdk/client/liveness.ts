@@ -2,6 +2,7 @@
  * Notices that a node where requests wait is of no use. A frozen one keeps its connections open, and one that is cut off from
  * the others learns nothing new. Without this, a wait there would last to its end.
  */
+import { offAbort, onAbort } from "./abort.js";
 import { sleep, type Clock } from "./clock.js";
 import type { Head } from "./exchange.js";
 
@@ -119,13 +120,13 @@ export class Liveness {
     const question = new AbortController();
     const end = () => question.abort();
     const cancel = this.#clock.after(silenceMaxMs, end);
-    watching.addEventListener("abort", end);
+    onAbort(watching, end);
     try {
       return await ask(question.signal, end);
     } catch {
       return undefined;
     } finally {
-      watching.removeEventListener("abort", end);
+      offAbort(watching, end);
       cancel();
       end();
     }

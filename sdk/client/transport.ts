@@ -5,6 +5,7 @@
  * endpoint is tried at once, and so it is if a node is too old for the route. When all have failed, a pause follows.
  */
 import { queryText } from "../../protocol/paths.js";
+import { offAbort, onAbort } from "./abort.js";
 import { Batcher } from "./batcher.js";
 import { sleep, systemClock, type Clock } from "./clock.js";
 import { Cutoff } from "./cutoff.js";
@@ -213,7 +214,7 @@ export class Transport {
     };
     const onLate = cutFor(limitMs === leftMs ? "deadline" : "timeout");
     const cancel = limitMs === Infinity ? undefined : this.clock.after(limitMs, onLate);
-    call.signal?.addEventListener("abort", abort, { once: true });
+    onAbort(call.signal, abort);
     const unwatch = isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
     let kept = false;
     try {
@@ -244,8 +245,8 @@ export class Transport {
     } finally {
       cancel?.();
       // An answer that is still being read ends with its caller's signal.
-      if (!kept) call.signal?.removeEventListener("abort", abort);
-      if (kept && call.endless && unwatch) call.signal?.addEventListener("abort", unwatch, { once: true });
+      if (!kept) offAbort(call.signal, abort);
+      if (kept && call.endless && unwatch) onAbort(call.signal, unwatch);
       else unwatch?.();
     }
   }

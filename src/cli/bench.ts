@@ -1,7 +1,6 @@
 /**
  * `slct bench`: pairs of clients pass values through channels without a buffer, so no channel or value stays behind.
  */
-import { setMaxListeners } from "node:events";
 import { createHistogram } from "node:perf_hooks";
 import { durationMs, type ResultOut } from "../../sdk/client.js";
 import { channelPath } from "../../sdk/client/channels.js";
@@ -15,7 +14,6 @@ export async function bench(
   { duration, pairs, bytes }: { readonly duration: string; readonly pairs: number; readonly bytes: number },
 ): Promise<void> {
   await client.health({ ready: true, signal });
-  setMaxListeners(0, signal);
   const post = (path: string, body?: object) =>
     requester.call<ResultOut>("POST", path, { signal }, { body, waitMs: partnerMs });
   const microseconds = createHistogram();
