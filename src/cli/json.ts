@@ -5,6 +5,7 @@ import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
 import type { Json } from "../../protocol/answers.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { UsageError } from "./errors.js";
+import { visible } from "./text.js";
 
 /** Numbers that JavaScript writes as they were read. The others stay text in a {@link LosslessNumber}. */
 const readNumber = (text: string) =>
@@ -22,10 +23,10 @@ export function inputOf(text: string): Json {
   }) as Json;
 }
 
-/** One line. Control characters are escaped, because a terminal may obey them. */
+/** One line. Control characters and marks of direction are escaped, because a terminal may obey them. */
 export function writeJson(value: unknown, indent?: number): string {
-  const text = stringify(value, undefined, indent) ?? "null";
-  return text.replace(/[\u007f-\u009f\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  // Only the indentation has line ends. All else that `visible` escapes is inside of strings.
+  return (stringify(value, undefined, indent) ?? "null").split("\n").map(visible).join("\n");
 }
 
 /**

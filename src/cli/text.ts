@@ -4,7 +4,7 @@
 import stringWidth from "string-width";
 
 /** Control characters, and marks that change the direction of what follows. */
-const hidden = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+const hidden = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /** `text` in one line, with escapes as in JSON for what a terminal would obey. */
 export function visible(text: string): string {

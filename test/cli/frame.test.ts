@@ -57,6 +57,15 @@ describe("where a command goes", () => {
   });
 });
 
+test.for([undefined, 2])(
+  "JSON with the indentation %s has nothing that a terminal obeys, and is the same value",
+  (indent) => {
+    const value = { "a\u202e": ["\\\u2066\u061c\u200f\u009b\u001b\n\t"] };
+    expect(writeJson(value, indent)).toMatch(/^[ -~\n]+$/);
+    expect(JSON.parse(writeJson(value, indent))).toEqual(value);
+  },
+);
+
 test("a terminal shows text of users and does not obey it", () => {
   expect(visible("a\u001b[31mb\r\nc\u009b1m\u202e")).toBe("a\\u001b[31mb\\u000d\\nc\\u009b1m\\u202e");
   expect(
