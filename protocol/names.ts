@@ -142,6 +142,28 @@ export function partOf(text: string): string {
   return isPlain ? text : longFingerprint(text);
 }
 
+/** Characters of a name that a run keeps beside its fingerprint. */
+const writtenLengthMax = 256;
+
+/** Those of `texts` that a name has only as a fingerprint, and that a person can read and type. */
+export function replacedIn(name: string, texts: readonly (string | undefined)[]): string[] {
+  const isReadable = (text: string) => text.length <= writtenLengthMax && /^[^\p{Cc}\p{Cs}]+$/u.test(text);
+  return /[0-9a-f]{32}/.test(name)
+    ? texts.flatMap((text) => (text && isReadable(text) && name.includes(longFingerprint(text)) ? text : []))
+    : [];
+}
+
+/** A part of a name as the user wrote it, if that is among `texts`. */
+export function writtenPart(part: string, texts: readonly string[] | undefined): string {
+  const isReplaced = /^[0-9a-f]{32}$/.test(part) && texts instanceof Array;
+  return (isReplaced && texts.find((text) => typeof text === "string" && longFingerprint(text) === part)) || part;
+}
+
+/** The name of the inbox that is this channel of the run `id`. @param texts as for {@link writtenPart} */
+export function inboxName(id: string, chan: string, texts: readonly string[] | undefined): string {
+  return writtenPart(chan.slice(inboxPrefix(id).length), texts);
+}
+
 // ---------------------------------------------------------------------------------------------------------- namespaces
 
 const namespace = /^[\w.-]{1,40}:/;

@@ -6,7 +6,7 @@
  */
 import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
-import { inboxPrefix, isInboxOf, resultOwner, typeOf } from "./names.js";
+import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "./operation.js";
 import { errorOf } from "./rollback.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
@@ -16,7 +16,7 @@ import type { JournalEntry, Letter, Notes, PastEntry, Stored, Try, WrittenError 
 import type { AttemptOut, RecordCaseOut, RecordOut } from "./runs.js";
 import { errorOut, type Seen } from "./summary.js";
 
-export type Place = Pick<Seen, "space" | "ownId">;
+export type Place = Pick<Seen, "space" | "ownId"> & Partial<Pick<Seen, "run">>;
 
 /** A record whose members may be undefined. */
 export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
@@ -128,9 +128,9 @@ function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
 export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
   const Cases = cases.map(({ Op, Chan }): RecordCaseOut => {
     const verb = verbOf(Op);
-    return verb === "time" || verb === "default"
-      ? { Op: verb }
-      : { Op: verb, Chan: Chan == null ? null : place.space + Chan };
+    if (verb === "time" || verb === "default") return { Op: verb };
+    const [Inbox] = replacedIn(/\/~in\/([^/]+)$/.exec(String(Chan))?.[1] ?? "", place.run?.names ?? []);
+    return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };
   });
   return { Op, Status: "waiting", Cases, ...purposeOf(cases, place) };
 }
@@ -141,7 +141,11 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
   if (first === undefined && cases.some(({ Op }) => Op === 3)) return { Kind: "sleep" };
   const receiver = first?.Op === 1 ? resultOwner(first.Chan) : undefined;
   if (receiver !== undefined && second?.Op === 2 && third === undefined && isInboxOf(receiver, String(second.Chan)))
-    return { Kind: "message", Name: inboxName(receiver, second), Child: place.space + receiver };
+    return {
+      Kind: "message",
+      Name: inboxName(receiver, String(second.Chan), place.run?.names),
+      Child: place.space + receiver,
+    };
   return (first && !second && channelPurpose(first, place)) || { Kind: "select", Name: selectName(cases, place) };
 }
 
@@ -158,15 +162,15 @@ function selectName(cases: readonly CaseShape[], place: Place): string {
   return cases.map(nameOf).join(" | ");
 }
 
-function channelPurpose(one: CaseShape, { space, ownId }: Place): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
+function channelPurpose(
+  one: CaseShape,
+  { space, ownId, run }: Place,
+): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
   if (one.Op !== 1) return undefined;
-  if (isInboxOf(ownId, String(one.Chan))) return { Kind: "message", Name: inboxName(ownId, one) };
+  if (isInboxOf(ownId, String(one.Chan)))
+    return { Kind: "message", Name: inboxName(ownId, String(one.Chan), run?.names) };
   const child = resultOwner(one.Chan);
   return child === undefined ? undefined : { Kind: "call", Name: typeOf(child), Child: space + child };
-}
-
-function inboxName(id: string, { Chan }: CaseShape): string {
-  return String(Chan).slice(inboxPrefix(id).length);
 }
 
 export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {

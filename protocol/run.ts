@@ -101,6 +101,8 @@ export interface Pass {
   readonly gate: string;
   /** As in its ticket. */
   readonly pass: string;
+  /** The key and the name of the limit, if `gate` has only their fingerprints. Workers up to 0.3 do not write it. */
+  readonly names?: readonly string[];
   readonly passedAt?: number;
   /** At a rate: how long the run has for its start after that. */
   readonly withinMs?: number;
@@ -133,6 +135,8 @@ export interface RunNotes {
   /** The IDs of the open selects, by the time at which the code reached them. */
   readonly waits?: { readonly [t: string]: readonly string[] };
   readonly past?: Past;
+  /** The last inboxes that the code has used and whose channels have only a fingerprint. Workers up to 0.3 drop it. */
+  readonly names?: readonly string[];
 }
 
 /** When the code reached each open select, by ID. */

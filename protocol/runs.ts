@@ -62,7 +62,7 @@ export interface LimitWaitOut {
   /** The workflow, `queue:activity`, or the name of a shared limit. */
   readonly Name: string;
   readonly Kind: LimitKind;
-  /** A long or unusual key is a fingerprint, which `setLimit` takes too. */
+  /** A fingerprint if the run has not kept its key, or a codec hides it. `setLimit` takes both. */
   readonly Key?: string;
   /** One sentence for people. */
   readonly Message: string;
@@ -232,6 +232,8 @@ export interface RecordCaseOut {
   readonly Op: "recv" | "send" | "time" | "default";
   /** Null: the nil channel. */
   readonly Chan?: string | null;
+  /** The name of the inbox, if `Chan` has only its fingerprint. */
+  readonly Inbox?: string;
 }
 
 /** A page of the timeline of a run. Its records are in the order of their start. */

@@ -14,6 +14,7 @@ import {
   rulePrefix,
 } from "../protocol/limits.js";
 import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+import { writtenPart } from "../protocol/names.js";
 import { nearest } from "../protocol/near.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { Service } from "./service.js";
@@ -33,8 +34,9 @@ export async function listRules(service: Service): Promise<Rule[]> {
   return rules;
 }
 
-export function limitOut({ name, kind, isKeyed, declared, set, keys = [] }: Rule): LimitOut {
-  const Keys = keys.map(([Key, bound]) => ({ Key, Value: boundText(bound) }));
+export function limitOut(rule: Rule): LimitOut {
+  const { name, kind, isKeyed, declared, set } = rule;
+  const Keys = ownKeys(rule).map(([Key, bound]) => ({ Key, Value: boundText(bound) }));
   const values = { Value: boundText(set ?? declared), Declared: boundText(declared) };
   return { Name: name, Kind: kind, Keyed: isKeyed, ...values, Keys };
 }
@@ -137,8 +139,23 @@ export async function setLimit(service: Service, name: string, change: LimitChan
 
 function withBound(rule: Rule, bound: Bound | undefined, key: string | undefined): Rule {
   if (key === undefined) return { ...rule, set: bound };
-  const others = (rule.keys ?? []).filter(([one]) => one !== key);
-  return { ...rule, keys: bound ? [...others, [key, bound]] : others };
+  const written = writtenPart(
+    key,
+    (rule.keys ?? []).map(([one]) => one),
+  );
+  return { ...rule, keys: bound ? [...otherKeys(rule, key), [written, bound]] : otherKeys(rule, key) };
+}
+
+/** A key and its fingerprint are the same key. Clients of 0.3.0 can store a value for both, and then the first one counts. */
+function ownKeys({ keys = [] }: Rule): NonNullable<Rule["keys"]> {
+  const [texts, parts] = [keys.map(([key]) => key), keys.map(([key]) => keyPart(key))];
+  return keys.flatMap(([key, bound], at) =>
+    parts.indexOf(keyPart(key)) < at ? [] : [[writtenPart(key, texts), bound] as const],
+  );
+}
+
+function otherKeys(rule: Rule, key: string): NonNullable<Rule["keys"]> {
+  return ownKeys(rule).filter(([one]) => keyPart(one) !== keyPart(key));
 }
 
 function boundIn(service: Service, kind: LimitKind, value: number | string): Bound {
@@ -171,9 +188,10 @@ function find(
   throw service.error("not_found", `No worker has declared a limit ${text}. ${offer}`);
 }
 
-function check(service: Service, { name, kind, declared, keys = [] }: Rule, key: string | undefined): void {
+function check(service: Service, rule: Rule, key: string | undefined): void {
+  const { name, kind, declared } = rule;
   if (declared.count === null)
     throw service.error("bad_request", `The workers of ${name} have no ${kind} limit. Deploy one first.`);
-  if (key !== undefined && keys.filter(([one]) => one !== key).length >= keysMax)
+  if (key !== undefined && otherKeys(rule, key).length >= keysMax)
     throw service.error("too_many", `At most ${keysMax} keys of a limit have a value of their own. Reset one first.`);
 }

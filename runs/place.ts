@@ -7,7 +7,8 @@
 import type { ChannelsOut, StateOut } from "../protocol/answers.js";
 import type { WhyOut } from "../protocol/inspection.js";
 import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId, ruleIn } from "../protocol/limits.js";
-import type { Bound, Gate, Ticket } from "../protocol/limits.js";
+import type { Bound, Gate, Rule, Ticket } from "../protocol/limits.js";
+import { writtenPart } from "../protocol/names.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { LimitWaitOut } from "../protocol/runs.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
@@ -23,7 +24,7 @@ const triesMax = 3;
 /** Only the name of the limit. It needs no request, so a list can have it. */
 export function nameLimit(service: Service, seen: Seen): LimitWaitOut | undefined {
   const at = gateOf(service, seen);
-  return at && limitWaitOut(at);
+  return at && limitWaitOut(at, namesOf(at, seen));
 }
 
 /** @returns also the select in which the run waits */
@@ -46,7 +47,7 @@ export async function readLimit(
   const wait = why?.Waits.find(({ Select, Chan }) => Select === at.select.ID && gateAt(Chan) === at.gate);
   const holders = wait?.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID })) ?? [];
   const facts: LimitFacts = {
-    ...(rule && { Name: rule.name }),
+    ...namesOf(at, seen, rule),
     Value: bound && boundText(bound),
     Declared: rule && boundText(rule.declared),
     InUse: at.limit.kind === "concurrency" ? gate?.used : undefined,
@@ -56,6 +57,12 @@ export async function readLimit(
     Holders: holders.length > 0 ? holders : undefined,
   };
   return { select: at.select.ID, out: limitWaitOut(at, facts) };
+}
+
+/** The ID of a gate has fingerprints of long names and keys. A codec hides what the run knows of them. */
+function namesOf({ limit: { name, key } }: AtGate, { run }: Seen, rule?: Rule): LimitFacts {
+  const texts = [...(run?.admission?.at?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
+  return { Name: rule?.name ?? writtenPart(name, texts), Key: key && writtenPart(key, texts) };
 }
 
 async function readWhy(service: Service, id: string): Promise<WhyOut | undefined> {

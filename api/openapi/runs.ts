@@ -103,6 +103,7 @@ const Attempt = Type.Object({
 const Case = Type.Object({
   Op: Type.Enum(["recv", "send", "time", "default"]),
   Chan: maybe(Type.Union([text, Type.Null()])),
+  Inbox: about("The name of the inbox, if Chan has only its fingerprint."),
 });
 
 const tokens = maybe(Type.Object({ Input: whole, Output: whole }, { description: "Of model calls of an agent." }));

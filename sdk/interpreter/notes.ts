@@ -2,8 +2,9 @@
  * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
  *
  * The notes travel in the commits that happen anyway, and no decision of the interpreter depends on them. With
- * `keep: "result"` each function here gives nothing.
+ * `keep: "result"` a run keeps only its parent and the names of its inboxes.
  */
+import { replacedIn } from "../../protocol/names.js";
 import { storedPast, withPast } from "../../protocol/past.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
 import { attemptsMade, withTry } from "../../protocol/attempts.js";
@@ -45,6 +46,15 @@ export function waitNotes(run: Run, op: string): Notes {
     typeof After === "number" ? t + After : typeof At === "number" ? At : [],
   );
   return timers.length === 0 ? notes : { ...notes, due: Math.round(Math.min(...timers)) };
+}
+
+/** Each commit repeats these names. */
+const namesMax = 50;
+
+/** The channel of an inbox has only the fingerprint of a long name, or of one with a slash. */
+export function noteInbox(run: Run, chan: string, name: string): void {
+  if (replacedIn(chan, [name]).length > 0)
+    run.names = [...(run.names ?? []).filter((one) => one !== name), name].slice(-namesMax);
 }
 
 export function effectNotes(run: Run, effect: Effect): Notes | undefined {
@@ -136,8 +146,8 @@ export function forgetClosed({ since, open }: Run): void {
 /** The members of `Data` for the timeline. */
 export function runNotes(run: Run, steps: readonly OpenStep[], isOver: boolean): RunNotes {
   const { parent } = run.data;
-  const family = parent !== undefined && { parent };
-  if (isOff(run)) return { keep: "result", ...family };
+  const always = { ...(parent !== undefined && { parent }), ...(run.names && { names: run.names }) };
+  if (isOff(run)) return { keep: "result", ...always };
   const begun = steps
     .filter(({ state }) => state !== "sleeping")
     .slice(0, begunMax)
@@ -145,7 +155,7 @@ export function runNotes(run: Run, steps: readonly OpenStep[], isOver: boolean):
   const waits: Record<string, string[]> = {};
   for (const [op, t] of isOver ? [] : run.since) if (run.open.has(op)) (waits[t] ??= []).push(op);
   return {
-    ...family,
+    ...always,
     ...(begun.length > 0 && { begun }),
     ...(Object.keys(waits).length > 0 && { waits }),
     ...(run.past && { past: storedPast(run.past, begun.length > 0) }),

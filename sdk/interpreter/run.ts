@@ -85,6 +85,7 @@ export interface Run {
   /** When the code reached its open selects, by operation. */
   readonly since: Map<string, number>;
   past: Past | undefined;
+  names: readonly string[] | undefined;
 
   /** How often the run was put back. Shows whether it is as new as a stored state. */
   turns: number;
@@ -249,6 +250,7 @@ export function newRun(origin: Origin): Run {
     takeover: new Takeover(left, data.received),
     clockMs: 0,
     since: sinceOf(data),
+    names: data.names,
     past: data.past,
     turns: data.turn,
     stored: { data, vars, registered, spill: origin.spill },

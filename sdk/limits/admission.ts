@@ -15,7 +15,7 @@ import {
   ruleId,
 } from "../../protocol/limits.js";
 import type { Answer, LimitName, Rule, Ticket } from "../../protocol/limits.js";
-import { cancelChannel, permitChannel } from "../../protocol/names.js";
+import { cancelChannel, permitChannel, writtenPart } from "../../protocol/names.js";
 import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../../protocol/requests.js";
 import { cancelSelect, layouts, prioritySelect, readRetrySelect, startSelect, taskOp } from "../../protocol/run.js";
 import type { Admission, Pass, StoredData } from "../../protocol/run.js";
@@ -68,7 +68,8 @@ export function admit(arrival: Arrival): Decision {
     return putBack(data, admission, { Add: [{ ID: wake.Select, Cases }] });
   }
   if (typeof answer === "string") {
-    const { kind, name } = readGateId(at.gate) as LimitName;
+    const { kind, name: part } = readGateId(at.gate) as LimitName;
+    const name = writtenPart(part, at.names);
     const Value = answer === "dropped" ? `it was dropped, because the ${kind} limit ${name} is full` : replacedReason;
     return putBack(data, admission, { Close: [{ Chan: cancelChannel(state.ID), Value }] });
   }
@@ -156,13 +157,13 @@ function closeOf({ pass: Chan, withinMs }: Pass, hasStarted: boolean): CloseItem
 
 /** @param demands those that are left */
 function queue({ state, data, demands, ruleOf }: Arrival, wake: ResultOut, { late = 0, isAttempt }: Admission) {
-  const [{ gate, limit, weight }, ...later] = demands as [Demand, ...Demand[]];
+  const [{ gate, limit, weight, names }, ...later] = demands as [Demand, ...Demand[]];
   const { ID: id, Selects, Priority = 0, UpdatedAt, Callback } = state;
   const { periodMs } = limit.bound;
   const permit = permitChannel(id, data);
   const leastMs = Math.max(periodMs ?? 0, later.length > 0 ? withinMs.earlier : withinMs.last);
   const times = periodMs !== undefined && { withinMs: leastMs * 2 ** Math.min(late, withinMs.doublingsMax) };
-  const at = { gate, pass: `${permit}/${data.turn}`, ...times };
+  const at = { gate, pass: `${permit}/${data.turn}`, ...times, ...(names.length > 0 && { names }) };
   // A gate with too many priorities may not have heard this one. Then the select is still in use.
   const priority = Selects.some(({ ID, Result }) => ID === prioritySelect && Result === undefined) ? 0 : Priority;
   const full = isAttempt ? undefined : limit.full;

@@ -13,6 +13,7 @@ import { storedHeaders } from "../values/start.js";
 import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
+import { noteInbox } from "../interpreter/notes.js";
 import type { Scope } from "../interpreter/scope.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
@@ -23,6 +24,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
     inbox: (topic) => {
       const name = topicName(topic);
       instance.hasInbox = true;
+      noteInbox(run, inboxChannel(id, name), name);
       const read = ({ Ok, Data }: ResultOut) => {
         if (!Ok) throw new SlctError("closed", `inbox ${name} is closed`);
         const { headers = {}, ...letter } = (Data ?? {}) as unknown as Letter;
@@ -38,6 +40,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
     },
     tell: async (to, topic, given) => {
       const Chan = inboxChannel(to, topicName(topic));
+      noteInbox(run, Chan, topicName(topic));
       const stored = values.message(given ?? null, "a message");
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };

@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { countMax, gateId, limitKinds, limitType, parseBound, ruleId } from "../../protocol/limits.js";
 import type { Bound, LimitKind, LimitName } from "../../protocol/limits.js";
+import { replacedIn } from "../../protocol/names.js";
 import { carrying, problemsOf, shown } from "../values/options.js";
 import { limitOptionKinds } from "./options.js";
 
@@ -52,6 +53,8 @@ export interface Demand extends Rule {
   readonly gate: string;
   readonly key: string;
   readonly weight: number;
+  /** The key and the name of the limit, if the ID has only their fingerprints. */
+  readonly names: readonly string[];
 }
 
 /** The limits of a definition. */
@@ -137,6 +140,7 @@ function demandOf({ limit, options }: { limit: Declared; options: Options }, inp
     gate,
     key: gate.slice(limitType.length + 1),
     weight: whole,
+    names: replacedIn(gate, [key, limit.name]),
   });
 }
 

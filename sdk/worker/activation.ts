@@ -335,7 +335,7 @@ class Activation {
     // The SDK's own processes have no inboxes.
     if (outcome && !isPlumbing(run.origin.process))
       await this.#runtime.unread.report(
-        { subject, hasInbox: instance.hasInbox, received: run.takeover.received },
+        { subject, hasInbox: instance.hasInbox, received: run.takeover.received, names: run.names },
         client,
       );
   }

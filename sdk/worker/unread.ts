@@ -4,7 +4,7 @@
 import type { ResultOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
 import type { Clock } from "../client/clock.js";
-import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
+import { inboxName, inboxPrefix, isInboxOf } from "../../protocol/names.js";
 import type { Subject } from "./logger.js";
 import type { Reports } from "./reports.js";
 
@@ -20,6 +20,8 @@ export interface Ended {
   readonly hasInbox: boolean;
   /** Values that had left their channels, and that the code did not get. */
   readonly received: readonly ResultOut[];
+  /** The names of its inboxes, where their channels have fingerprints. */
+  readonly names: readonly string[] | undefined;
 }
 
 export class Unread {
@@ -44,7 +46,7 @@ export class Unread {
     if (++this.#second.looks <= looksMax) this.#clock.after(laterMs, () => void this.#look(ended, client));
   }
 
-  async #look({ subject, received }: Ended, client: Client | undefined): Promise<void> {
+  async #look({ subject, received, names }: Ended, client: Client | undefined): Promise<void> {
     const { processId: id, process } = subject;
     const prefix = inboxPrefix(id);
     const counts = new Map<string, number>();
@@ -54,7 +56,7 @@ export class Unread {
     for (const { Chan, Values } of found?.Channels ?? []) if (Values > 0) add(Chan, Values);
     if (counts.size === 0) return;
     this.#signalled.add(process);
-    const inboxes = [...counts].map(([chan, count]) => `${count} in inbox ${chan.slice(prefix.length)}`);
+    const inboxes = [...counts].map(([chan, count]) => `${count} in inbox ${inboxName(id, chan, names)}`);
     this.#reports.unread(subject, inboxes.join(", "));
   }
 }

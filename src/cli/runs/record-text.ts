@@ -88,9 +88,9 @@ function shortName({ Kind, Cases = [], Case }: RecordOut, name: string): string 
   return Kind === "select" && Case === undefined && Cases.length > 1 ? `${Cases.length} cases` : short;
 }
 
-function caseText({ Op, Chan }: RecordCaseOut, id: string): string {
+function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
   if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
-  if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `message ${Chan.slice(inboxPrefix(id).length)}`;
+  if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `message ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
   const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
   return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
 }

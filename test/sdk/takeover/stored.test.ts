@@ -20,9 +20,25 @@ const largeValues: Story = {
   check: (client) => client.result(id),
 };
 
+/** Channels have only the fingerprints of these names. */
+const slashes: Story = {
+  code({ sdk }) {
+    const concurrency = { key: (repo: string) => repo, limit: 1 };
+    const child = sdk.process<string, string>("child", { version: 1, concurrency }, (p) =>
+      p.select({ yes: p.inbox("review/approved"), late: p.after("1s") }).then(({ tag }) => tag),
+    );
+    return { processes: [child], main: (p) => p.call(child, "acme/shop", { id: "1" }) };
+  },
+  check: (client) => client.result(id),
+};
+
 test("the requests that store something are those of stored.txt", async () => {
   const written = new Map<string, string>();
-  for (const [name, story] of Object.entries({ ...stories, "large values": largeValues })) {
+  for (const [name, story] of Object.entries({
+    ...stories,
+    "large values": largeValues,
+    "names with a slash": slashes,
+  })) {
     const requests: SentRequest[] = [];
     await play(story, {
       first: "today",
