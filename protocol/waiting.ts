@@ -1,10 +1,35 @@
 /**
- * Tells from the selects of a run at which limit it waits, and puts that into words. No codec hides the selects.
+ * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
 import type { SelectOut } from "./answers.js";
 import { gateChannel, limitType, readGateId, readQueueChannel } from "./limits.js";
-import { splitId } from "./names.js";
-import type { LimitWaitOut } from "./runs.js";
+import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
+import type { LimitWaitOut, RecordOut } from "./runs.js";
+
+/**
+ * What a case of the run `id` waits for, in the terms of its code: a signal, a child, a promise or an object.
+ * @param names see {@link inboxNamesIn}
+ * @returns undefined for a channel that the code uses as a channel
+ */
+export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly string[]): string | undefined {
+  const owner = ownerOf(Chan ?? "");
+  if (!Chan || owner === undefined || isOfLimit(Chan)) return undefined;
+  if (Op === "send") {
+    if (Chan === inboxChannel(owner)) return `its turn at ${owner}`;
+    return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
+  }
+  if (isInboxOf(id, Chan)) return `the signal ${inboxName(id, Chan, names)}`;
+  if (isPromiseOf(id, Chan)) return isMessage(id) ? "the answer of its object" : "a promise";
+  if (Chan === inboxChannel(id)) return "its next message";
+  return resultOwner(Chan) === owner ? `the result of ${owner}` : undefined;
+}
+
+type AnyCase = { readonly Op: string; readonly Chan?: string | null };
+
+/** The names of the inboxes in these waits whose channels have only a fingerprint. */
+export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
+  return records.flatMap(({ Cases = [] }) => Cases.flatMap(({ Inbox }) => Inbox ?? []));
+}
 
 /** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */
 export const placesMax = 10_000;

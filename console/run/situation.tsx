@@ -9,7 +9,6 @@ import { pace, useLive } from "../data/live.js";
 import { channelUrl, runsUrl, runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
 import { mayWrite } from "../data/session.js";
-import { useFinding } from "../data/summary.js";
 import { chainOf, Diagram } from "../parts/diagram.js";
 import { Channel, Party, Process, WaitLine } from "../parts/names.js";
 import { Button, Link, Section } from "../parts/page.js";
@@ -17,6 +16,7 @@ import { problemWords } from "../parts/problems.js";
 import { Age, Countdown, number, timeSpan } from "../parts/time.js";
 import { aboutCircle, helpWith, waitLine } from "../views/why.js";
 import { askToTell } from "./actions.js";
+import { Blockers } from "./blockers.js";
 import { Trace } from "./trace.js";
 import { caseText, inboxesOf, nameOf } from "./words.js";
 
@@ -29,7 +29,6 @@ export function Situation({ run }: { run: RunOut }) {
   const live = useLive((get) => get<WhyOut>(`${statePath(ID)}/why`), isWaiting ? pace.steady : pace.off, run.Version);
   const why = isWaiting ? live.data : undefined;
   const links = why?.Circle?.Links ?? why?.Links ?? [];
-  const blocker = useFinding(({ Error, Members }) => !!Error && links.some(({ For }) => Members.includes(For)));
   const waits = why?.Waits.filter(({ Routine, Chan }) => !Limit && !Routine && Chan && !isInboxOf(ID, Chan)) ?? [];
   const shared = waits.filter(({ Chan }) => ownerOf(Chan ?? "") === undefined).slice(0, thingsMax);
   const tells = hasEnded(run) || !mayWrite(ID) ? [] : [...new Set(inboxesOf(ID, Now))];
@@ -40,7 +39,6 @@ export function Situation({ run }: { run: RunOut }) {
     ...waits.slice(0, thingsMax).map(helpWith),
     wayOut(run),
   ].filter(Boolean);
-  const blocked = links.find(({ For }) => blocker?.Members.includes(For))?.For;
   return (
     <>
       <section aria-label="Situation" class={`box why ${Problem || why?.Circle || Status === "failed" ? "stuck" : ""}`}>
@@ -52,7 +50,7 @@ export function Situation({ run }: { run: RunOut }) {
             <Trace lines={traceOfRun(run)} />
             {Problem && <p class="soft">{help(Problem)}</p>}
             {Limit && (Problem || why?.Circle || !isWaiting) && <p>{Limit.Message}</p>}
-            {blocked && <p class="bad">{[<Process id={blocked} />, ": ", blocker?.Error]}</p>}
+            {why && <Blockers why={why} />}
           </div>
           {helps}
         </div>

@@ -2,14 +2,17 @@
 import type { StateOut } from "../../protocol/answers.js";
 import { gaveUp, isOutOfAttempts } from "../../protocol/pauses.js";
 import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
-import { isOfLimit } from "../../protocol/waiting.js";
-import { processUrl } from "../data/route.js";
+import { isInboxOf, ownerOf } from "../../protocol/names.js";
+import { isProcessData, runOf } from "../../protocol/run.js";
+import { awaitedText, isOfLimit } from "../../protocol/waiting.js";
+import { processUrl, runUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { askToReceive, askToSend } from "../parts/actions.js";
 import { Channel, Nobody, Party, Process, WaitLine } from "../parts/names.js";
 import { Button, Link } from "../parts/page.js";
 import { count, Countdown, duration, moment, now } from "../parts/time.js";
+import { Blockers } from "../run/blockers.js";
 
 const waitsMax = 4;
 const evidence: Record<PartnerOut["Because"], string> = {
@@ -32,11 +35,13 @@ export function Why({ state, why }: { state: StateOut; why: WhyOut }) {
   const isStuck =
     why.Status === "waiting" ? isFound || why.Circle : why.Status === "failed" || gaveUp(state.PausedReason);
   const helps = atChannels.map(helpWith).filter(Boolean);
+  const names = isProcessData(state.Data) ? runOf(state.Data)?.names : undefined;
   return (
     <div class={`box why ${isStuck ? "stuck" : ""}`}>
-      <p class="lead">{sentence(state, why, waiting(why, waits, now.use()))}</p>
+      <p class="lead">{sentence(state, why, waiting(why, waits, names, now.use()))}</p>
       {why.LastError && <code class="bad">{why.LastError}</code>}
-      {atChannels.map((wait) => waitLine(why, wait))}
+      {why.Status === "waiting" && <Blockers why={why} />}
+      {atChannels.filter((wait) => !awaitedText(why.ID, wait)).map((wait) => waitLine(why, wait))}
       {helps.length > 0 && <div class="row">{helps}</div>}
       {!why.Complete && <small>There may be more: the search reached a limit, or names that you may not read.</small>}
     </div>
@@ -68,14 +73,14 @@ export function aboutCircle(id: string, { Members, Until }: FindingOut, of: "run
   return `Waits ${Members.includes(id) ? "in" : "for"} a circle of ${Members.length} ${of}. ${end}`;
 }
 
-function waiting(why: WhyOut, waits: WaitOut[], nowMs: number): string {
+function waiting(why: WhyOut, waits: WaitOut[], names: readonly string[] | undefined, nowMs: number): string {
   const { Circle, ID, Waits } = why;
   if (Circle) return aboutCircle(ID, Circle, "states");
   if (isOfLimit(ID)) return "Is a part of a limit, and waits as long as the limit is in use.";
   if (!waits[0]) return Waits.length > 0 ? "Is idle until a message comes." : "Has no case that could wake it.";
   const things = waits.slice(0, waitsMax).map(({ Op, Chan = "a hidden channel", At = 0 }) => {
     if (Op === "time") return `its timer at ${moment(At)}`;
-    return `${Op === "recv" ? "a value from" : "a taker on"} ${Chan ?? "nil"}`;
+    return awaitedText(ID, { Op, Chan }, names) ?? `${Op === "recv" ? "a value from" : "a taker on"} ${Chan ?? "nil"}`;
   });
   if (waits.length > waitsMax) things.push(`${waits.length - waitsMax} more`);
   const what = `Has waited ${duration(nowMs - why.Since)} for ${things.join(", or ")}.`;
@@ -96,6 +101,9 @@ export function helpWith({ Op, Chan, Partners: [other] }: WaitOut) {
   if (other?.Because === "process" && other.ID)
     return <Link text={`Open ${other.ID}`} to={processUrl(other.ID)} look="button" />;
   if (!Chan || !mayWrite(Chan) || isOfLimit(Chan)) return null;
+  const owner = ownerOf(Chan);
+  if (owner && isInboxOf(owner, Chan))
+    return <Link text="Send the signal from the run" to={runUrl(owner)} look="button" />;
   if (Op === "send") return <Button text={`Receive from ${Chan}…`} run={() => askToReceive(Chan)} />;
   return <Button text={`Send to ${Chan}…`} look="main" run={() => askToSend(Chan)} />;
 }

@@ -4,13 +4,13 @@
  * test/e2e/cli/advice.test.ts executes the command of each branch.
  */
 import type { LinkOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
-import { inboxPrefix, isInboxOf, isPromiseOf, ownerOf, resultOwner, splitId } from "../../../protocol/names.js";
+import { inboxName, isInboxOf, isPromiseOf, ownerOf, resultOwner, splitId } from "../../../protocol/names.js";
 import type { LimitWaitOut, RunOut, RunProblemOut } from "../../../protocol/runs.js";
 import { isOfLimit } from "../../../protocol/waiting.js";
 import { option, type Suggest } from "../suggestions.js";
 import type { Facts } from "./facts.js";
 
-export function adviceOf({ why, run, others, holder, canRetry }: Facts, suggest: Suggest): string {
+export function adviceOf({ why, run, others, holder, canRetry, blockers, names }: Facts, suggest: Suggest): string {
   const { ID, Status, Callback } = why;
   const look = suggest(run ? "run show" : "history", ID);
   // If a holder waits at the next limit, more room in this one only moves the run there.
@@ -20,6 +20,9 @@ export function adviceOf({ why, run, others, holder, canRetry }: Facts, suggest:
   if (run?.Problem?.Code === "retrying" && others?.count)
     return suggest(`run ls ${option("type", run.Type)} --status retrying`);
   if (run?.Problem) return forProblem(run, run.Problem, suggest);
+  const blocker = Status === "waiting" && !why.Circle && blockers?.[0]?.run;
+  if (blocker && blocker.Problem) return forProblem(blocker, blocker.Problem, suggest);
+  if (blocker) return suggest(blocker.Status === "paused" ? "state resume" : "why", blocker.ID);
   if (isOfLimit(ID) && Status === "waiting") return suggest("limit ls");
   switch (Status) {
     case "paused":
@@ -32,7 +35,7 @@ export function adviceOf({ why, run, others, holder, canRetry }: Facts, suggest:
       return `${Callback ? "check the receiver" : "start a worker"}, then ${suggest("why -w", ID)}`;
     case "running":
     case "waiting":
-      return forWaits(why, suggest) ?? look;
+      return forWaits(why, names, suggest) ?? look;
   }
 }
 
@@ -71,8 +74,12 @@ function forLimit(id: string, limit: LimitWaitOut, suggest: Suggest): string | u
   return `wait, or change the limit with ${suggest(command, Name)}`;
 }
 
-function forWaits({ ID, Status, Waits, Links, Circle }: WhyOut, suggest: Suggest): string | undefined {
-  if (Circle?.Links) return forCircle(Circle.Links, suggest);
+function forWaits(
+  { ID, Status, Waits, Links, Circle }: WhyOut,
+  names: Facts["names"],
+  suggest: Suggest,
+): string | undefined {
+  if (Circle?.Links) return forCircle(Circle.Links, names, suggest);
   // Nodes of 0.2.0 name the gate of a limit, which tells little.
   const link = Links.find(({ For }) => !isOfLimit(For));
   const own = Waits.filter(({ Chan, Routine }) => Chan && !Routine);
@@ -81,24 +88,24 @@ function forWaits({ ID, Status, Waits, Links, Circle }: WhyOut, suggest: Suggest
   if (link && link.Chan !== inbox?.Chan) return suggest("why", link.For);
   // To serve a channel of a limit from outside would break the limit.
   const wait = inbox ?? (own.some(isAtLimit) ? undefined : own[0]);
-  return Status === "waiting" && wait?.Chan ? serve(ID, wait.Op, wait.Chan, suggest) : undefined;
+  return Status === "waiting" && wait?.Chan ? serve(ID, wait.Op, wait.Chan, suggest, names) : undefined;
 }
 
-function forCircle(links: readonly LinkOut[], suggest: Suggest): string | undefined {
+function forCircle(links: readonly LinkOut[], names: Facts["names"], suggest: Suggest): string | undefined {
   // In a circle of objects, a message waits to send. To cancel it ends less than to cancel an object.
   const link = links.find(({ Op }) => Op === "send") ?? links[0];
   if (link === undefined) return undefined;
   const { ID, Op, Chan, Because } = link;
   const isOfSdk = Because === "process" || Because === "holder" || isOfLimit(Chan);
-  return isOfSdk ? suggest("cancel", ID) : serve(ID, Op, Chan, suggest);
+  return isOfSdk ? suggest("cancel", ID) : serve(ID, Op, Chan, suggest, names);
 }
 
 const isAtLimit = ({ Chan }: WaitOut) => isOfLimit(Chan ?? "");
 
 /** The command that completes this case of the state `id`, with a value in the form that the state expects. */
-function serve(id: string, op: WaitOut["Op"], chan: string, suggest: Suggest): string {
+function serve(id: string, op: WaitOut["Op"], chan: string, suggest: Suggest, names?: Facts["names"]): string {
   const owner = ownerOf(chan);
-  if (op === "recv" && isInboxOf(id, chan)) return suggest("tell", id, chan.slice(inboxPrefix(id).length), "VALUE");
+  if (op === "recv" && isInboxOf(id, chan)) return suggest("tell", id, inboxName(id, chan, names), "VALUE");
   if (owner !== undefined && isPromiseOf(owner, chan)) return suggest("close", chan, '{"value":VALUE}');
   if (op === "recv" && resultOwner(chan) !== undefined) return `start the run ${owner}, or ${suggest("cancel", id)}`;
   return op === "recv" ? suggest("send", chan, "VALUE") : suggest("recv", chan);

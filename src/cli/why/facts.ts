@@ -5,9 +5,11 @@
  */
 import { approvalInbox, askedCall } from "../../../protocol/agent.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
-import { inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { RunOut } from "../../../protocol/runs.js";
+import { inboxNamesIn } from "../../../protocol/waiting.js";
 import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
+import { findBlockers, type Blocker } from "../../../sdk/client/blockers.js";
 
 export interface Facts {
   readonly why: WhyOut;
@@ -24,6 +26,10 @@ export interface Facts {
   /** Of an agent: the tool calls that wait for their approval, by the channel of their inbox. */
   readonly asked?: ReadonlyMap<string, NonNullable<ReturnType<typeof askedCall>>>;
   readonly canRetry?: boolean;
+  /** The runs that it waits for, directly or not, and that do not go on. */
+  readonly blockers?: readonly Blocker[];
+  /** The names of its inboxes, where their channels have fingerprints. */
+  readonly names?: readonly string[];
 }
 
 const queuesMax = 10;
@@ -50,19 +56,28 @@ export async function readFacts(client: Client, id: string, options: CallOptions
     ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))
     : undefined;
   const unread = inboxes?.Channels.filter(({ Values }) => Values > 0) ?? [];
-  const asked = await readAsked(client, why, options);
-  return { why, run, others, holder, unread, asked, queues: new Map(queues), canRetry: plan !== undefined };
+  const blockers = await findBlockers(why, {
+    getRun: (one) => optional(client.getRun(one, options)),
+    listRuns: (filter) => optional(client.listRuns({ ...options, ...filter })),
+  });
+  const told = await readInboxes(client, { why, run, unread }, options);
+  return { why, run, others, holder, unread, blockers, ...told, queues: new Map(queues), canRetry: plan !== undefined };
 }
 
-async function readAsked(client: Client, { ID, Waits }: WhyOut, options: CallOptions) {
-  const waits = Waits.filter(({ Chan }) => Chan?.startsWith(inboxPrefix(ID) + approvalInbox));
-  const page = waits[0] && (await optional(client.getTimeline(ID, { ...options, order: "newest" })));
-  return new Map(
-    waits.flatMap(({ Chan, Select }) => {
-      const call = askedCall(page?.Records ?? [], Select);
-      return call && Chan ? [[Chan, call] as const] : [];
-    }),
+/** The timeline has the question of an agent, and the names of unread signals. */
+async function readInboxes(client: Client, { why: { ID, Waits }, run, unread = [] }: Facts, options: CallOptions) {
+  const open = inboxNamesIn(run?.Now);
+  const waits = Waits.filter(
+    ({ Chan }) => Chan && isInboxOf(ID, Chan) && inboxName(ID, Chan, open).startsWith(approvalInbox),
   );
+  const page = (waits[0] ?? unread[0]) && (await optional(client.getTimeline(ID, { ...options, order: "newest" })));
+  const records = page?.Records ?? [];
+  const asked = waits.flatMap(({ Chan, Select }) => {
+    const call = askedCall(records, Select);
+    return call && Chan ? [[Chan, call] as const] : [];
+  });
+  const unreadNames = records.flatMap(({ Status, Name = [] }) => (Status === "unread" ? Name : []));
+  return { asked: new Map(asked), names: [...open, ...unreadNames] };
 }
 
 function sharedChannel({ Chan, Of = 1 }: WaitOut): string[] {

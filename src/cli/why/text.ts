@@ -1,11 +1,12 @@
 /**
  * The answer of `slct why` in sentences.
  */
-import type { PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
-import { inboxChannel, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
+import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
+import { inboxChannel, inboxName, isInboxOf, resultOwner } from "../../../protocol/names.js";
 import type { LimitWaitOut } from "../../../protocol/runs.js";
 import { traceOfRun } from "../../../protocol/trace.js";
-import { gateAt, isOfLimit } from "../../../protocol/waiting.js";
+import { awaitedText, gateAt, isOfLimit } from "../../../protocol/waiting.js";
+import { troubleOf, type Blocker } from "../../../sdk/client/blockers.js";
 import { since } from "../describe.js";
 import { problemText } from "../runs/run-text.js";
 import { suggester } from "../suggestions.js";
@@ -19,6 +20,7 @@ const until = (ms: number) => ageText(ms - Date.now());
 
 export const incomplete = "There may be more: the search reached a limit, or names that the token may not read.";
 const linksMax = 10;
+const waitsMax = 10;
 const evidence = {
   process: "the channel is its own",
   holder: "it was given the channel",
@@ -31,21 +33,23 @@ const evidence = {
 type Line = string | false | 0 | undefined;
 
 export function whyText(facts: Facts, suggest = suggester()): string {
-  const { why, run, unread = [] } = facts;
+  const { why, run, unread = [], names } = facts;
   const { ID, Status, Waits } = why;
   const isRetryTimer = ({ Op, At }: WaitOut) => Op === "time" && At === run?.Problem?.NextAt;
   const isTold = ({ Routine, Chan }: WaitOut) => !Routine || Chan === inboxChannel(ID) || (Waits.length === 1 && !run);
   const others = run?.Limit || isOfLimit(ID) ? Waits.filter(({ Op }) => Op === "time") : Waits;
+  const told = others.filter((wait) => isTold(wait) && !isRetryTimer(wait));
   const lines = [
     run?.EndedAt ? `${ID}: ${run.Status} ${since(run.EndedAt)} ago` : `${ID}: ${Status} for ${since(why.Since)}`,
     ...(run?.Problem ? problemLines(facts) : statusLines(facts)),
     ...limitLines(facts),
-    ...others.filter((wait) => isTold(wait) && !isRetryTimer(wait)).flatMap((wait) => waitLines(wait, facts)),
+    ...told.slice(0, waitsMax).flatMap((wait) => waitLines(wait, facts)),
+    told.length > waitsMax && `It has ${countText(told.length - waitsMax, "more wait")}: see -o json`,
+    ...(facts.blockers ?? []).flatMap(blockerLines),
     ...unread.map(
-      ({ Chan, Values }) =>
-        `Its inbox ${Chan.slice(inboxPrefix(ID).length)} has ${countText(Values, "unread message")}.`,
+      ({ Chan, Values }) => `Its inbox ${inboxName(ID, Chan, names)} has ${countText(Values, "unread signal")}.`,
     ),
-    ...graphLines(why),
+    ...graphLines(facts),
     !why.Complete && incomplete,
     `Next: ${adviceOf(facts, suggest)}`,
   ];
@@ -60,6 +64,12 @@ function problemLines({ run, others }: Facts): Line[] {
     ...(run ? traceOfRun(run) : []).map((line) => `  ${line}`),
     count > 0 && `${many} of ${run?.Type} ${count === 1 ? "is" : "are"} retrying.`,
   ];
+}
+
+function blockerLines({ run, through }: Blocker): Line[] {
+  const way = through.length > 0 ? `, for which ${through.at(-1)} waits,` : "";
+  const trouble = run.Problem ? problemText(run.Problem, Date.now()) : troubleOf(run);
+  return [`${run.ID}${way} does not go on: ${trouble}`, ...traceOfRun(run).map((line) => `  ${line}`)];
 }
 
 function limitLines({ why, run, holder }: Facts): Line[] {
@@ -81,8 +91,12 @@ function statusLines({ why, run }: Facts): Line[] {
   const queued = run
     ? "It is in its queue until a worker is free."
     : "It has a result, but no worker is polling for it.";
+  const steps =
+    run?.Now.flatMap(({ Kind, Status, Name = [] }) => (Kind === "step" && Status === "running" ? Name : [])) ?? [];
   return [
     why.PausedReason && `It was paused: ${why.PausedReason}`,
+    steps.length > 0 &&
+      `It runs the ${steps.length > 1 ? "steps" : "step"} ${steps.slice(0, waitsMax).join(", ")}${steps.length > waitsMax ? ", …" : "."}`,
     LeaseUntil && `It is with ${Worker}, attempt ${why.Attempt}. The lease ends in ${until(LeaseUntil)}.`,
     Status === "pending" && !Callback && !DelayedUntil && queued,
     Status !== "waiting" && Callback && `Its callback is ${Callback}.`,
@@ -95,22 +109,24 @@ function statusLines({ why, run }: Facts): Line[] {
   ];
 }
 
-function waitLines(wait: WaitOut, { why, queues, asked }: Facts): Line[] {
+function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] {
   const { Op, Chan, At = 0, Since, Place, Of, Buffer } = wait;
   if (Op === "time") return [`Waits for a timer: in ${until(At)}, at ${timeText(At)}`];
-  const inbox = Chan && Op === "recv" && isInboxOf(why.ID, Chan) && Chan.slice(inboxPrefix(why.ID).length);
   const what = `Waits to ${Op === "recv" ? "receive from" : "send to"} ${Chan ?? (Chan === null ? "nil" : "(hidden)")}`;
   if (Since === undefined) return [At ? `${what}, not before ${timeText(At)}` : what];
-  if (inbox) {
-    const call = asked?.get(Chan);
+  const awaited = awaitedText(why.ID, wait, names);
+  const queue = queueLine(wait, why.ID, queues);
+  if (awaited !== undefined) {
+    const call = asked?.get(Chan ?? "");
     const question = call && [
       `  It asks to run the tool ${call.tool} with ${call.input}`,
       "  Answer with true or false.",
     ];
-    return [`Waits for a message in its inbox ${inbox} for ${since(Since)}`, ...(question ?? partnerLines(wait, why))];
+    const { Status } = wait.Partners.find(({ Because }) => Because === "process") ?? {};
+    const head = `Waits for ${awaited}${Status ? ` (${Status})` : ""} for ${since(Since)}`;
+    return [head, Op === "send" && queue, ...(question ?? senderLines(wait, why))];
   }
   const place = `for ${since(Since)}, number ${Place ?? "?"} of ${Of} in line`;
-  const queue = queueLine(wait, why.ID, queues);
   if (gateAt(Chan) !== undefined) return [`Waits at a concurrency or rate limit ${place}`, queue];
   const full = Op === "send" && Buffer ? `; the buffer of ${Buffer} is full` : "";
   return [`${what} ${place}${full}`, queue, ...partnerLines(wait, why)];
@@ -123,9 +139,25 @@ function queueLine({ Op, Chan, Of = 0 }: WaitOut, id: string, queues: Facts["que
   return names.length > 0 && `  in line: ${names.join(", ")}${more}`;
 }
 
+/** Who could end a wait for a signal, a promise or a result. */
+function senderLines({ Op, Chan, Partners, Routine }: WaitOut, { ID, KnownSince }: WhyOut): Line[] {
+  if (Routine || Op === "send" || Partners.some(({ Because }) => Because === "process")) return [];
+  if (resultOwner(Chan) !== undefined) return ["  there is no such run, or the token may not read it"];
+  const name = (one: PartnerOut) => (one.Kind === "request" ? "a client" : partyText(one) + status(one));
+  const who = (...reasons: readonly PartnerOut["Because"][]) =>
+    Partners.flatMap((one) => (reasons.includes(one.Because) ? name(one) : [])).join(", ");
+  const [holders, earlier, usual] = [who("holder"), who("earlier"), who("similar")];
+  if (!isInboxOf(ID, Chan ?? "")) return [holders && `  it is up to ${holders}`];
+  return [
+    earlier ? `  the last ones came from ${earlier}` : `  none has come in the last ${since(KnownSince)}`,
+    usual && `  other runs got such signals from ${usual}`,
+  ];
+}
+
+const status = ({ ID, Status }: PartnerOut) => (ID ? ` (${Status ?? "gone"})` : "");
+
 function partnerLines({ Op, Partners, Routine }: WaitOut, { KnownSince }: WhyOut): Line[] {
   const [verb, did] = Op === "recv" ? ["send", "sent"] : ["receive", "received"];
-  const status = ({ ID, Status }: PartnerOut) => (ID ? ` (${Status ?? "gone"})` : "");
   const isUnused = !Routine && Partners.every(({ Because }) => Because === "similar");
   return [
     isUnused && `  nobody has ${did} here in the last ${since(KnownSince)}`,
@@ -134,13 +166,20 @@ function partnerLines({ Op, Partners, Routine }: WaitOut, { KnownSince }: WhyOut
 }
 
 /** The state's own waits have told whom it waits for. The graph adds something if those wait too. */
-function graphLines({ ID, Links, Circle }: WhyOut): Line[] {
+function graphLines({ why: { ID, Links, Circle }, names }: Facts): Line[] {
   const links = Circle?.Links ?? (Links.some((link) => link.ID !== ID) ? Links.slice(0, linksMax) : []);
   return [
     Circle && `A circle of processes wait for each other: ${[...Circle.Members, Circle.Members[0]].join(" → ")}`,
     !Circle && links.length > 0 && "Who waits for whom:",
-    ...links.map((link) => `  ${link.ID} waits for ${link.For} at ${link.Chan}`),
+    ...links.map((link) => `  ${link.ID} waits for ${linkText(link, names)}`),
     !Circle && links.length > 0 && Links.length > linksMax && `  and ${Links.length - linksMax} more: see -o json`,
     Circle?.Until && `A timer may end the circle in ${until(Circle.Until)}.`,
   ];
+}
+
+function linkText(link: LinkOut, names: Facts["names"]): string {
+  const { ID, For, Chan, Because } = link;
+  const awaited = awaitedText(ID, link, names);
+  if (awaited === undefined) return isOfLimit(Chan) ? `${For}, which holds a limit` : `${For} at ${Chan}`;
+  return Because === "process" ? awaited : `${awaited} from ${For}`;
 }

@@ -119,7 +119,7 @@ test.concurrent("did my message arrive?", async () => {
   expect(text).toMatch(/\n1 message approve received T from boss\/1.* → true\n2 message pay waiting T\n/);
   expect(text).toContain("\n message pya unread T → 30\n");
   expect(await outputOf("why claim/1")).toContain(
-    "Its inbox pya has 1 unread message.\nNext: slct tell claim/1 pay VALUE\n",
+    "Its inbox pya has 1 unread signal.\nNext: slct tell claim/1 pay VALUE\n",
   );
 });
 
@@ -157,8 +157,8 @@ test.concurrent("who waits for whom?", async () => {
   for (const [id, next] of ["ab", "bc", "cd"]) await start(id ?? "", next ?? "");
   expect(await outputOf("why ring/a")).toContain(`
 Who waits for whom:
- ring/a waits for ring/b at ring/b/result
- ring/b waits for ring/c at ring/c/result
+ ring/a waits for the result of ring/b
+ ring/b waits for the result of ring/c
 `);
   await start("d", "b");
   expect(await outputOf("why ring/a")).toContain("wait for each other: ring/b → ring/c → ring/d → ring/b\n");

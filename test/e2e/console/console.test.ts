@@ -65,7 +65,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await see(page, /Failed after .*card declined/);
     isBroken = false;
     for (const button of ["Retry…", "Retry"]) await press(page, button);
-    await see(page, "Waits for the message receipt.");
+    await see(page, "Waits for the signal receipt.");
     await go(page, "process/shop:pay/1");
     await press(page, "Pause");
     await go(page, "run/shop:pay/1");

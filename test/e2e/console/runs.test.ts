@@ -31,7 +31,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, /Step charge has failed \d+ times: .*The next attempt is in/, "Situation");
     await see(page, /Attempt 1 .*shop-1.* the bank is busy .*Attempt \d.* the connection was reset/, "Details");
     await page.getByLabel("Parents").getByText("order/1043").click();
-    await see(page, "Waits for the result of payment/1043.", "Situation");
+    await see(page, /Waits for the result of payment.1043\. payment.1043 ?: Step charge has failed/, "Situation");
   });
 
   test("is a worker missing?", async () => {
@@ -52,7 +52,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("where did the time go, did my message arrive, and why did this case win?", async () => {
     const page = await visit("run/order/1042");
-    await see(page, "Waits for the message approve, or its timer in 1 d 23 h.", "Situation");
+    await see(page, "Waits for the signal approve, or its timer in 1 d 23 h.", "Situation");
     await press(page, "Steps of payment/1042");
     await see(
       page,

@@ -1,0 +1,72 @@
+/**
+ * Finds the runs that keep a waiting run from going on: its children, their children, and the objects that they call.
+ *
+ * The command and the console use it. It reads only the nearest runs one by one, and leaves out what the token may not read.
+ */
+import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
+import { typeOf } from "../../protocol/names.js";
+import type { RunOut, RunsOut } from "../../protocol/runs.js";
+import { isOfLimit } from "../../protocol/waiting.js";
+
+export interface Blocker {
+  /** It has a problem, is paused, or waits for a limit. */
+  readonly run: RunOut;
+  /** The runs between the waiting one and this one, the nearest first. */
+  readonly through: readonly string[];
+}
+
+/** Both give undefined for a refusal. */
+export interface RunReader {
+  readonly getRun: (id: string) => Promise<RunOut | undefined>;
+  readonly listRuns: (filter: {
+    type: string;
+    status: "retrying" | "paused";
+    limit: number;
+  }) => Promise<RunsOut | undefined>;
+}
+
+/** Runs that are read one by one. Among more, lists find those that are retrying or paused. */
+const readsMax = 20;
+const listed = { typesMax: 5, runsMax: 1000 } as const;
+const blockersMax = 3;
+
+/** Those with a problem come first, and of these the nearest. */
+export async function findBlockers({ ID, Links }: WhyOut, reader: RunReader): Promise<Blocker[]> {
+  const paths = pathsFrom(ID, Links);
+  const ids = [...paths.keys()].filter((id) => id !== ID);
+  const troubled = ids.length > readsMax ? await troubledAmong(ids, reader) : [];
+  const chosen = [...new Set([...troubled.slice(0, blockersMax), ...ids])].slice(0, readsMax);
+  const runs = (await Promise.all(chosen.map(reader.getRun))).filter((run) => run !== undefined);
+  const stuck = runs.filter(({ Problem, Status }) => Problem ?? Status === "paused");
+  const found = stuck.length > 0 ? stuck : runs.filter(({ Limit }) => Limit);
+  return found.slice(0, blockersMax).map((run) => ({ run, through: paths.get(run.ID)?.slice(1, -1) ?? [] }));
+}
+
+/** Only links that the code has made count. That a run has used a channel before does not make it the cause. */
+function pathsFrom(id: string, links: readonly LinkOut[]): Map<string, readonly string[]> {
+  const paths = new Map([[id, [id] as readonly string[]]]);
+  const certain = links.filter(
+    ({ Because, Chan }) => (Because === "process" || Because === "holder") && !isOfLimit(Chan),
+  );
+  for (const [from, path] of paths)
+    for (const { ID, For } of certain) if (ID === from && !paths.has(For)) paths.set(For, [...path, For]);
+  return paths;
+}
+
+async function troubledAmong(ids: readonly string[], { listRuns }: RunReader): Promise<string[]> {
+  const types = [...new Set(ids.map(typeOf))].slice(0, listed.typesMax);
+  const pages = types.flatMap((type) =>
+    (["paused", "retrying"] as const).map((status) => listRuns({ type, status, limit: listed.runsMax })),
+  );
+  const found = new Set((await Promise.all(pages)).flatMap((page) => page?.Runs.map(({ ID }) => ID) ?? []));
+  return ids.filter((id) => found.has(id));
+}
+
+/** Why the run of a {@link Blocker} does not go on. */
+export function troubleOf({ Problem, Limit, PausedReason }: RunOut): string {
+  return (
+    Problem?.Message ??
+    (PausedReason === undefined ? Limit?.Message : `It was paused: ${PausedReason}`) ??
+    "It was paused."
+  );
+}
