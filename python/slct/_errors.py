@@ -84,9 +84,7 @@ def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, A
     if type(error) is Failure and error.frames:
         # It is the error of another run.
         trace = {"Class": error.class_name, "Frames": list(error.frames)}
-    # As in a traceback: the exception that was being handled counts, unless `from` has replaced it.
-    cause = error.__cause__ if error.__suppress_context__ else error.__context__
-    if cause is not None and causes_left > 0:
+    if (cause := error.__cause__) is not None and causes_left > 0:
         code, message = describe(cause)
         trace["Cause"] = {"Message": hide_secrets(message), "Code": code, **trace_of(cause, causes_left - 1)}
     return {field: value for field, value in trace.items() if value}
