@@ -200,6 +200,25 @@ describe.runIf(needs("chromium"))("the console", () => {
     await see(page, "row-1000");
   });
 
+  test("rows fill the width of a list that has a note, also where columns are hidden", async () => {
+    const start = (id: string) => [client().start({ name: "wide", version: "1" }, null), client().makeChannel(id, 1)];
+    await Promise.all(Array.from({ length: 120 }, (_, n) => start(`wide/${n}`)).flat());
+    const page = await visit("");
+    const rightOf = async (selector: string) => {
+      const boxes = await Promise.all((await page.locator(selector).all()).map((one) => one.boundingBox()));
+      return Math.max(...boxes.map((box) => (box ? box.x + box.width : 0)));
+    };
+    for (const [view, title] of Object.entries({ runs: "120 runs", channels: "wide/0", processes: "120 states" })) {
+      await go(page, `${view}?q=wide`);
+      await see(page, new RegExp(`${title}.*Look further`));
+      for (const width of [390, 900]) {
+        await page.setViewportSize({ width, height: 600 });
+        const row = await rightOf(".list tbody:first-of-type tr:first-child td");
+        expect.soft(row, `${view} at ${width} pixels`).toBeCloseTo(await rightOf(".list"), -1);
+      }
+    }
+  });
+
   test("moves no row under the pointer, and changes a whole page", async () => {
     await client().putState("line-2", {});
     const page = await visit("processes?q=line-");
