@@ -3,8 +3,9 @@
  */
 import { isSlctError } from "../../sdk/client.js";
 import { pages } from "../../sdk/client/request.js";
-import { pageMax } from "../../protocol/paths.js";
+import { pageMax, statePath } from "../../protocol/paths.js";
 import type { Call } from "../../sdk/client/transport.js";
+import { unless } from "../../sdk/values/errors.js";
 import { exitCodeOf, messageOf } from "./errors.js";
 import { inputLines } from "./input.js";
 import type { Columns } from "./output.js";
@@ -63,23 +64,30 @@ export async function list<T>(shell: Shell, { limit, watch }: ListOptions, { ask
 }
 
 /** As {@link eachOf}, and prints what `run` gives. */
-export function each(shell: Shell, ids: readonly string[], run: (id: string) => Promise<unknown>): Promise<number> {
-  return eachOf(shell, ids, async (id) => shell.out.done(await run(id), id));
+export function each(
+  shell: Shell,
+  ids: readonly string[],
+  run: (id: string) => Promise<unknown>,
+  pathOf = statePath,
+): Promise<number> {
+  return eachOf(shell, ids, async (id) => shell.out.done(await run(id), id), pathOf);
 }
 
 /**
  * Does the same for each ID; `-` stands for the IDs in the input. What the service refuses does not stop it.
  * @param run returns an exit code; nothing for 0
+ * @param pathOf where the service has the thing with an ID
  * @returns the exit code of the first refusal, else the first one of `run` that is not 0
  */
 export async function eachOf(
   shell: Shell,
   ids: readonly string[],
   run: (id: string) => Promise<number | void>,
+  pathOf: (id: string) => string = statePath,
 ): Promise<number> {
   let [refused, returned] = [0, 0];
   for (const given of ids)
-    for await (const id of given === "-" ? inputLines(shell.signal) : [given]) {
+    for await (const id of given === "-" ? inputIds(shell, pathOf) : [given]) {
       shell.signal.throwIfAborted();
       if (id === "") continue;
       try {
@@ -92,4 +100,12 @@ export async function eachOf(
       }
     }
   return refused || returned;
+}
+
+/** White space around an ID is mostly left by an editor. But an ID may begin or end with a space: such a one wins if it exists. */
+async function* inputIds(shell: Shell, pathOf: (id: string) => string): AsyncGenerator<string> {
+  const read = async (id: string) => shell.call("GET", pathOf(id));
+  const exists = (id: string) => read(id).then(() => true, unless("not_found", "bad_id", "bad_request", "forbidden"));
+  for await (const line of inputLines(shell.signal))
+    yield line === line.trim() || (await exists(line)) ? line : line.trim();
 }

@@ -139,7 +139,7 @@ function addRemoval(group: Command, pathOf: (name: string) => string, query: Req
     .action(
       act(async (shell, names, { yes }) => {
         if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
-        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query }));
+        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query }), pathOf);
       }),
     );
 }

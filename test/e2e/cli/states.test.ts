@@ -82,6 +82,15 @@ test("a state is stored, shown, changed in an editor, and deleted", async () => 
   expect(await outputOf("state", "ls", "--prefix", "cart-")).toBe("");
 });
 
+test.for(["state", "chan"])("%s rm - ignores spaces around a name, unless that name exists", async (group) => {
+  const make = (name: string) =>
+    outputOf(...(group === "state" ? ["state", "put", name, "{}"] : ["chan", "make", name]));
+  await Promise.all(["pad-1", "pad-2", "pad-3", "pad-3 "].map(make));
+  const removed = await piped("pad-1  \r\n  \n\tpad-2\u00a0\npad-3 \n", group, "rm", "-");
+  expect(removed).toEqual({ code: 0, out: "pad-1\npad-2\npad-3 \n", err: "" });
+  expect(await outputOf(group, "rm", "pad-3")).toBe("pad-3\n");
+});
+
 test.each([
   ["a byte order mark and CRLF", '\ufeff{"Data": "new",\r\n"Selects": []}\r\n', "", "new"],
   ["Latin-1", Buffer.from('{"Data": "café", "Selects": []}', "latin1"), "not UTF-8", "old"],
