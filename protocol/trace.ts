@@ -68,8 +68,8 @@ export function titleOf({ Class, Message }: Pick<ErrorOut, "Class" | "Message">)
 export function traceLines(error: ErrorOut): string[] {
   const chain: ErrorOut[] = [];
   for (let one: ErrorOut | undefined = error; one; one = one.Cause) chain.push(one);
-  const shown = chain.slice(0, chain.findLastIndex(({ Frames }) => Frames !== undefined) + 1);
-  return shown.flatMap((one) => [
+  if (!chain.some(({ Frames }) => Frames)) return [];
+  return chain.flatMap((one) => [
     ...(one === error ? [] : [`caused by ${titleOf(one)}`]),
     ...(one.Frames ?? []).map((frame) => `at ${frame}`),
   ]);
@@ -86,8 +86,11 @@ export function traceLinesIn(pausedReason = ""): string[] {
 
 /** Of the error that has ended a run, has paused it, or makes it retry a step. */
 export function traceOfRun({ Error, Problem, Now, PausedReason }: RunOut): string[] {
-  const error = Error ?? (Problem?.Code === "retrying" ? Now.find(({ Op }) => Op === Problem.Op)?.Error : undefined);
-  return error ? traceLines(error) : traceLinesIn(PausedReason);
+  const step = Problem?.Code === "retrying" ? Now.find(({ Op }) => Op === Problem.Op) : undefined;
+  const error = Error ?? step?.Error ?? step?.Attempts?.at(-1)?.Error;
+  if (error === undefined) return traceLinesIn(PausedReason);
+  // The message of the problem has no class.
+  return [...(step && error.Class ? [titleOf(error)] : []), ...traceLines(error)];
 }
 
 /** For a text that the service stores as it is, although a codec hides the run. */

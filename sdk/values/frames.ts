@@ -76,9 +76,9 @@ function frameText({ name, file, line, column }: Frame): string {
   const folder = workingFolder();
   const path = folder !== undefined && file.startsWith(folder) ? file.slice(folder.length) : file;
   const place = `${path.replace(/\?.*/, "")}:${line}:${column}`;
-  // V8 adds how the SDK has called the function: `Object.charge [as run]`.
+  // V8 adds how the SDK has called the function: `Object.charge [as run]`. For one without a name it guesses: `p.step.retry.first`.
   const own = name?.replace(/^Object\.| \[as .*\]$/g, "");
-  return hideSecrets(own && !own.endsWith("<anonymous>") ? `${own} (${place})` : place);
+  return hideSecrets(own && !/<anonymous>|\..*\./.test(own) ? `${own} (${place})` : place);
 }
 
 function workingFolder(): string | undefined {

@@ -70,6 +70,13 @@ export function errorText(error: ErrorOut): string {
   return Cause === undefined || own.includes(Cause.Message) ? own : `${own}, caused by: ${errorText(Cause)}`;
 }
 
+/** The text of an error, and its frames. Those name its causes, so then the text does not. */
+function withFrames(error: ErrorOut, before = ""): string[] {
+  const { Cause, ...own } = error;
+  const lines = frameLines(error);
+  return [before + errorText(Cause && lines.length > 0 ? own : error), ...lines];
+}
+
 /** The frames of an error and of its causes, for the lines below its text. */
 export function frameLines(error: ErrorOut | undefined): string[] {
   return error === undefined ? [] : traceLines(error).map((line) => `  ${line}`);
@@ -161,14 +168,13 @@ function queueNote(ms: number | undefined, before = ""): Note {
 }
 
 function errorLines({ Kind, Status, Error, Attempts = [], Attempt }: RecordOut): string[] {
-  if (Error !== undefined && Attempt === 1 && Status === "failed") return [errorText(Error), ...frameLines(Error)];
+  if (Error !== undefined && Attempt === 1 && Status === "failed") return withFrames(Error);
   // The record has the whole error of its last attempt, and the list only its beginning.
   const isLast = (one: AttemptOut) => Error !== undefined && one.Attempt === Attempt;
   const lines = Attempts.flatMap((one, at) => {
     const before = Attempts[at - 1]?.Attempt ?? one.Attempt - 1;
     const gap = one.Attempt - before - 1;
-    const whole = isLast(one) && Error ? { ...one, Error } : one;
-    const own = [attemptText(whole), ...frameLines(whole.Error)];
+    const own = withFrames(isLast(one) && Error ? Error : one.Error, attemptText(one));
     if (gap < 1) return own;
     return [
       gap === 1 ? `attempt ${before + 1} is not kept` : `attempts ${before + 1} to ${before + gap} are not kept`,
@@ -176,13 +182,13 @@ function errorLines({ Kind, Status, Error, Attempts = [], Attempt }: RecordOut):
     ];
   });
   if (Error === undefined || Attempts.some(isLast)) return lines;
-  return [...lines, Kind === "retry" ? `it had failed: ${errorText(Error)}` : errorText(Error), ...frameLines(Error)];
+  return [...lines, ...withFrames(Error, Kind === "retry" ? "it had failed: " : "")];
 }
 
 function attemptText(attempt: AttemptOut): string {
-  const { Attempt, StartedAt, EndedAt, Error } = attempt;
+  const { Attempt, StartedAt, EndedAt } = attempt;
   const after = StartedAt === undefined || EndedAt === undefined ? "" : ` after ${spanText(EndedAt - StartedAt)}`;
-  return `attempt ${Attempt} failed${after}${onWorker(attempt)}: ${errorText(Error)}`;
+  return `attempt ${Attempt} failed${after}${onWorker(attempt)}: `;
 }
 
 /** Without the random part that a worker adds to its name. */

@@ -219,6 +219,12 @@ describe("frames", () => {
       ["f (https://me:sesame@host/a.js?token=sesame:1:2)"],
       ["f (https://me:…@host/a.js:1:2)"],
     ],
+    [
+      "have no guessed name",
+      "x",
+      ["p.step.retry.first (/a.js:1:2)", "Object.f [as run] (/a.js:3:4)"],
+      ["/a.js:1:2", "f (/a.js:3:4)"],
+    ],
     ["have no code", "x", ["data:text/javascript,const key='sesame':1:2"], undefined],
   ])("%s", (_, message, lines, expected) => expect(framesOf(message, ...lines)).toEqual(expected));
 
