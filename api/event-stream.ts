@@ -27,9 +27,12 @@ export function beginEvents(exchange: Exchange): void {
   exchange.res.flushHeaders();
 }
 
-/** Waits for a slow client (backpressure). */
-export async function writeEvents({ res }: Exchange, text: string, signal: AbortSignal): Promise<void> {
-  if (!res.write(text)) await once(res, "drain", { signal });
+/** Waits for a slow client (backpressure). @throws SlctError `overloaded` */
+export async function writeEvents({ api, res }: Exchange, text: Buffer | string, signal: AbortSignal): Promise<void> {
+  if (typeof text !== "string") api.memory.unsent.check(text);
+  if (res.write(text)) return;
+  if (typeof text !== "string") api.memory.unsent.add(res, text, "drain");
+  await once(res, "drain", { signal });
 }
 
 /** Without the blank line that ends the event. */

@@ -13,6 +13,9 @@ import { receiveBody } from "./wire/body.js";
 import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
 import type { Drain } from "./drain.js";
+import type { Memory } from "./memory/memory.js";
+import { parsedBytesOf, type Claim } from "./memory/room.js";
+import { largeBytesMin } from "./memory/unsent.js";
 import type { ApiMetrics } from "./metrics.js";
 import type { Access, Caller } from "./access/access.js";
 import type { PageGuard } from "./page-guard.js";
@@ -33,6 +36,7 @@ export interface Api {
   readonly access: Access;
   readonly metrics: ApiMetrics;
   readonly drain: Drain;
+  readonly memory: Memory;
   readonly logger: Logger;
   /** A silent event stream sends a comment this often, so that proxies keep it open. */
   readonly heartbeatMs: number;
@@ -61,6 +65,8 @@ export interface Exchange {
   readonly query: Query;
   /** Of a request that the node makes for a client (inner.ts). `res` is then the response to that client. */
   readonly inner?: Inner;
+  /** Of a route for runs, which parses the values in its body. */
+  readonly claim?: Claim;
 }
 
 export interface Inner {
@@ -72,6 +78,8 @@ export interface Inner {
   readonly signal?: AbortSignal;
   /** Takes its warnings, in place of the header of the response. */
   readonly warnings?: Set<string>;
+  /** A route for runs asks, and will parse the answer. */
+  readonly isParsed?: true;
 }
 
 export interface Reply {
@@ -104,6 +112,12 @@ export function chunks(
   headers: Record<string, string> = {},
 ): Reply {
   return { status, body: joinChunks(parts), headers: { "Slct-Index": String(index), ...headers } };
+}
+
+/** A large text would stay on the heap until its client has read it. */
+export function withBuffer(reply: Reply): Reply {
+  const { body } = reply;
+  return typeof body === "string" && body.length >= largeBytesMin ? { ...reply, body: Buffer.from(body) } : reply;
 }
 
 export function etag(version: number): { ETag: string } {
@@ -174,6 +188,7 @@ async function receivedBody<N extends BodyName>(exchange: Exchange, name: N): Pr
     warn(inner?.warnings ?? res, "soft-limit");
     api.metrics.softLimit.inc();
   }
+  if (exchange.claim) await exchange.claim.parse(parsedBytesOf(bytes));
   // The body came from a callback of I/O: the next turn begins only after the next wait.
   await giveWay(exchange);
   const { body, ignored } = readBody(name, bytes, limits);
@@ -216,6 +231,9 @@ export function signalOf({ res, inner }: Exchange): AbortSignal {
 }
 
 // ------------------------------------------------------------------------------------------------------- the cluster
+
+/** For a read after {@link freshen}, or after a wait. */
+export const local: Freshness = { stale: true, minIndex: 0 };
 
 /** How fresh a read must be. @throws SlctError `bad_request` */
 export function freshnessOf({ req, query }: Exchange): Freshness {

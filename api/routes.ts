@@ -15,7 +15,8 @@ import { addMember, moveMember, removeMember, transferLeadership } from "./handl
 import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handlers/operations.js";
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
-import { cancelRun, changeByFilter, forkRun, getRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
+import { getRun } from "./handlers/run-wait.js";
+import { cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
 import { retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
@@ -24,7 +25,7 @@ import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
 import { routeDocs } from "./openapi/routes.js";
-import { openService } from "./run-service.js";
+import { withService } from "./run-service.js";
 
 export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
@@ -135,7 +136,7 @@ const inLines: InnerRoutes = new Map(
 );
 
 function overStates(handler: RunHandler): Handler {
-  return async (exchange) => handler(exchange, await openService(exchange, ofStates));
+  return (exchange) => withService(exchange, ofStates, handler);
 }
 
 /** The names that the query of a route may have: those of its description. */

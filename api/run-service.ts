@@ -1,6 +1,6 @@
 /**
  * The node as the functions of runs/ see it. Their requests go through the routes for states and channels, in this process and
- * with the token of the client.
+ * with the token of the client. Each answer is parsed only when the node has the memory for it (memory/room.ts).
  */
 import { randomBytes } from "node:crypto";
 import type { Json } from "../protocol/answers.js";
@@ -12,24 +12,56 @@ import type { WorkersOut } from "../protocol/runs.js";
 import type { Request, Service } from "../runs/service.js";
 import { lengthOf, type Stream } from "../runs/streams.js";
 import { visibleTo } from "./access/rights.js";
-import { freshnessOf, reachMinIndex, signalOf, type Exchange, type Reply } from "./exchange.js";
+import { freshnessOf, local, reachMinIndex, signalOf, type Exchange, type Reply } from "./exchange.js";
 import { openInner, type InnerRoutes } from "./inner.js";
+import { Claim, parsedBytesOf } from "./memory/room.js";
 
 const decoder = new TextDecoder();
 
-/** @throws SlctError `bad_request`, and `timeout` if the node does not reach `Slct-Min-Index` */
-export async function openService(whole: Exchange, routes: InnerRoutes): Promise<Service> {
-  const { stale } = freshnessOf(whole);
-  const signal = signalOf(whole);
+/** What all requests for one client share. */
+interface Asker {
+  readonly whole: Exchange;
+  readonly routes: InnerRoutes;
+  readonly isStale: boolean;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Runs the handler of a route for runs.
+ * @throws SlctError `bad_request`, and `timeout` if the node does not reach `Slct-Min-Index`
+ */
+export async function withService<T>(
+  whole: Exchange,
+  routes: InnerRoutes,
+  handler: (exchange: Exchange, service: Service) => Promise<T>,
+): Promise<T> {
+  const asker = { whole, routes, isStale: freshnessOf(whole).stale, signal: signalOf(whole) };
   await reachMinIndex(whole);
+  return withClaim(asker, (service, claim) => handler(Object.assign({}, whole, { claim }), service));
+}
+
+async function withClaim<T>(asker: Asker, work: (service: Service, claim: Claim) => Promise<T>): Promise<T> {
+  const claim = new Claim(asker.whole.api.memory.room);
+  try {
+    return await work(serviceOf(asker, claim), claim);
+  } finally {
+    claim.end();
+  }
+}
+
+function serviceOf(asker: Asker, claim: Claim): Service {
+  const { whole } = asker;
   return {
-    request: async <T>({ method, path, query, body, lock, ifVersion, requestId }: Request) => {
-      const url = path + queryText(stale && method === "GET" ? { ...query, consistency: "stale" } : query);
-      const bytes = body && Buffer.from(JSON.stringify(body));
-      const opened = openInner(whole, routes, { method, url, body: bytes, lock, ifVersion, requestId, signal });
-      invariant(opened !== undefined, `runs/ asks for ${method} ${path}, which is no route`);
-      const [handler, exchange] = opened;
-      return JSON.parse(((await handler(exchange)) as Reply).body.toString()) as T;
+    request: async <T>(request: Request) => JSON.parse((await answerOf(asker, claim, request)).toString()) as T,
+    reserve: (id, bytes) => claim.reserve(id, bytes),
+    apart: (work) => {
+      const { hasBegun } = claim;
+      claim.clear();
+      claim.hasBegun = true;
+      return withClaim(asker, (service, own) => {
+        own.hasBegun = hasBegun;
+        return work(service);
+      });
     },
     error: (code, message) => new SlctError(code, message),
     nowMs: () => whole.api.node.nowMs(),
@@ -40,10 +72,32 @@ export async function openService(whole: Exchange, routes: InnerRoutes): Promise
   };
 }
 
+/** Waits for the memory to parse it. A read drops its answer for that time, and is made again. */
+async function answerOf(asker: Asker, claim: Claim, request: Request): Promise<Buffer | string> {
+  const isRead = request.method === "GET" && request.path !== "/state/poll";
+  const answer: { body?: Buffer | string } = {};
+  const bytes = await send(asker, request).then(({ body }) => parsedBytesOf((answer.body = body)));
+  claim.hasBegun ||= !isRead;
+  if (isRead && !claim.mayParse(bytes)) delete answer.body;
+  await claim.parse(bytes);
+  return answer.body ?? (await send(asker, { ...request, query: { ...request.query, wait: undefined } })).body;
+}
+
+async function send({ whole, routes, isStale, signal }: Asker, request: Request): Promise<Reply> {
+  const { method, path, query, body, lock, ifVersion, requestId } = request;
+  const url = path + queryText(isStale && method === "GET" ? { ...query, consistency: "stale" } : query);
+  const bytes = body && Buffer.from(JSON.stringify(body));
+  const inner = { method, url, body: bytes, lock, ifVersion, requestId, signal, isParsed: true } as const;
+  const opened = openInner(whole, routes, inner);
+  invariant(opened !== undefined, `runs/ asks for ${method} ${path}, which is no route`);
+  const [handler, exchange] = opened;
+  return (await handler(exchange)) as Reply;
+}
+
 /** As this node has applied it. */
 export function streamOf({ api }: Exchange, id: string, name: string): Stream {
   const closedWith = async (chan: string) => {
-    const value = (await api.node.chan(chan, { stale: true, minIndex: 0 })).record?.chan.closed?.value;
+    const value = (await api.node.chan(chan, local)).record?.chan.closed?.value;
     return value && decoder.decode(value);
   };
   return { id, name, closedWith };
@@ -56,7 +110,7 @@ async function workersOf({ api, caller }: Exchange, prefix: string): Promise<Wor
   if (caller && !visibleTo(caller).some((one) => type.startsWith(one))) return undefined;
   const question = { kind: "workers", name: type, limit: 0, olderMs: 0 } as const;
   try {
-    return (await api.node.inspect(question, { stale: true, minIndex: 0 })).record as WorkersOut;
+    return (await api.node.inspect(question, local)).record as WorkersOut;
   } catch (error) {
     if (error instanceof SlctError && error.code === "overloaded") return undefined;
     throw error;
@@ -65,7 +119,7 @@ async function workersOf({ api, caller }: Exchange, prefix: string): Promise<Wor
 
 /** The node of the exchange checks the right of the token. */
 async function holderOf({ api }: Exchange, id: string): Promise<Holder | undefined> {
-  const lock = (await api.node.state(id, { stale: true, minIndex: 0 })).record?.state.lock;
+  const lock = (await api.node.state(id, local)).record?.state.lock;
   const details = lock?.details && (JSON.parse(decoder.decode(lock.details)) as Json);
   return lock && { lock: lock.token, worker: lock.worker, details };
 }

@@ -15,11 +15,12 @@ import { TokenList } from "./access/token-list.js";
 import { backupIdleMsDefault } from "./handlers/backup.js";
 import { consoleFiles } from "./handlers/console.js";
 import { Drain } from "./drain.js";
-import { apiFor, sendReply, warnIgnored } from "./exchange.js";
-import type { Api, Handler } from "./exchange.js";
+import { apiFor, sendReply, warnIgnored, withBuffer } from "./exchange.js";
+import type { Api, Handler, Reply } from "./exchange.js";
 import { defaultHttpOptions, hardenedServer, sendError } from "./http.js";
 import type { Certificate, HttpOptions } from "./http.js";
 import { audit, report } from "./log.js";
+import { defaultMemoryLimits, Memory, type MemoryLimits } from "./memory/memory.js";
 import { createApiMetrics } from "./metrics.js";
 import { PageGuard } from "./page-guard.js";
 import { HttpRefusal } from "./problem.js";
@@ -43,6 +44,7 @@ export interface ApiOptions {
   /** The built files of the web console. Default: there is none. */
   readonly consoleDir?: string;
   readonly http?: Partial<HttpOptions>;
+  readonly memory?: Partial<MemoryLimits>;
   /** A silent event stream sends a comment this often. Default 15 s. */
   readonly heartbeatMs?: number;
   /** A backup ends when its client has read nothing for this long. Default 60 s. */
@@ -60,7 +62,8 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const rules = { limits, checkCallback };
   const { tokens = new TokenList(), consoleDir } = options;
   const access = new Access(node, tokens);
-  const api: Api = { node, rules, pages, access, metrics, drain, logger, heartbeatMs, backupIdleMs };
+  const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
+  const api: Api = { node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs };
   const app = express();
   app.disable("x-powered-by");
   app.disable("etag");
@@ -140,13 +143,20 @@ async function serve(service: Service, req: Request, res: Response): Promise<voi
       if (api.drain.begun) res.shouldKeepAlive = false;
     }
     if (reply && isChange) audit(exchange, reply);
-    if (reply) sendReply(res, reply, api.node);
+    if (reply) send(api, res, withBuffer(reply), isChange);
   } catch (error) {
     code = report(api, error, { route, method: req.method });
     answerError(api, error, req, res);
   }
   const method = knownMethods.has(req.method) ? req.method : "other";
   api.metrics.observe({ route, method, code }, (performance.now() - startedMs) / 1000);
+}
+
+/** @throws SlctError `overloaded`, unless the request may have changed something */
+function send({ memory, node }: Api, res: ServerResponse, reply: Reply, isChange: boolean): void {
+  if (!isChange) memory.unsent.check(reply.body);
+  if (typeof reply.body !== "string") memory.unsent.add(res, reply.body, "finish");
+  sendReply(res, reply, node);
 }
 
 const probes: ReadonlySet<string> = new Set(["/healthz", "/readyz"]);

@@ -1,5 +1,5 @@
 /**
- * Reads one run, and waits for it.
+ * Reads one run, and says when a wait for it is over.
  */
 import { prefixOf, typeOf } from "../protocol/names.js";
 import type { Holder } from "../protocol/run.js";
@@ -16,12 +16,15 @@ export interface Wait {
   readonly until?: RunStatus | "ended" | undefined;
   /** A higher `Version`. */
   readonly after?: number | undefined;
-  readonly waitMs?: number | undefined;
 }
 
-/** After the wait it gives the run as it is. @throws `not_found` */
-export async function readRun(service: Service, id: string, wait: Wait = {}): Promise<RunOut> {
-  const seen = await withInput(service, await awaited(service, id, wait));
+/** @throws `not_found` */
+export async function readRun(service: Service, id: string): Promise<RunOut> {
+  return runOut(service, await seeRun(service, id));
+}
+
+export async function runOut(service: Service, found: Seen): Promise<RunOut> {
+  const seen = await withInput(service, found);
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
@@ -56,20 +59,4 @@ export function isReached(
   const { Status, Version, PausedReason } = run;
   const isStopped = isEnd(Status) || (Status === "paused" && PausedReason !== terminatingReason);
   return Version > after && (until === undefined || until === Status || isStopped);
-}
-
-async function awaited(service: Service, id: string, wait: Wait): Promise<Seen> {
-  const { until, after = -1, waitMs = 0 } = wait;
-  const endMs = service.nowMs() + waitMs;
-  let seen = await seeRun(service, id);
-  for (let before = -1; ;) {
-    const { Version, Status } = seen.state;
-    const leftMs = endMs - service.nowMs();
-    // A wait that brings no change was cut short: its client has left, or the node stops.
-    if (isReached({ ...seen.state, Status: seen.status }, wait) || leftMs <= 0 || Version === before) return seen;
-    const isForEnd = until !== undefined && (until === "ended" || until === "paused" || isEnd(until));
-    const next = { until: isForEnd && Status !== "paused" ? "stopped" : undefined, after: Math.max(after, Version) };
-    before = Version;
-    seen = await seeRun(service, id, { ...next, wait: leftMs / 1000 });
-  }
 }

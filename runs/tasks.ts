@@ -14,7 +14,7 @@ import { see } from "../protocol/summary.js";
 import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
-import { get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
+import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
@@ -43,24 +43,30 @@ const leaseMinMs = 1000;
 
 /** It goes on waiting while all that it gets is ended here, or is for other workers. A warning ends the wait. */
 export async function pollTasks(service: Service, poll: Poll): Promise<TaskOut[]> {
-  const { queue, serves, waitMs, max, leaseMs } = poll;
-  const endMs = service.nowMs() + waitMs;
+  const endMs = service.nowMs() + poll.waitMs;
   const warnings = new Set<string>();
   const own = { ...poll, warn: (warning: string) => void warnings.add(warning) };
   for (let round = 0; round < roundsMax; round++) {
     const wait = Math.max(0, endMs - service.nowMs()) / 1000;
-    const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), wait, max, lease: leaseMs / 1000 };
-    const states = await get<HandOut[]>(service, "/state/poll", query);
-    if (states.length === 0) break;
-    const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
-    const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
-    // Another request may end the task at the same time.
-    const taken = states.map((state) => take(service, state, own, offers).catch(unless("lock_error", "not_found")));
-    const tasks = (await Promise.all(taken)).filter((task) => task !== undefined);
+    const tasks = await apart(service, (one) => pollOnce(one, own, wait));
+    if (tasks === undefined) break;
     for (const warning of warnings) poll.warn(warning);
     if (tasks.length + warnings.size > 0) return tasks;
   }
   return [];
+}
+
+/** The next wait keeps none of its hand-outs. @returns undefined if there were none */
+async function pollOnce(service: Service, poll: Poll, waitSeconds: number): Promise<TaskOut[] | undefined> {
+  const { queue, serves, max, leaseMs } = poll;
+  const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
+  const states = await get<HandOut[]>(service, "/state/poll", { ...query, wait: waitSeconds });
+  if (states.length === 0) return undefined;
+  const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
+  const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
+  // Another request may end the task at the same time.
+  const taken = states.map((state) => take(service, state, poll, offers).catch(unless("lock_error", "not_found")));
+  return (await Promise.all(taken)).filter((task) => task !== undefined);
 }
 
 /** @param offers what the workers of the queue say that they serve */

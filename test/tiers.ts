@@ -87,7 +87,7 @@ export const tiers: readonly Tier[] = [
     paths: [
       ...below("cluster/disk", "enospc", "process"),
       ...below("e2e", "chaos", "chaos-operator", "conservation", "disk/", "no-quorum", "overload"),
-      ...below("e2e", "disasters/volume", "stall"),
+      ...below("e2e", "disasters/volume", "run-memory", "stall"),
       ...below("e2e/sdk", "cut-off-node", "frozen-node", "leaving-node", "pulse", "sdk-storm"),
     ],
   },

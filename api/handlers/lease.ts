@@ -4,6 +4,7 @@
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { senderOf } from "../../select/inspect/pulse.js";
+import type { HandOut } from "../../select/outcome.js";
 import type { LeasesOut } from "../../protocol/answers.js";
 import {
   accepted,
@@ -20,7 +21,8 @@ import {
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { watchHangUp } from "../hang-ups.js";
-import { listChunks } from "../wire/json-writer.js";
+import { lightened } from "../memory/lightened.js";
+import { listChunks, type Chunk } from "../wire/json-writer.js";
 import { present } from "../wire/present.js";
 import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
@@ -52,7 +54,7 @@ export async function pollStates(exchange: Exchange): Promise<Reply> {
   );
   const { answer } = accepted(committed);
   const handOuts = answer.kind === "handOuts" ? answer.handOuts : [];
-  const reply = chunks(200, await listChunks(handOuts, handOutChunks), committed.index);
+  const reply = chunks(200, await listChunks(handOuts, (one) => chunksOf(exchange, one)), committed.index);
   return handOuts.length > 0 ? reply : { ...reply, changed: false };
 }
 
@@ -67,7 +69,11 @@ export async function lockState(exchange: Exchange): Promise<Reply> {
   const { answer } = accepted(committed);
   if (answer.kind === "lease") return json(200, { Lock: answer.token, LockUntil: answer.untilMs }, committed.index);
   const [handOut] = answer.handOuts;
-  return chunks(200, handOutChunks(handOut), committed.index, etag(handOut.state.version));
+  return chunks(200, chunksOf(exchange, handOut), committed.index, etag(handOut.state.version));
+}
+
+function chunksOf(exchange: Exchange, handOut: HandOut): Chunk[] {
+  return handOutChunks({ ...handOut, state: lightened(exchange, handOut.state) });
 }
 
 /** A page is one of all running states, so it can be empty and have a cursor. */

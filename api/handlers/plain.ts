@@ -20,6 +20,7 @@ import {
   waitMsOf,
 } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
+import { largeBytesMin } from "../memory/unsent.js";
 import { preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { parseCases, parseMakes, valueData } from "../wire/parts.js";
@@ -86,5 +87,7 @@ async function run(exchange: Exchange, select: PlainSelect): Promise<Reply> {
         });
   const { answer } = accepted(committed);
   if (answer.kind !== "result") throw new SlctError("not_ready", "No case was ready within the wait.");
-  return chunks(200, resultChunks(answer.result), committed.index);
+  const reply = () => chunks(200, resultChunks(answer.result), committed.index);
+  // A channel that is closed gives its value to all who wait.
+  return (answer.result.data?.length ?? 0) < largeBytesMin ? reply() : api.memory.records.run(reply);
 }

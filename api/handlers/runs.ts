@@ -12,28 +12,19 @@ import { startAndTell } from "../../runs/start-and-tell.js";
 import { newRun, startRun } from "../../runs/start.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
-import { runStatuses } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
-import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
-import { afterOf, filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
+import { bodyOf, idOf, json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
+import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, letterOf, pointOf, selectionOf, startOf, statusFilters, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
 
 export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;
-
-const untils = [...runStatuses, "ended"] as const;
 
 function answer({ api }: Exchange, value: object, { status = 200, isChanged = true } = {}): Reply {
   return { ...json(status, value, api.node.appliedIndex), ...(!isChanged && { changed: false }) };
 }
 
 // ---------------------------------------------------------------------------------------------------------- reading
-
-export const getRun: RunHandler = async (exchange, service) => {
-  const { query } = exchange;
-  const wait = { until: oneOf(untils, query.get("until"), "until"), after: afterOf(query), waitMs: waitMsOf(exchange) };
-  return answer(exchange, await readRun(service, idOf(exchange), wait));
-};
 
 export const getTimeline: RunHandler = async (exchange, service) => {
   const { query } = exchange;

@@ -5,6 +5,7 @@ import type { StateQuery, Tally } from "../../cluster/node.js";
 import { statuses } from "../../select/types.js";
 import type { CountsOut } from "../../protocol/answers.js";
 import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
+import { lightened } from "../memory/lightened.js";
 import { stateChunks } from "../wire/answers.js";
 import { listChunks } from "../wire/json-writer.js";
 import { present } from "../wire/present.js";
@@ -15,12 +16,16 @@ import { namePrefix, pathChan, refuse } from "../wire/values.js";
 const orders = ["id", "oldest", "newest"] as const;
 
 export async function listStates(exchange: Exchange): Promise<Reply> {
-  const { node } = exchange.api;
   const query = queryOf(exchange);
   await freshen(exchange);
+  return exchange.api.memory.lists.run(() => pageReply(exchange, query));
+}
+
+async function pageReply(exchange: Exchange, query: StateQuery): Promise<Reply> {
+  const { node } = exchange.api;
   const index = node.appliedIndex;
   const { states, cursor, tally } = await node.states(query);
-  const list = await listChunks(states, ({ state, data }) => stateChunks(state, data));
+  const list = await listChunks(states, ({ state, data }) => stateChunks(lightened(exchange, state), data));
   const rest = JSON.stringify({ Cursor: cursorText(cursor), ...(tally && countsOut(tally)) });
   return chunks(200, [`{"States":`, ...list, `,${rest.slice(1)}`], index);
 }

@@ -10,10 +10,11 @@ import {
   bodyOf,
   chunks,
   etag,
-  freshnessOf,
+  freshen,
   giveWay,
   idOf,
   json,
+  local,
   neededBodyOf,
   reachMinIndex,
   signalOf,
@@ -23,6 +24,7 @@ import {
   type Exchange,
   type Reply,
 } from "../exchange.js";
+import { lightened } from "../memory/lightened.js";
 import { checkFeature } from "../features.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
@@ -52,13 +54,15 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   const worker = workerOf(exchange.req);
   // A patch without a lock can only correct a callback, and the engine refuses a correction that names a worker.
   const taker = command.kind === "patch" && command.lock === undefined ? {} : { worker };
-  const committed = query.has("wait")
+  const mayWait = query.has("wait");
+  const committed = mayWait
     ? await api.node.submitAndWait((ref) => Object.assign({}, command, taker, { wait: { ref, leaseMs } }), {
         waitMs,
         signal: signalOf(exchange),
       })
     : await submit(exchange, command);
-  return putReply(accepted(committed), committed.index);
+  const reply = putReply(accepted(committed), committed.index);
+  return reply;
 }
 
 /** The state, if it was handed out during the wait; otherwise what was stored. */
@@ -72,23 +76,33 @@ function putReply({ answer, repeated }: Acceptance<AnswerOf<PutCommand | PatchCo
 
 // ---------------------------------------------------------------------------------------------------------- reading
 
+/** A wait keeps nothing of the state, and clients that one write wakes share one answer. */
 export async function getState(exchange: Exchange): Promise<Reply> {
-  const { api, req, query } = exchange;
+  const { api, req, query, inner } = exchange;
+  const { node, memory } = api;
   const id = idOf(exchange);
   const wanted = wantedOf(exchange);
-  let reading = await api.node.state(id, freshnessOf(exchange));
-  if (wanted && !isReached(wanted.until, reading.record?.state)) {
-    await api.node.watch(id, wanted.until, { waitMs: wanted.waitMs, signal: signalOf(exchange) });
-    reading = await api.node.state(id, { stale: true, minIndex: 0 });
-  }
-  const { index, record } = reading;
+  const read = (until?: Until) => memory.records.run(() => stateReply(exchange, id, until));
+  await freshen(exchange);
+  const question = ["state", id, query.get("until"), req.headers["if-none-match"], inner?.isParsed];
+  const early = await memory.shared(node, [...question, wanted?.until], () => read(wanted?.until));
+  if (early || !wanted) return early as Reply;
+  await node.watch(id, wanted.until, { waitMs: wanted.waitMs, signal: signalOf(exchange) });
+  return (await memory.shared(node, question, read)) as Reply;
+}
+
+/** Undefined if the state has not reached `until`. */
+async function stateReply(exchange: Exchange, id: string, until: Until | undefined): Promise<Reply | undefined> {
+  const { api, req, query } = exchange;
+  const { index, record } = await api.node.state(id, local);
   if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(id)}.`);
+  if (until && !isReached(until, record.state)) return undefined;
   const tag = etag(record.state.version);
   if (noneMatch(req.headers["if-none-match"], tag.ETag)) {
     return { status: 304, body: "", headers: { "Slct-Index": String(index), ...tag } };
   }
   const state = query.get("until") === "done" ? asDone(record.state) : record.state;
-  return chunks(200, stateChunks(state, record.data), index, tag);
+  return chunks(200, stateChunks(lightened(exchange, state), record.data), index, tag);
 }
 
 /** Clients that wait for `done` may compare it with the status, and would ask again at once. */
@@ -101,9 +115,12 @@ export async function getJournal(exchange: Exchange): Promise<Reply> {
   const id = idOf(exchange);
   const from = wholeOf(query, "from", { min: 0, max: Number.MAX_SAFE_INTEGER, default: 0 });
   const page = { from, max: limitOf(query) };
-  const { index, record } = await api.node.journal(id, page, freshnessOf(exchange));
-  if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(id)}.`);
-  return chunks(200, journalChunks(record, from), index, etag(record.state.version));
+  await freshen(exchange);
+  return api.memory.records.run(async () => {
+    const { index, record } = await api.node.journal(id, page, local);
+    if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(id)}.`);
+    return chunks(200, journalChunks(record, from), index, etag(record.state.version));
+  });
 }
 
 interface Wanted {

@@ -8,11 +8,10 @@ import { resultChannel } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import { isSameRun, replacedText, runMark, type StreamOut } from "../../protocol/streams.js";
 import type { Service } from "../../runs/service.js";
-import { seeRun } from "../../runs/states.js";
+import { apart, seeRun } from "../../runs/states.js";
 import { readPage, type Range } from "../../runs/streams.js";
-import type { State } from "../../select/types.js";
 import { beginEvents, errorText, wantsEvents, writeEvents } from "../event-stream.js";
-import { freshen, idOf, json, signalOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
+import { freshen, idOf, local, signalOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { streamOf } from "../run-service.js";
 import { filterOf, wholeOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";
@@ -29,24 +28,40 @@ interface Reader {
   readonly signal: AbortSignal;
 }
 
-const local = { stale: true, minIndex: 0 } as const;
-/** Pages that are being read. One write wakes all readers of a stream, and they share the page and its text. */
-const reading = new WeakMap<State, Map<string, Promise<StreamOut>>>();
-const texts = new WeakMap<StreamOut, string>();
+/** What a reader needs to know of the state of the run. */
+interface Progress {
+  readonly mark: string;
+  readonly version: number;
+  readonly hasEnded: boolean;
+}
+
+/** A page as it is sent. Its values are not on the heap. */
+interface Page extends Pick<StreamOut, "Run" | "Next" | "Ended"> {
+  readonly body: Buffer;
+  readonly hasNews: boolean;
+  /** Of the state, before the page was read. */
+  readonly version: number;
+}
 
 export async function readStream(exchange: Exchange, service: Service): Promise<Reply | undefined> {
   const { api, params } = exchange;
   const reader = { exchange, id: idOf(exchange), name: params["name"] ?? "", signal: signalOf(exchange) };
   const { hasSeenEnd, ...position } = positionOf(exchange);
   const waitMs = waitMsOf(exchange);
-  await seeRun(service, reader.id);
-  if (!wantsEvents(exchange)) return json(200, await awaitPage(reader, position, waitMs), api.node.appliedIndex);
-  const first = await awaitPage(reader, position, 0);
+  await freshen(exchange);
+  await api.memory.shared(api.node, ["is run", reader.id], () =>
+    apart(service, async (own) => void (await seeRun(own, reader.id, { consistency: "stale" }))),
+  );
+  if (!wantsEvents(exchange)) {
+    const { body } = await awaitPage(reader, position, waitMs);
+    return { status: 200, body, headers: { "Slct-Index": String(api.node.appliedIndex) } };
+  }
+  const { Run, Next, Ended } = await awaitPage(reader, { ...position, limit: 1 }, 0);
   // A browser connects again whenever a stream ends. This status stops it.
-  if (hasSeenEnd && first.Ended && first.Next === position.from) return { status: 204, body: "" };
+  if (hasSeenEnd && Ended && Next === position.from) return { status: 204, body: "" };
   beginEvents(exchange);
   try {
-    await follow(reader, first, position.limit);
+    await follow(reader, { ...position, run: Run });
   } catch (error) {
     if (reader.signal.aborted) return;
     if (!(error instanceof SlctError)) api.logger.warn({ event: "stream_ended", err: error }, "an event stream ended");
@@ -70,83 +85,81 @@ function positionOf({ req, query }: Exchange): Position & { readonly hasSeenEnd:
 }
 
 /** Ends with the run, or when the client leaves or the node stops. */
-async function follow(reader: Reader, first: StreamOut, limit: number): Promise<void> {
+async function follow(reader: Reader, first: Position): Promise<void> {
+  const { heartbeatMs } = reader.exchange.api;
+  let position = await sendPage(reader, first, 0);
+  while (position !== undefined) position = await sendPage(reader, position, heartbeatMs);
+}
+
+/** @returns where the next page begins, if one follows */
+async function sendPage(reader: Reader, position: Position, waitMs: number): Promise<Position | undefined> {
   const { exchange, signal } = reader;
-  const { node, heartbeatMs } = exchange.api;
-  for (let page = first; ;) {
-    await writeEvents(exchange, eventsOf(page), signal);
-    if (page.Ended) return;
-    const sinceMs = node.nowMs();
-    page = await awaitPage(reader, { run: page.Run, from: page.Next, limit }, heartbeatMs);
-    if (hasNews(page)) continue;
-    if (node.nowMs() - sinceMs < heartbeatMs / 2) return;
+  const { node } = exchange.api;
+  const sinceMs = node.nowMs();
+  const { body, hasNews, Run, Next, Ended } = await awaitPage(reader, position, waitMs);
+  if (!hasNews && waitMs > 0) {
+    if (node.nowMs() - sinceMs < waitMs / 2) return undefined;
     // A node that is cut off from the others would stay silent for ever.
     await freshen(exchange);
   }
+  await writeEvents(exchange, body, signal);
+  return Ended ? undefined : { run: Run, from: Next, limit: position.limit };
 }
 
 /** After the wait the page is empty. @throws SlctError `not_found` */
-async function awaitPage(reader: Reader, position: Position, waitMs: number): Promise<StreamOut> {
+async function awaitPage(reader: Reader, position: Position, waitMs: number): Promise<Page> {
   const { exchange, id, signal } = reader;
   const { node } = exchange.api;
   const endMs = node.nowMs() + waitMs;
   for (let { run } = position, before = -1; ;) {
-    const state = await stateOf(reader, run);
-    run = markOf(state);
-    const page = await sharedPage(reader, state, position);
+    const page = await sharedPage(reader, { ...position, run });
     const leftMs = endMs - node.nowMs();
     // A wait that brings no change is over, or was cut short: its client has left, or the node stops.
-    if (hasNews(page) || leftMs <= 0 || state.version === before) return page;
-    before = state.version;
+    if (page.hasNews || leftMs <= 0 || page.version === before) return page;
+    [run, before] = [page.Run, page.version];
     await node.watch(id, { after: before }, { waitMs: leftMs, signal });
   }
 }
 
-/** The node of the exchange checks the right of the token. */
-async function stateOf({ exchange, id }: Reader, run: string | undefined): Promise<State> {
-  const state = (await exchange.api.node.state(id, local)).record?.state;
-  if (state === undefined) throw new SlctError("not_found", `There is no run ${JSON.stringify(id)}.`);
-  if (run === undefined || isSameRun(run, markOf(state))) return state;
-  throw new SlctError("not_found", replacedText(id), { Run: markOf(state) });
-}
-
-function markOf({ createdAtMs, life }: State): string {
-  return runMark(createdAtMs, life);
-}
-
-function sharedPage(reader: Reader, state: State, range: Range): Promise<StreamOut> {
-  const pages = reading.get(state) ?? new Map<string, Promise<StreamOut>>();
-  const key = `${range.from} ${range.limit} ${reader.name}`;
-  const page = pages.get(key) ?? pageOf(reader, state, range).finally(() => pages.delete(key));
-  reading.set(state, pages.set(key, page));
-  return page;
+/** One write wakes all readers of a stream, and they share the page. */
+function sharedPage(reader: Reader, position: Position): Promise<Page> {
+  const { exchange, id, name } = reader;
+  const { node, memory } = exchange.api;
+  const question = ["stream", id, name, position, wantsEvents(exchange)];
+  return memory.shared(node, question, () => memory.streams.run(() => pageOf(reader, position)));
 }
 
 /** The end is read before the values, and the run again after them. So no value is missed, and none is of another run. */
-async function pageOf(reader: Reader, state: State, range: Range): Promise<StreamOut> {
+async function pageOf(reader: Reader, position: Position): Promise<Page> {
   const { exchange, id, name } = reader;
+  const { mark, version, hasEnded } = await progressOf(reader, position.run);
   const result = await exchange.api.node.chan(resultChannel(id), local);
-  const hasEnded = state.status === "done" || state.status === "failed" || result.record?.chan.closed !== undefined;
-  const page = await readPage(streamOf(exchange, id, name), range, markOf(state));
-  await stateOf(reader, page.Run);
-  return { ...page, Ended: hasEnded && !page.More };
+  const values = await readPage(streamOf(exchange, id, name), position, mark);
+  await progressOf(reader, mark);
+  const page = { ...values, Ended: (hasEnded || result.record?.chan.closed !== undefined) && !values.More };
+  const { Run, Next, Ended, Values, Batches } = page;
+  const body = Buffer.from(wantsEvents(exchange) ? eventsOf(page) : JSON.stringify(page));
+  return { Run, Next, Ended, body, version, hasNews: Values.length > 0 || Batches !== undefined || Ended };
 }
 
-function hasNews({ Values, Batches, Ended }: StreamOut): boolean {
-  return Values.length > 0 || Batches !== undefined || Ended;
+/** The node of the exchange checks the right of the token. */
+async function progressOf({ exchange, id }: Reader, run: string | undefined): Promise<Progress> {
+  const state = (await exchange.api.node.state(id, local)).record?.state;
+  if (state === undefined) throw new SlctError("not_found", `There is no run ${JSON.stringify(id)}.`);
+  const { createdAtMs, life, version, status } = state;
+  const mark = runMark(createdAtMs, life);
+  if (run !== undefined && !isSameRun(run, mark)) throw new SlctError("not_found", replacedText(id), { Run: mark });
+  return { mark, version, hasEnded: status === "done" || status === "failed" };
 }
 
 /** The ID of an event is the run, and the offset at which a reader goes on. */
 function eventsOf(page: StreamOut): string {
   const { Run, Values, Batches = [], Next, Ended } = page;
   const event = (one: { readonly Offset: number }) => `id: ${Run}:${one.Offset + 1}\ndata: ${JSON.stringify(one)}\n\n`;
-  const text =
-    texts.get(page) ??
-    [
-      ...Values.map(event),
-      ...Batches.map((batch) => `event: batch\n${event(batch)}`),
-      Ended ? `event: end\nid: ${Run}:${Next}:end\ndata: ${JSON.stringify({ Run, Next })}\n\n` : "",
-    ].join("");
-  texts.set(page, text);
+  const text = [
+    ...Values.map(event),
+    ...Batches.map((batch) => `event: batch\n${event(batch)}`),
+    Ended ? `event: end\nid: ${Run}:${Next}:end\ndata: ${JSON.stringify({ Run, Next })}\n\n` : "",
+  ].join("");
   return text || `id: ${Run}:${Next}\n: still here\n\n`;
 }
