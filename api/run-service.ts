@@ -53,6 +53,7 @@ function serviceOf(asker: Asker, claim: Claim): Service {
   const { whole } = asker;
   return {
     request: async <T>(request: Request) => JSON.parse((await answerOf(asker, claim, request)).toString()) as T,
+    indexes: whole.api.memory.indexes,
     reserve: (id, bytes) => claim.reserve(id, bytes),
     apart: (work) => {
       const { hasBegun } = claim;

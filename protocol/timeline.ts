@@ -3,6 +3,7 @@
  */
 import type { Json, SelectOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
+import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
@@ -22,11 +23,20 @@ export interface Unread {
   readonly cut?: number;
 }
 
+/** What a page must know of the whole journal. */
+export interface JournalIndex {
+  readonly calls: CallIndex;
+  /** Those of {@link interruptedOps} that have an entry. */
+  readonly repeated: ReadonlySet<string>;
+}
+
 export interface Page {
   readonly entries: readonly JournalEntry[];
   /** It has the beginning, or the end of the journal. */
   readonly isFirst: boolean;
   readonly isLast: boolean;
+  /** Default: the other pages have nothing that concerns this one. */
+  readonly index?: JournalIndex | undefined;
   readonly values: (typeof valueModes)[number];
   readonly holder?: Holder | undefined;
   readonly problem?: RunProblemOut | undefined;
@@ -40,19 +50,20 @@ const cutLength = 1024;
 
 export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> {
   const { state, run } = seen;
-  const { entries, isFirst, isLast, unread = [] } = page;
+  const { entries, isFirst, isLast, index, unread = [] } = page;
   // Every run that fails has the mark, also if it has nothing to undo.
   const isIdleUndo = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
-  const present = [
-    ...entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen))),
-    ...(isLast ? [...retryOf(seen), ...openOf(seen, page)] : []),
-  ];
-  const own = [...pastOf(seen, isLast ? present : undefined), ...present];
+  const recorded = entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen)));
+  const open = isLast ? [...retryOf(seen), ...openOf(seen, page)] : [];
+  const present = [...recorded, ...open];
+  const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
+  const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
+  const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(seen))];
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(seen, entries)] : []),
-    ...inOrder(withCalls(isTask ? own.map(unwrapped) : own)),
+    ...inOrder(isTask ? own.map(unwrapped) : own),
     ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
@@ -80,7 +91,7 @@ export function nowOf(seen: Seen, more: Pick<Page, "holder" | "problem" | "limit
   const spawns = page.entries.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
   const start = seen.state.Selects.some(({ ID }) => ID === startSelect) ? [startOf(seen, page.entries)] : [];
   const isOpen = ({ Status }: Draft) => ["running", "retrying", "waiting", "unread"].includes(Status);
-  const drafts = [...start, ...withCalls([...spawns, ...openOf(seen, page)])].filter(isOpen);
+  const drafts = [...start, ...joinCalls([...spawns, ...openOf(seen, page)])].filter(isOpen);
   return drafts.map((draft) => finished(draft, seen, page));
 }
 
@@ -134,11 +145,15 @@ function endOf(seen: Seen): Draft[] {
   return [{ Op: "end", Kind: "end", Status: status, ...instant(state.UpdatedAt), Output, Error }];
 }
 
-/** A retry asks again for the waits that the failure has interrupted. @param present undefined on an earlier page */
-function pastOf(seen: Seen, present: readonly Draft[] | undefined): Draft[] {
-  if (present === undefined) return [];
+/** The waits that a failure has interrupted, and that a retry may have asked for again. */
+export function interruptedOps({ run }: Seen): string[] {
+  return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => ("left" in entry ? entry.op : [])) : [];
+}
+
+/** @param presentOps these have a later record */
+function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
   const latest = new Map(seen.run?.past?.entries.map((entry) => [entry.op, entry]));
-  for (const { Op } of present) latest.delete(Op);
+  for (const op of presentOps) latest.delete(op);
   return [...latest.values()].flatMap((entry) =>
     recordsOf(entry, seen).map((one): Draft => ("left" in entry ? one : { ...one, Output: undefined, Past: true })),
   );
@@ -206,6 +221,10 @@ function begunOf(run: StoredData, details: Json | undefined): ReadonlyMap<string
   return new Map([...(run.begun ?? []), ...later].map((one) => [one.op, one]));
 }
 
+export function openWaits(seen: Seen): Draft[] {
+  return waitsOf(seen, []);
+}
+
 /** Also those that have fired, if no worker has recorded that yet. */
 function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
   const { state, run, ownId } = seen;
@@ -253,20 +272,9 @@ function unwrapped(draft: Draft): Draft {
   return isWrapped ? { ...draft, Output: (draft.Output as { readonly value?: Json } | null)?.value } : draft;
 }
 
-/** The start of a child and the first wait for its result are one call, at the place of the start. */
-function withCalls(drafts: readonly Draft[]): Draft[] {
-  const merged: Draft[] = [];
-  const spawns = new Map<string | undefined, number>();
-  for (const draft of drafts) {
-    const at = draft.Kind === "call" ? spawns.get(draft.Child) : undefined;
-    const spawn = merged[at ?? -1];
-    if (at !== undefined && spawn !== undefined) {
-      merged[at] = { ...draft, Op: spawn.Op, Name: spawn.Name, StartedAt: spawn.StartedAt ?? draft.StartedAt };
-      spawns.delete(draft.Child);
-    } else if (draft.Kind === "spawn" && draft.Child !== undefined) spawns.set(draft.Child, merged.push(draft) - 1);
-    else merged.push(draft);
-  }
-  return merged;
+/** For records that need no others. */
+function joinCalls(drafts: readonly Draft[]): Draft[] {
+  return withCalls(drafts, indexCalls(newCallIndex(), drafts));
 }
 
 /** The journal has the order of the ends. A record without a start stays behind the one before it. */

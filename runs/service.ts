@@ -6,6 +6,7 @@ import type { ErrorCode } from "../protocol/errors.js";
 import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
+import type { JournalIndex } from "../protocol/timeline.js";
 
 export interface Request {
   readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
@@ -21,6 +22,15 @@ export interface Request {
   readonly requestId?: string | undefined;
 }
 
+export interface GrowingIndex extends JournalIndex {
+  readonly repeated: Set<string>;
+  /** Entries that it has read. */
+  length: number;
+}
+
+/** The least recently used first: journal-index.ts. */
+export type JournalIndexes = Map<string, GrowingIndex>;
+
 export interface Service {
   /** @returns the body of the answer. @throws an error with the `code` and the `details` of the problem document */
   request<T>(request: Request): Promise<T>;
@@ -29,6 +39,8 @@ export interface Service {
   nowMs(): number;
   /** 32 hex digits that nobody can guess. */
   newSeed(): string;
+  /** It lives as long as the node or the client. */
+  readonly indexes: JournalIndexes;
   /** Only a client has codecs. */
   readonly codec?:
     | {

@@ -8,6 +8,7 @@ import { isApart, letterOf } from "../protocol/run.js";
 import type { RecordOut, TimelineOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
+import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
 import type { Service } from "./service.js";
 import { checkReadable, decode, get, journalPage, seeRun, withInput } from "./states.js";
@@ -40,6 +41,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
     entries,
     isFirst,
     isLast,
+    index: await indexFor(service, seen, { from, entries, isLast }),
     values,
     ...known,
     problem: summary.Problem,

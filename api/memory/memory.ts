@@ -3,6 +3,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import type { Node } from "../../cluster/node.js";
+import type { JournalIndexes } from "../../runs/service.js";
 import { Lane } from "./lane.js";
 import { Room } from "./room.js";
 import { Unsent } from "./unsent.js";
@@ -32,6 +33,7 @@ export class Memory {
   readonly lists = new Lane(4);
   /** For pages of streams, which read many records. */
   readonly streams = new Lane(2);
+  readonly indexes: JournalIndexes = new Map();
   /** By the node as one token sees it. */
   readonly #reading = new WeakMap<Node, Map<string, Promise<unknown>>>();
 

@@ -1,7 +1,7 @@
 /**
  * What the calls about runs are built on.
  */
-import type { Service } from "../../runs/service.js";
+import type { JournalIndexes, Service } from "../../runs/service.js";
 import { decode, encode, type Codecs } from "../values/codec.js";
 import { SlctError } from "../values/errors.js";
 import type { ClientInterceptor } from "../values/intercept.js";
@@ -19,9 +19,14 @@ export interface Access {
   readonly interceptors: readonly ClientInterceptor[];
 }
 
+const indexesOf = new WeakMap<Requester, JournalIndexes>();
+
 /** For the functions of runs/. They make several requests, and each gets a Request-Id of its own. */
 export function serviceOf({ requester, clock, codecs, newSeed }: Access, options: ReadOptions): Service {
+  const indexes: JournalIndexes = indexesOf.get(requester) ?? new Map<string, never>();
+  indexesOf.set(requester, indexes);
   return {
+    indexes,
     request({ method, path, query: { wait, ...query } = {}, body, ...headers }) {
       const own = { ...options, requestId: undefined, ...headers };
       return requester.call(method, path, own, {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { activity, encrypted, Failure, implement, object, process, type ProcessContext } from "../../sdk/sdk.js";
 import type * as sdk from "../../sdk/sdk.js";
-import type { TimelineOut } from "../../sdk/client.js";
+import type { RecordOut, TimelineOut } from "../../sdk/client.js";
 import { checkTranscript } from "../datadriven.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker, timelineText, work } from "./fixture.js";
@@ -142,6 +142,43 @@ test("pages from either end have each record once, also if values are large", as
   }
   const { Records } = await cluster.client.getTimeline(started, { values: "full", limit: 2 });
   expect(Records[1]?.Output).toHaveLength(400_000);
+});
+
+test.for([10, 100_000])("calls are the same records in pages of any size, after a result of %i", async (length) => {
+  let isDown = true;
+  const nap = process("nap", { version: 1 }, (p, ms: number) => p.sleep(ms));
+  const main = process("main", { version: 1 }, async (p) => {
+    await p.step("pad", () => "x".repeat(length));
+    const [late] = [p.spawn(nap, 1), p.spawn(nap, 1)];
+    await Promise.all([p.call(nap, 30), p.call(scan, "page"), p.call(nap, 10)]);
+    await Promise.all([p.sleep(50), p.step("bank", () => (isDown ? Promise.reject(new Failure("down")) : 1))]);
+    await late.result;
+    await Promise.all([p.call(nap, 3_600_000), p.step("a", () => 1).then(() => p.step("b", () => 2))]);
+  });
+  startWorker({ processes: [main, nap], activities });
+  const { id } = await cluster.client.start(main, null);
+  await cluster.complete(cluster.client.getRun(id, { until: "ended", wait: "1h" }));
+  isDown = false;
+  await cluster.client.retry(id);
+  const read = async (options: { limit?: number; order?: "newest" }) => {
+    const records: RecordOut[] = [];
+    for (let cursor: string | null = ""; cursor !== null;) {
+      const page: TimelineOut = await cluster.client.getTimeline(id, { ...options, cursor });
+      records.push(...page.Records);
+      cursor = page.Cursor;
+    }
+    return records.sort((one, other) => one.Op.localeCompare(other.Op));
+  };
+  for (const time of ["1m", "1h"] as const) {
+    await cluster.advance(time);
+    const whole = await read({});
+    expect(whole.flatMap(({ Kind, Child }) => (Child ? Kind : [])).sort()).toEqual([
+      ...Array<string>(5).fill("call"),
+      "spawn",
+    ]);
+    for (const options of [{ limit: 1 }, { limit: 3 }, { limit: 2, order: "newest" }] as const)
+      expect(await read(options)).toEqual(whole);
+  }
 });
 
 test("the checkpoints of a busy loop stay small", async () => {
