@@ -2,6 +2,7 @@
  * Checks single values: names and whole numbers. Times: times.ts. `where` names the value in error messages.
  */
 import { SlctError } from "../../protocol/errors.js";
+import { ownerOf } from "../../protocol/names.js";
 
 export const chanBytesMax = 256;
 const reservedIds: ReadonlySet<string> = new Set(["poll", ".", ".."]);
@@ -24,6 +25,7 @@ export function stateId(text: string, bytesMax: number): string {
 
 /** The channel of a path. @throws SlctError `bad_id` */
 export function pathChan(text: string): string {
+  checkLengthInRun(text, "bad_id");
   const problem = chanProblem(text);
   if (problem !== undefined) throw new SlctError("bad_id", `The channel name ${problem}.`);
   return text;
@@ -32,9 +34,24 @@ export function pathChan(text: string): string {
 /** The channel of a body. @throws SlctError `bad_request` */
 export function bodyChan(value: unknown, where: string): string {
   if (typeof value !== "string") return refuse(`${where} must be the name of a channel.`);
+  checkLengthInRun(value, "bad_request");
   const problem = chanProblem(value);
   if (problem !== undefined) refuse(`${where} ${problem}.`);
   return value;
+}
+
+/** The user of a run has named an inbox or a stream, and knows nothing of its channel. */
+function checkLengthInRun(chan: string, code: "bad_id" | "bad_request"): void {
+  const excess = Buffer.byteLength(chan) - chanBytesMax;
+  const id = excess > 0 && excess < chanBytesMax ? ownerOf(chan) : undefined;
+  const [, kind, name] = (id && /^\/~(in|out)\/([^/]+)/.exec(chan.slice(id.length))) || [];
+  if (name === undefined) return;
+  const what = `the name of its ${kind === "in" ? "inbox" : "stream"} ${JSON.stringify(name)}`;
+  const advice = "Shorten the name, the ID or the namespace.";
+  throw new SlctError(
+    code,
+    `The ID ${JSON.stringify(id)} and ${what} are ${excess} bytes too long together. ${advice}`,
+  );
 }
 
 /** Clients remove `.` and `..` from a URL, so such a channel could not be reached. */

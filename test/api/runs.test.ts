@@ -1,10 +1,11 @@
 /**
  * The routes of docs/api/runs.md, with a real worker and a token for one namespace. Who may use them: access.test.ts.
  */
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { examples } from "../../api/openapi/examples.js";
 import { activity, encrypted, Failure, implement, process } from "../../sdk/sdk.js";
 import { cluster, dataOf, until, useTestCluster } from "../sdk/cluster-fixture.js";
+import { startLocalServer } from "./local-server.js";
 import { ask, change, run } from "./run-fixture.js";
 import { TokenFixture } from "./token-fixture.js";
 
@@ -393,4 +394,20 @@ describe("over a real connection", () => {
       { event: "change", token: "shop", method: "POST", path: `${run("order/1")}/terminate` },
     ]);
   });
+});
+
+test("an ID and an inbox that are too long together are refused in these words", async () => {
+  const id = `order/${"k".repeat(174)}`;
+  const path = `/run/${"n".repeat(40)}:${encodeURIComponent(id)}/tell`;
+  const server = await startLocalServer();
+  onTestFinished(() => server.close());
+  for (const Start of [{}, undefined]) {
+    const body = JSON.stringify({ Inbox: "i".repeat(48), Start });
+    const answer = await fetch(server.url + path, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body,
+    });
+    expect(await answer.text()).toMatch(/and the name of its inbox .* are 18 bytes too long together/);
+  }
 });
