@@ -22,6 +22,8 @@ const batches = { after: 3, max: 32 } as const;
  * as usual, or as at the last check. So a gate whose runs end as they always do seldom asks.
  */
 const checks = { permits: 8, minMs: 5000, maxMs: 600_000 } as const;
+/** A gate also asks when nothing has moved for so long. Otherwise the permit of a deleted run would keep it for ever. */
+const quietMsMax = 24 * 3_600_000;
 /** An idle gate is still there after this time only if its worker has died before it could delete it. */
 const idleMs = 600_000;
 
@@ -46,7 +48,8 @@ export function listening(id: string, gate: Gate, { isKept }: { readonly isKept:
   const opensAt = Math.max(heldUntil, fitsAt(gate, head?.weight ?? 1, nowMs));
   const checkAt = used > 0 && opensAt === Infinity ? checkTime(gate) : Infinity;
   const mustCheck = head !== undefined || gate.mustCheck !== undefined;
-  if (mustCheck && checkAt <= nowMs) return check(id, gate);
+  const quietAt = used > 0 ? Math.max(gate.movedAt, gate.checkedAt) + quietMsMax : Infinity;
+  if ((mustCheck && checkAt <= nowMs) || quietAt <= nowMs) return check(id, gate);
 
   const news = [
     recv(ruleChannelOf(id, gate)),
@@ -75,6 +78,7 @@ export function listening(id: string, gate: Gate, { isKept }: { readonly isKept:
   const dueAt = Math.min(
     opensAt > nowMs ? opensAt : Infinity,
     mustCheck ? checkAt : Infinity,
+    quietAt,
     isIdle ? (isKept ? Infinity : nowMs + idleMs) : isEmpty ? forgetsAt(gate) : Infinity,
   );
   return { selects: [select("wait", dueAt < Infinity ? [...cases, { Op: 3, At: dueAt }] : cases)], gate, isIdle };

@@ -80,6 +80,14 @@ test.for([
   expect(await results(others)).toEqual([second, second + 60]);
 });
 
+test("the gate and the permit of a deleted run go after a day, also if nobody waits", async () => {
+  const [id = ""] = await startAll(jobWith({ concurrency: { key, limit: 2 } }), ["a"]);
+  await cluster.client.deleteState(id, { force: true });
+  await cluster.advance("25h");
+  const { States } = await cluster.client.listStates();
+  expect(States.map(({ ID }) => ID).filter((one) => !one.includes("~rule"))).toEqual([]);
+});
+
 test("a failed run frees its place, and its retry waits for one", async () => {
   const [bad = ""] = await startAll(jobWith({ concurrency: 1 }), ["bad", "b"]);
   await cluster.advance("70s");
