@@ -24,6 +24,7 @@ import {
   type Exchange,
   type Reply,
 } from "../exchange.js";
+import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { lightened } from "../memory/lightened.js";
 import { checkFeature } from "../features.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
@@ -54,7 +55,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   const worker = workerOf(exchange.req);
   // A patch without a lock can only correct a callback, and the engine refuses a correction that names a worker.
   const taker = command.kind === "patch" && command.lock === undefined ? {} : { worker };
-  const mayWait = query.has("wait");
+  const mayWait = query.has("wait") && !(await startsSignalledRun(api.node, command));
   const committed = mayWait
     ? await api.node.submitAndWait((ref) => Object.assign({}, command, taker, { wait: { ref, leaseMs } }), {
         waitMs,
@@ -62,6 +63,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
       })
     : await submit(exchange, command);
   const reply = putReply(accepted(committed), committed.index);
+  await ownEarlySignals(api.node, command);
   return reply;
 }
 

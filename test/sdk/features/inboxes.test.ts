@@ -69,6 +69,41 @@ test("a crash at any write delivers each message once", async () => {
   });
 });
 
+const early = process("early", { version: 1 }, (p, id: string) => p.tell(id, votes, 1));
+const slow = process("slow", { version: 1 }, async (p) => {
+  await p.sleep("30 days");
+  return (await p.select({ vote: p.inbox(votes), none: p.after("1s") })).tag;
+});
+const parent = process("parent", { version: 1 }, (p) => p.call(slow, null, { id: "1" }));
+
+test.for([
+  ["reaches a run that starts within the retention time, however late that reads it", ["6 days"], slow, "vote"],
+  ["reaches such a child", ["6 days"], parent, "vote"],
+  ["waits as long as further ones come", ["6 days", "6 days"], slow, "vote"],
+  ["is deleted after the retention time", ["8 days"], slow, "none"],
+] as const)("a signal for no run %s", async ([, pauses, started, expected]) => {
+  const { client } = cluster;
+  quietWorker({ processes: [early, slow, parent] });
+  for (const pause of pauses) {
+    // The signal does not depend on its sender.
+    const { id } = await client.start(early, "slow/1");
+    await client.result(id).then(() => client.deleteState(id, { force: true }));
+    await cluster.advance(pause);
+  }
+  const { id } = await client.start(started, null, { id: "1" });
+  expect(await cluster.complete(client.result(id))).toBe(expected);
+  await cluster.advance("15 days");
+  expect([(await client.listStates()).States, (await client.listChannels()).Channels]).toEqual([[], []]);
+});
+
+test("more senders than a channel has owners signal a run before its start", async () => {
+  const { client } = cluster;
+  quietWorker({ processes: [early, poll] });
+  const senders = await Promise.all(Array.from({ length: 110 }, () => client.start(early, "poll/1")));
+  await cluster.complete(Promise.all(senders.map((one) => client.result(one))));
+  expect(await cluster.complete(client.result(await client.start(poll, null, { id: "1" })))).toEqual([1, 1]);
+});
+
 test("an inbox that was never read goes with its process, and a request ID counts for one inbox", async () => {
   const { client } = cluster;
   const ids = [(await client.start(poll)).id, (await client.start(poll)).id];

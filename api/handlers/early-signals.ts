@@ -1,0 +1,84 @@
+/**
+ * Gives an owner to the inbox of a run that does not exist, so that its signals do not stay for ever.
+ *
+ * The owner is a keeper: a state that is done, and that the engine deletes after the retention time. A run that starts before
+ * takes the inboxes over, because it may read them much later. The sender and the start each look after their own write, so
+ * the later one sees the other. A write does not fail if this does: the inbox then belongs to the run when it first reads there.
+ */
+import type { Node } from "../../cluster/node.js";
+import { SlctError } from "../../protocol/errors.js";
+import { has } from "../../protocol/features.js";
+import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
+import { pageMax } from "../../protocol/paths.js";
+import type { MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";
+import { local } from "../exchange.js";
+
+/** The lease in which the retention time of a keeper begins again. */
+const renewMs = 10_000;
+
+/** Call it after the command was applied. */
+export async function ownEarlySignals(node: Node, command: PutCommand | PatchCommand): Promise<void> {
+  if (!has(node.clusterVersion, "owners")) return;
+  try {
+    for (const one of command.make ?? [])
+      if (one.owner && isInboxOf(one.owner, one.chan)) await keep(node, one, one.owner);
+    for (const id of startedBy(command)) await takeOver(node, id);
+  } catch (error) {
+    if (!(error instanceof SlctError)) throw error;
+  }
+}
+
+/** Such a write must not wait for a hand-out, because the keeper may be deleted meanwhile. */
+export async function startsSignalledRun(node: Node, command: PutCommand | PatchCommand): Promise<boolean> {
+  // If the token may not read there, the write is refused.
+  for (const id of startedBy(command)) if (await exists(node, keeperOf(id)).catch(() => false)) return true;
+  return false;
+}
+
+/** Every run owns its result from its start on. */
+function startedBy(command: PutCommand | PatchCommand): string[] {
+  const created = command.kind === "put" && command.lock === undefined ? [command] : [];
+  return [...created, ...(command.spawn ?? [])].flatMap(({ id, own }) => (own ? id : []));
+}
+
+function keeperOf(id: string): string {
+  return `${id}/~signals`;
+}
+
+async function exists(node: Node, id: string): Promise<boolean> {
+  return (await node.state(id, local)).record !== undefined;
+}
+
+async function keep(node: Node, make: MakeSpec, id: string): Promise<void> {
+  const { owners = [] } = (await node.chan(make.chan, local)).record?.chan ?? {};
+  if (owners.some(({ state }) => state === id)) return;
+  // The write has started the run too.
+  if (await exists(node, id)) return void (await node.submit({ kind: "make", ...make }));
+  const keeper = keeperOf(id);
+  if (await exists(node, keeper)) await renew(node, keeper);
+  else await node.submit({ kind: "put", id: keeper, digest: "", selects: [] });
+  await node.submit({ kind: "make", ...make, owner: keeper });
+  if (await exists(node, id)) await takeOver(node, id);
+}
+
+/** If another signal holds the keeper, that one renews it. */
+async function renew(node: Node, id: string): Promise<void> {
+  const { outcome } = await node.submit({ kind: "lock", id, forMs: renewMs });
+  const lock = outcome.ok && outcome.answer.kind === "handOuts" ? outcome.answer.handOuts[0].state.lock : undefined;
+  if (lock) await node.submit({ kind: "patch", id, lock: lock.token, digest: "" });
+}
+
+async function takeOver(node: Node, id: string): Promise<void> {
+  const keeper = keeperOf(id);
+  if (!(await exists(node, keeper))) return;
+  const { chans, cursor } = await node.chans({ prefix: inboxPrefix(id), limit: pageMax });
+  const kept = chans.filter(({ chan }) => chan.owners?.some(({ state }) => state === keeper));
+  const made = await Promise.all(
+    kept.map(({ chan }) =>
+      node.submit({ kind: "make", chan: chan.id, buffer: chan.buffer, keepWaiters: true, owner: id }),
+    ),
+  );
+  const isComplete = kept.length > 0 && cursor === undefined && made.every(({ outcome }) => outcome.ok);
+  // Otherwise the signals would outlive a run that is deleted soon, and reach the next one.
+  if (isComplete) await node.submit({ kind: "delete", id: keeper, force: true });
+}
