@@ -32,8 +32,17 @@ export interface Document {
 }
 
 export function routeBreaks(documents: Readonly<Record<"old" | "today", Document>>): string[] {
-  function compare(path: string, given: Part, found: Part | undefined, isInput: boolean): string[] {
+  /** @param within the references that lead here. A schema may contain itself, as an error does its cause */
+  function compare(
+    path: string,
+    given: Part,
+    found: Part | undefined,
+    isInput: boolean,
+    within: readonly string[] = [],
+  ): string[] {
     if (found === undefined) return [`${path} is missing`];
+    if (given.$ref !== undefined && within.includes(given.$ref)) return [];
+    const inner = given.$ref === undefined ? within : [...within, given.$ref];
     const todays = alternatives(documents.today, found);
     const olds = alternatives(documents.old, given);
     return olds.flatMap((old) => {
@@ -44,7 +53,7 @@ export function routeBreaks(documents: Readonly<Record<"old" | "today", Document
           (name) => `${path}.${name} is ${isInput ? "required" : "optional"}`,
         ),
         ...Object.entries(membersOf(old)).flatMap(([name, part]) =>
-          compare(`${path}.${name}`, part, membersOf(today)[name], isInput),
+          compare(`${path}.${name}`, part, membersOf(today)[name], isInput, inner),
         ),
       ]);
       const fewest = breaks.sort((a, b) => a.length - b.length)[0] ?? [`${path} is no ${String(old.type)}`];

@@ -145,7 +145,7 @@ export const errors: Programs = {
       const far = sdk.createClient({
         endpoints: "http://memory",
         fetch: () => Promise.reject(reset()),
-        retry: { timeoutMs: 0 },
+        retry: { timeoutMs: 1 },
       });
       const members = (error: unknown) =>
         ["code", "status", "maybeDone"].map((name): unknown => Reflect.get(error as object, name));

@@ -47,7 +47,7 @@ export const operations: Programs = {
   },
   "a large input in the data of an open run": {
     async run({ sdk, client, worker, settle }) {
-      const job = sdk.process("job", { version: 1 }, (p, _: string) => hold(p));
+      const job = sdk.process<string, unknown>("job", { version: 1 }, hold);
       worker({ processes: [job] });
       const input = "x".repeat(5000);
       await client.start(job, input, { id: "1" }).then(settle);

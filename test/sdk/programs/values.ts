@@ -208,9 +208,10 @@ export const values: Programs = {
   "attempts of a step, with their key and the last heartbeat": {
     async run({ run }) {
       const attempts: unknown[] = [];
-      const busy = ({ attempt, idempotencyKey, lastDetails, heartbeat }: StepContext) => {
+      const busy = (step: StepContext) => {
+        const { attempt, idempotencyKey, lastDetails } = step;
         attempts.push([attempt, idempotencyKey, lastDetails]);
-        heartbeat({ attempt });
+        step.heartbeat({ attempt });
         throw new Error("busy");
       };
       await run((p) => p.step("busy", busy));
