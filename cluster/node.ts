@@ -5,7 +5,7 @@ import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
 import type { QueuesOut, WorkersOut } from "../protocol/runs.js";
-import type { Pulse } from "../select/inspect/pulse.js";
+import type { Pulse } from "../protocol/pulse.js";
 import type { Answer, AnswerOf, EventType, Outcome, Until } from "../select/outcome.js";
 import type { Raw, Chan, Ref, Result, State, Status } from "../select/types.js";
 import type { MembershipRequest, NodeStatus } from "./links.js";

@@ -7,7 +7,7 @@
 import { SlctError } from "../protocol/errors.js";
 import { firstVersion, has, newestVersion, type Feature } from "../protocol/features.js";
 import type { Command } from "../select/command.js";
-import type { Pulse } from "../select/inspect/pulse.js";
+import type { Pulse } from "../protocol/pulse.js";
 import { keys } from "../select/keys.js";
 import type { AnswerOf } from "../select/outcome.js";
 import type { Ref } from "../select/types.js";

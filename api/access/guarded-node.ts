@@ -5,7 +5,7 @@
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
-import type { Pulse } from "../../select/inspect/pulse.js";
+import type { Pulse } from "../../protocol/pulse.js";
 import type { Answer, AnswerOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";

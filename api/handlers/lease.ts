@@ -3,8 +3,8 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
-import { senderOf } from "../../select/inspect/pulse.js";
 import type { HandOut } from "../../select/outcome.js";
+import { senderOf } from "../../protocol/pulse.js";
 import type { LeasesOut } from "../../protocol/answers.js";
 import {
   accepted,

@@ -8,7 +8,7 @@ import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
-import type { Pulse } from "../../select/inspect/pulse.js";
+import type { Pulse } from "../../protocol/pulse.js";
 import { Reader } from "../../select/inspect/reader.js";
 import { historyOf, whyOf } from "../../select/inspect/state.js";
 import { Traffic } from "../../select/inspect/traffic.js";

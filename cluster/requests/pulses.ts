@@ -6,8 +6,9 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import { has } from "../../protocol/features.js";
+import { covers, senderOf, type Pulse } from "../../protocol/pulse.js";
 import type { Command } from "../../select/command.js";
-import { BySender, covers, senderOf, type Pulse } from "../../select/inspect/pulse.js";
+import { BySender } from "../../select/inspect/senders.js";
 import { versionIn } from "../../select/version.js";
 import type { Time } from "../environment.js";
 import { search, type Readable } from "./search.js";

@@ -7,7 +7,7 @@ import type { Command } from "../../select/command.js";
 import type { Applied, Effect } from "../../select/outcome.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, Term } from "../../raft/types.js";
-import type { Pulse } from "../../select/inspect/pulse.js";
+import type { Pulse } from "../../protocol/pulse.js";
 import type { NodeConfig } from "../config.js";
 import { pause } from "../environment.js";
 import type { Host } from "../host.js";

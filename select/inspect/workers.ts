@@ -3,11 +3,12 @@
  *
  * It is in memory and bounded, like the traffic of channels. The engine never reads it.
  */
+import { covers, type Pulse } from "../../protocol/pulse.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import type { Command, CommandOf } from "../command.js";
 import type { Applied } from "../outcome.js";
 import type { Demand, Ref, State, StateId } from "../types.js";
-import { BySender, covers, type Pulse } from "./pulse.js";
+import { BySender } from "./senders.js";
 
 /** A worker that is gone stays in the list for so long. */
 export const rememberedMs = 5 * 60_000;

@@ -2,7 +2,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { Pulses, watchedMax } from "../../../cluster/requests/pulses.js";
 import { SlctError } from "../../../protocol/errors.js";
-import type { Pulse } from "../../../select/inspect/pulse.js";
+import type { Pulse } from "../../../protocol/pulse.js";
 import { keys } from "../../../select/keys.js";
 import type { State } from "../../../select/types.js";
 import { Engine, settings } from "../engine.js";

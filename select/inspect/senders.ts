@@ -1,25 +1,6 @@
-/**
- * A heartbeat of a worker. Clients choose the names of their workers, so two teams can have the same one. A lease has only the name.
- * So a pulse counts for the leases and polls of its name that its token may write.
- */
+/** A map whose key is the sender of a pulse, and that also finds all senders with one name of a worker. */
+import { senderOf, type Pulse } from "../../protocol/pulse.js";
 
-export interface Pulse {
-  readonly worker: string;
-  /** Its token may write states that begin with one of these. */
-  readonly prefixes: readonly string[];
-}
-
-/** Equal for the pulses of one worker. */
-export function senderOf({ worker, prefixes }: Pulse): string {
-  return JSON.stringify([worker, prefixes]);
-}
-
-/** @param name the ID of a state, or the prefix of a poll */
-export function covers({ prefixes }: Pulse, name: string): boolean {
-  return prefixes.some((prefix) => name.startsWith(prefix));
-}
-
-/** The last thing that is known of each sender, by the name of its worker. */
 export class BySender<T extends { readonly pulse: Pulse }> {
   readonly #byWorker = new Map<string, readonly T[]>();
   #size = 0;
