@@ -68,7 +68,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, "Completed in", "Situation");
     await choose(page, "approve");
     await page.reload();
-    await see(page, /the message approve won at [\d:]+ its timer lost with 1 d 23 h left Value true/, "Details");
+    await see(page, /the signal approve won at [\d:]+ its timer lost with 1 d 23 h left Value true/, "Details");
     await see(page, "parcel 1042", "Output");
   });
 
