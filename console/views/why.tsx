@@ -2,10 +2,9 @@
 import type { StateOut } from "../../protocol/answers.js";
 import { gaveUp, isOutOfAttempts } from "../../protocol/pauses.js";
 import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
-import { isInboxOf, ownerOf } from "../../protocol/names.js";
 import { isProcessData, runOf } from "../../protocol/run.js";
 import { awaitedText, isOfLimit } from "../../protocol/waiting.js";
-import { processUrl, runUrl } from "../data/route.js";
+import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";
 import { useFinding } from "../data/summary.js";
 import { askToReceive, askToSend } from "../parts/actions.js";
@@ -101,9 +100,6 @@ export function helpWith({ Op, Chan, Partners: [other] }: WaitOut) {
   if (other?.Because === "process" && other.ID)
     return <Link text={`Open ${other.ID}`} to={processUrl(other.ID)} look="button" />;
   if (!Chan || !mayWrite(Chan) || isOfLimit(Chan)) return null;
-  const owner = ownerOf(Chan);
-  if (owner && isInboxOf(owner, Chan))
-    return <Link text="Send the signal from the run" to={runUrl(owner)} look="button" />;
   if (Op === "send") return <Button text={`Receive from ${Chan}…`} run={() => askToReceive(Chan)} />;
   return <Button text={`Send to ${Chan}…`} look="main" run={() => askToSend(Chan)} />;
 }
