@@ -63,7 +63,14 @@ async function storeFailed(id: string, { steps, length }: { steps: number; lengt
   const value = "x".repeat(length);
   const piece = Math.min(5000, Math.ceil(megabyte / length));
   for (let from = 0; from < steps; from += piece) {
-    const Add = times(piece, (n) => ({ op: `${from + n + 1}`, is: "step page", value, t: 1.7e12, ms: 1, w: "w1" }));
+    const Add = times(Math.min(piece, steps - from), (n) => ({
+      op: `${from + n + 1}`,
+      is: "step page",
+      value,
+      t: 1.7e12,
+      ms: 1,
+      w: "w1",
+    }));
     await ask("PATCH", statePath(id), { Lock, Hold: true, Journal: { Add } });
   }
   const op = `${steps + 1}`;
@@ -77,7 +84,7 @@ async function storeFailed(id: string, { steps, length }: { steps: number; lengt
 
 test.for([
   { steps: 100, length: megabyte, atOnce: 4 },
-  { steps: 500_000, length: 130, atOnce: 1 },
+  { steps: 200_000, length: 430, atOnce: 1 },
 ])("a journal of $steps entries and 100 MB is read, forked and retried", { timeout: timeoutMs }, async (size) => {
   const { steps, atOnce } = size;
   const [id, forkId] = [`scan/${steps}`, `scan/fork-${steps}`];
