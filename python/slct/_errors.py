@@ -4,7 +4,8 @@ import os
 import re
 import sysconfig
 import traceback
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from types import FrameType, FunctionType, TracebackType
 from typing import Any
 
 MESSAGE_LENGTH_MAX = 8192
@@ -14,6 +15,8 @@ CAUSES_MAX = 4
 
 _OWN = os.path.dirname(__file__) + os.sep
 _STANDARD = sysconfig.get_path("stdlib") + os.sep
+# `name (file:line:column)`. The name and the column are optional.
+_FRAME = re.compile(r"(?:(?P<name>.*?) \()?(?P<file>.*?):(?P<line>\d{1,9})(?::\d+)?\)?")
 
 
 class SlctError(Exception):
@@ -60,11 +63,38 @@ def read_error(wire: Mapping[str, Any]) -> Failure:
         failure.class_name = wire["Class"]
     if "Frames" in wire:
         failure.frames = tuple(wire["Frames"])
-        # A traceback shows the notes from Python 3.11 on.
-        vars(failure)["__notes__"] = [f"  at {frame}" for frame in failure.frames]
     if "Cause" in wire:
         failure.__cause__ = read_error(wire["Cause"])
-    return failure
+    return failure.with_traceback(_remote_traceback(failure))
+
+
+def _remote_traceback(failure: Failure) -> TracebackType | None:
+    """Entries for the class and the frames of a run's error. A `raise` puts the local entries before them.
+
+    `__notes__` would change the text that `pytest.raises` matches. `__context__` is not printed if there is a cause,
+    and a `raise` inside of an `except` block replaces it.
+    """
+    entries = None
+    for text in failure.frames or (("",) if failure.class_name else ()):
+        place = _FRAME.fullmatch(text)
+        name, file, line = place.group("name", "file", "line") if place else (text, "", "0")
+        name = name or "<anonymous>"
+        if entries is None and failure.class_name:
+            name += f", which threw {failure.class_name}"
+        # The brackets keep Python from printing a line of a local file with the same path.
+        frame = _frame(name=name, file=f"<remote {file}>" if file else "<remote>")
+        entries = TracebackType(entries, frame, -1, int(line))
+    return entries
+
+
+def _frame(*, name: str, file: str) -> FrameType:
+    """A generator that never starts has a frame without a caller, so the frame keeps no variables alive."""
+
+    def remote() -> Iterator[None]:
+        yield
+
+    frame: FrameType = FunctionType(remote.__code__.replace(co_name=name, co_filename=file), {})().gi_frame
+    return frame
 
 
 def describe(error: BaseException) -> tuple[str, str]:
