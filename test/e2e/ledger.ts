@@ -21,7 +21,10 @@ export interface Contents {
 
 export class Ledger {
   readonly prefix = `ledger-${randomBytes(4).toString("hex")}-`;
+  /** Names of the acknowledged writes, both states and values, in the order of their answers. */
   readonly acknowledged: string[] = [];
+  /** By node, the last state whose creation it has acknowledged. The node has applied that write. */
+  readonly lastStateAt = new Map<string, string>();
   /** Names of the refused writes by error code. */
   readonly refused = new Map<string, string[]>();
   readonly unknown: string[] = [];
@@ -53,6 +56,7 @@ export class Ledger {
           : { node, once: true, method: "PUT", body: { Data: filling, Selects: [{ ID: "1", Cases: [] }] } },
       );
       const { code } = body;
+      if (status < 300 && !isSend) this.lastStateAt.set(node, name);
       if (status < 300) this.acknowledged.push(name);
       else if (code !== undefined && untouched.has(code)) this.#refuse(code, name);
       else if (status === 504) this.unknown.push(name);

@@ -47,7 +47,7 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
     survivor = left === "leader" ? leader : (cluster.ids.find((id) => id !== leader) ?? "");
     killed = cluster.ids.filter((id) => id !== survivor);
     stopLoad = load(ledger);
-    await waitFor("writes", () => ledger.acknowledged.length > 500);
+    await waitFor("writes", () => ledger.acknowledged.length > 500 && ledger.lastStateAt.has(survivor));
   });
 
   afterAll(() => stopLoad());
@@ -99,7 +99,7 @@ describe.each([{ left: "follower" }, { left: "leader" }])("only the $left remain
   });
 
   test("stale reads still work", async () => {
-    const [held = ""] = ledger.acknowledged;
+    const held = ledger.lastStateAt.get(survivor);
     for (const path of [`/state/${held}`, "/state", "/channel"]) {
       const { status } = await cluster.call(`${path}?consistency=stale`, { node: survivor, once: true });
       expect([path, status]).toEqual([path, 200]);
