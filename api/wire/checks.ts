@@ -8,8 +8,8 @@ import { fieldsOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";
 
-// With `verbose`, errors have the value and its schema.
-const ajv = new Ajv({ allowUnionTypes: true, strictTypes: false, verbose: true });
+// With `verbose`, errors have the value and its schema. Ajv's optimizer only shortens the code, and slows each start of a node.
+const ajv = new Ajv({ allowUnionTypes: true, strictTypes: false, verbose: true, code: { optimize: false } });
 ajv.addVocabulary(["components"]);
 ajv.addSchema({ $id: "slct", components: { schemas: bodySchemas } });
 
