@@ -35,7 +35,7 @@ export const tiers: readonly Tier[] = [
       "e2e/sdk/kill",
       "cluster/store/overlay-heap",
       ...below("sdk", "examples/demos", "features/hooks", "worker/memory"),
-      ...below("sdk", "programs/programs", "takeover/stored", "takeover/takeover"),
+      ...below("sdk", "programs/programs", "takeover/additions", "takeover/stored", "takeover/takeover"),
     ],
   },
   {
@@ -105,8 +105,8 @@ export const tiers: readonly Tier[] = [
     paths: [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
       ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade"],
-      ...below("e2e/cli", "errors", "messages", "search", "states", "why"),
-      ...below("e2e/sdk", "places", "sdk-backend"),
+      ...below("e2e/cli", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
+      ...below("e2e/sdk", "leftovers", "places", "sdk-backend"),
     ],
   },
   {
