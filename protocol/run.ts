@@ -14,13 +14,23 @@ export type ProcessData = StoredData | DoneData;
  * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
  * release 0.1.0 know only the first, and leave such a process to others. `unpinned`: the first worker chooses its `version`.
  * `queued`: it waits for a limit. `spilled`: as `apart`, and the journal has its large values too. SDKs up to 0.2 leave these three
- * to others.
+ * to others. `reserved` and `reservedApart`: as `extended` and `spilled`, for a run with `minRelease`. SDKs up to 0.3 leave
+ * these two to others.
  */
-export const layouts = { whole: 1, apart: 2, extended: 3, unpinned: 4, queued: 5, spilled: 6 } as const;
+export const layouts = {
+  whole: 1,
+  apart: 2,
+  extended: 3,
+  unpinned: 4,
+  queued: 5,
+  spilled: 6,
+  reserved: 7,
+  reservedApart: 8,
+} as const;
 
 /** Whether the journal is that of the state. */
 export function isApart({ slct }: Pick<RunningData, "slct">): boolean {
-  return slct === layouts.apart || slct === layouts.spilled;
+  return slct === layouts.apart || slct === layouts.spilled || slct === layouts.reservedApart;
 }
 
 export interface RunningData extends StoredInput, RunNotes {
@@ -45,6 +55,13 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
+  /** Older workers would replay it wrongly: it is wide, has refused a value, or finishes a compensation. */
+  readonly minRelease?: "0.4" | undefined;
+  /**
+   * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the
+   * IDs of the selects that the code still waited for.
+   */
+  readonly partial?: { readonly selects: readonly string[] };
   /** How many times the process has been put back. */
   readonly turn: number;
   readonly journal: readonly JournalEntry[];
@@ -54,6 +71,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly loops?: { readonly [op: string]: LoopFrame };
   /** Steps that wait for their next attempt, by operation. */
   readonly retries?: { readonly [op: string]: StepRetry };
+  /** Further ones, without their errors: see failed-steps.ts. */
+  readonly moreRetries?: readonly RetryGroup[] | undefined;
   /**
    * Results of steps that the code has not got. They do not run again. A step that runs at most once is here before it
    * begins, with the error that counts if no result follows.
@@ -184,6 +203,7 @@ export interface DoneData {
 
 /** What `Data` has of a process that goes on. */
 export function storedData({ journal, ...rest }: RunningData): StoredData {
+  if (rest.minRelease) Object.assign(rest, { slct: isApart(rest) ? layouts.reservedApart : layouts.reserved });
   return isApart(rest) ? rest : Object.assign(rest, { journal });
 }
 
@@ -388,6 +408,13 @@ export interface StepRetry {
   /** The last heartbeat details of the failed attempt. */
   readonly details?: Json;
   readonly tries?: Notes["tries"];
+  /** When the next attempt is due, while the state has no room for its timer. */
+  readonly dueAt?: number;
+}
+
+/** Steps that will be tried again and have the same counts. `steps` has their labels by operation. */
+export interface RetryGroup extends Pick<StepRetry, "attempts" | "lost" | "dueAt"> {
+  readonly steps: { readonly [op: string]: string };
 }
 
 // -------------------------------------------------------------------------------------------------------------- values

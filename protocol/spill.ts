@@ -40,7 +40,7 @@ export function valueIn(entries: readonly JournalEntry[], key: string): object {
 /** The data with its values in their places. Their entries stay in the journal, so that positions stay the same. */
 export function joined(stored: RunningData): RunningData {
   const { spilled, ...data } = stored;
-  if (spilled === undefined) return stored;
+  if (spilled === undefined) return stored.slct === layouts.reservedApart ? { ...data, slct: layouts.apart } : stored;
   const valueOf = (key: string) => (spilled[key] === undefined ? {} : valueIn(data.journal.slice(spilled[key]), key));
   const loops = Object.entries(data.loops ?? {}).map(([key, frame]) => [key, { ...frame, ...valueOf(key) }] as const);
   return {

@@ -20,9 +20,12 @@ import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
 import { tellsLater } from "./earlier.js";
 import { entryOf } from "./journal.js";
-import { endOperation, isWaiting, newSelects, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
-import { interruptionOf, isCancelled, isOver, thrownBy, type OpenStep, type Run, type Task } from "./run.js";
-import { loseAttempt, unfinished, wakeStep } from "./steps.js";
+import type { OpenStep } from "./open.js";
+import { addLoad, makeRoom } from "./portions.js";
+import { newSelects } from "./selects.js";
+import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
+import { interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
+import { isUnfinished, loseAttempt, wakeStep } from "./steps.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -40,6 +43,8 @@ export type Turn =
 export function takeTurn(run: Run): Turn | undefined {
   for (;;) {
     if (run.phase.is === "stopping" && !run.isReplay && run.open.size === 0) return beginUndo(run);
+    const next = run.agenda[0]?.kind;
+    if (!isOver(run) && (next === "result" || next === "stepEnded" || next === "lose")) makeRoom(run);
     const task = run.agenda.shift();
     if (task === undefined) return undefined;
     const turn = perform(run, task);
@@ -65,9 +70,11 @@ function perform(run: Run, task: Task): Turn | undefined {
   switch (task.kind) {
     case "replay":
       return replayEntry(run, task.at);
-    case "replayed":
-      for (const id of run.unstored.cancels) run.unstored.handled.add(id);
+    case "replayed": {
+      const awaited = new Set(run.origin.data.partial?.selects);
+      for (const id of run.unstored.cancels) if (!awaited.has(id)) run.unstored.handled.add(id);
       return isOver(run) ? undefined : unaskedSelect(run);
+    }
     case "result":
       return takeResult(run, task.result);
     case "stepEnded":
@@ -81,12 +88,12 @@ function perform(run: Run, task: Task): Turn | undefined {
     }
     // The worker that died could begin steps wherever it had nothing to store.
     case "suspect":
-      if (!hasChanges(run)) for (const step of unfinished(run, "due")) task.steps.add(step);
+      if (!hasChanges(run)) for (const step of run.open.due) if (isUnfinished(run, step)) task.steps.add(step);
       return undefined;
     case "lose":
       for (const step of task.steps) {
         task.steps.delete(step);
-        const entry = unfinished(run, "due").includes(step) && loseAttempt(run, step);
+        const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step);
         if (!entry) continue;
         run.agenda.unshift(task);
         return endStep(run, entry);
@@ -99,8 +106,6 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   const entry = run.origin.data.journal[at];
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
-    // Stored already.
-    if (entry === undefined) run.unstored.bound.clear();
     run.agenda.unshift({ kind: "replayed" });
     return undefined;
   }
@@ -158,6 +163,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
   const entry = Object.assign(entryOf(given, is), op === cancelSelect ? { kept: true } : {}, waitNotes(run, op));
   journal.push(entry);
+  addLoad(run, entry);
   return give(run, entry);
 }
 
@@ -166,6 +172,7 @@ function endStep(run: Run, entry: JournalEntry): Turn | undefined {
   run.ended.delete(entry.op);
   run.journal.push(entry);
   run.unstored.ended.set(entry.op, entry);
+  addLoad(run, entry);
   run.agenda.unshift({ kind: "takeover" });
   return give(run, entry);
 }
@@ -203,5 +210,6 @@ function beginUndo(run: Run): Turn {
 }
 
 export function mark(run: Run, op: string, notes: Partial<Did>): void {
-  if (!run.isReplay) run.journal.push({ op, is: op, did: true, ...notes, ...nowNotes(run) });
+  if (!isRecorded(run) && run.journal.get(op) === undefined)
+    run.journal.push({ op, is: op, did: true, ...notes, ...nowNotes(run) });
 }

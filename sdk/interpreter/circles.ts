@@ -3,9 +3,9 @@
  *
  * An object counts as waiting if a select waits for nothing but the answer of its call. A call that nobody awaits holds up nobody.
  */
-import type { SelectBody } from "../../protocol/requests.js";
 import { resultChannel } from "../../protocol/names.js";
 import type { WrittenError } from "../../protocol/run.js";
+import type { OpenSelect } from "./open.js";
 import type { Effect } from "./run.js";
 
 export interface Circle {
@@ -15,8 +15,9 @@ export interface Circle {
 }
 
 /** @returns the effects as they are to be stored, or the first call that closes a circle */
-export function checkCalls(effects: readonly Effect[], selects: readonly SelectBody[]): readonly Effect[] | Circle {
-  const awaited = new Set(selects.map(({ Cases }) => (Cases?.length === 1 ? Cases[0]?.Chan : undefined)));
+export function checkCalls(effects: readonly Effect[], calls: Iterable<OpenSelect>): readonly Effect[] | Circle {
+  if (!effects.some((effect) => effect.kind === "spawn" && effect.spawn.data.callers)) return effects;
+  const awaited = new Set(Array.from(calls, ({ cases }) => (cases.length === 1 ? cases[0]?.Chan : undefined)));
   const checked: Effect[] = [];
   for (const effect of effects) {
     if (effect.kind !== "spawn") {

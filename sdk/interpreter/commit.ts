@@ -4,17 +4,16 @@
 import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
-import { storedHeaders } from "../values/start.js";
-import { runOf, storedData, type JournalChange } from "../../protocol/run.js";
+import { isApart, runOf, storedData, type JournalChange } from "../../protocol/run.js";
 import type { Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
-import { keepsDates } from "./earlier.js";
-import { newSelects } from "./operations.js";
-import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Run, type Vars } from "./run.js";
+import { dataOf, headOf } from "./data.js";
+import { sharedLength } from "./journal.js";
+import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
+import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Portion, type Run, type Vars } from "./run.js";
 import { beside, hasLargeValue, noSpill, spilled, type Spilled } from "./spill.js";
-import { atMostOnce, unfinished } from "./steps.js";
+import { atMostOnce } from "./steps.js";
 import { inboxChannel, isInboxOf, isMessage, isPromiseOf, ownChannels } from "../../protocol/names.js";
-import { runNotes } from "./notes.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 /** What steps have published: the batches by their channels, and the lengths of the streams with them. */
@@ -49,16 +48,21 @@ export interface Commit extends Pick<Outgoing, "published"> {
 
 /** Whether something has happened that a step must not run ahead of. A result alone is not: the state still has it. */
 export function hasChanges(run: Run): boolean {
-  const { hasOther, ended, effects, cancels, bound, timers } = run.unstored;
+  const { hasOther, ended, effects, cancels, bound } = run.unstored;
   return (
-    hasOther || ended.size + effects.size + cancels.size + bound.size + timers.size > 0 || newSelects(run).length > 0
+    hasOther || ended.size + effects.size + cancels.size + bound.size + run.portions.length > 0 || hasSelectsToAdd(run)
   );
 }
 
-/** Changes nothing: the input `stored` does, when the service has it. @throws SlctError `not_durable`, `too_large` */
-export function commitOf(run: Run, outgoing: Outgoing): Commit {
-  const commit = plainCommit(run, outgoing);
-  const stored = spilledOf(run, commit);
+/**
+ * Changes nothing: the input `stored` does, when the service has it.
+ * @param keepsLock as `takeReady` says
+ * @throws SlctError `not_durable`, `too_large`
+ */
+export function commitOf(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
+  const [portion] = run.portions;
+  const commit = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
+  const stored = spilledOf(run, commit, portion?.data.journal ?? run.journal.entries);
   return stored ? Object.assign(commit, { spilled: stored }) : commit;
 }
 
@@ -68,6 +72,7 @@ export function needsJournal(run: Run): boolean {
   if (journal.isApart) return false;
   return (
     journal.isLarge ||
+    run.portions.length > 0 ||
     (maySpill(run) && !isOver(run) && hasLargeValue(Object.assign({}, data, { loops: Object.fromEntries(loops) })))
   );
 }
@@ -78,10 +83,10 @@ function maySpill({ origin }: Run): boolean {
 }
 
 /** A failed run has its values in its data, so that a client of 0.2.0 can retry it. */
-function spilledOf(run: Run, { data, journal }: Commit): Commit["spilled"] {
+function spilledOf(run: Run, { data, journal }: Commit, entries: readonly JournalEntry[]): Commit["spilled"] {
   const { spill = noSpill } = run.stored;
   if (journal === undefined || !maySpill(run)) return undefined;
-  const whole = { entries: run.journal.entries, keep: journal.keep };
+  const whole = { entries, keep: journal.keep };
   if (!("result" in data)) return spilled(spill, data, whole);
   if (spill.placed.length === 0 || !runOf(data)) return undefined;
   if (data.ran === undefined) return { data, journal: beside(spill, journal), spill };
@@ -89,17 +94,17 @@ function spilledOf(run: Run, { data, journal }: Commit): Commit["spilled"] {
   return { ...stored, data: { ...data, ran: stored.data } };
 }
 
-function plainCommit(run: Run, outgoing: Outgoing): Commit {
-  const { unstored, origin } = run;
+/** The commit of all that is not stored. */
+function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
+  const { unstored } = run;
   const journal = run.journal.change;
-  const selects = newSelects(run);
-  const checked = checkCalls([...unstored.effects.values()], selects);
   const text = textOf(run.vars);
   const common = {
-    mustEnd: origin.process.mustEnd === true || (origin.process.eager === true && run.turns > 0),
-    ...("effect" in checked ? { effects: [], circle: checked } : { effects: checked }),
-    begun: atMostOnce(run).map(lostEntry),
+    ...effectsOf(run, [...unstored.effects.values()]),
+    // After a put-back no step runs.
+    begun: keepsLock ? atMostOnce(run).map(lostEntry) : [],
     published: outgoing.published,
+    bound: [...unstored.bound],
     disown: [...unstored.disowned],
     ...(text !== JSON.stringify(run.stored.vars) && { vars: JSON.parse(text) as Vars }),
   };
@@ -115,55 +120,51 @@ function plainCommit(run: Run, outgoing: Outgoing): Commit {
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
-      bound: [...unstored.bound, ...run.bound.keys()],
     };
   }
-  const retries = [...unstored.timers].map(([ID, one]): SelectBody => ({ ID, Cases: [one] }));
+  const add = selectsToAdd(run, keepsLock);
   return {
-    data: runningData(run, outgoing),
+    data: withStreams(dataOf(run, add), outgoing),
     mark: run.retries.size > 0 ? "retrying" : undefined,
     ...common,
     ...(journal && { journal }),
-    add: [...retries, ...selects],
+    add,
     cancel: [...unstored.cancels],
-    bound: [...unstored.bound],
   };
 }
 
-function headOf({ origin, data: { request } }: Run) {
-  return { process: origin.process.name, version: origin.process.version, ...(request !== undefined && { request }) };
-}
-
-function runningData(run: Run, outgoing: Outgoing): RunningData {
-  const { journal, loops, retries, ended } = run;
-  const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, retried, admission } = run.data;
-  const isExtended = () => (timeoutMs ?? retried) !== undefined || journal.entries.some((entry) => "keyed" in entry);
+/** It adds no select, and leaves the variables to the last commit. */
+function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Commit {
+  const before = run.stored.data;
+  const { journal } = portion.data;
+  const keep = isApart(before) ? sharedLength(before.journal, journal) : 0;
+  const layout = run.journal.isApart && { slct: layouts.apart };
+  const effects = portion.effects.map((op) => run.unstored.effects.get(op) as Effect);
   return {
-    slct: journal.isApart ? layouts.apart : isExtended() ? layouts.extended : layouts.whole,
-    ...headOf(run),
-    seed,
-    ...(task && { task }),
-    ...(callers && { callers }),
-    input,
-    ...(none && { none }),
-    ...(dates && { dates }),
-    ...(keepsDates(run) && { keepsDates: true }),
-    ...(run.hasRefusedValue && { refusedValue: true }),
-    ...(timeoutMs !== undefined && { timeoutMs }),
-    ...(retried && { retried }),
-    ...(admission && !isOver(run) && { admission }),
-    ...(outgoing.streams && { streams: outgoing.streams, lastAttempt: outgoing.lastAttempt ?? 0 }),
-    ...(outgoing.publishing && { publishing: outgoing.publishing }),
-    ...storedHeaders(run.headers),
-    turn: run.turns + 1,
-    journal: [...journal.entries],
-    ...(loops.size > 0 && { loops: Object.fromEntries(loops) }),
-    ...(retries.size > 0 && { retries: Object.fromEntries(retries) }),
-    ...(ended.size > 0 && { ended: [...ended.values()] }),
-    ...(received.length > 0 && { received }),
-    ...runNotes(run, unfinished(run), isOver(run)),
+    data: withStreams({ ...portion.data, ...layout, turn: run.turns + 1 }, outgoing),
+    ...(run.journal.isApart && { journal: { keep, add: journal.slice(keep) } }),
+    mark: portion.data.retries ? "retrying" : undefined,
+    ...effectsOf(run, effects),
+    begun: portion.begun,
+    published: outgoing.published,
+    add: [],
+    cancel: portion.cancels,
+    bound: portion.bound,
+    disown: portion.disowned,
   };
+}
+
+function effectsOf(run: Run, effects: readonly Effect[]): Pick<Commit, "effects" | "circle" | "mustEnd"> {
+  const { mustEnd, eager } = run.origin.process;
+  const checked = checkCalls(effects, run.open.newCalls);
+  return {
+    mustEnd: mustEnd === true || (eager === true && run.turns > 0),
+    ...("effect" in checked ? { effects: [], circle: checked } : { effects: checked }),
+  };
+}
+
+function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }: Outgoing): RunningData {
+  return Object.assign(data, streams && { streams, lastAttempt }, publishing && { publishing });
 }
 
 /** What the end keeps for a retry, or only for the timeline. An object and its messages cannot be retried. */
@@ -171,7 +172,9 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | u
   const { origin, data, journal, keeps } = run;
   const mayRetry = hasFailed(run) && keeps === "all" && (!isPlumbing(origin.process) || origin.process.task);
   if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
-  const stored = { ...storedData(runningData(run, outgoing)), ...(data.raw && { raw: data.raw }) };
+  const last = withStreams(dataOf(run, []), outgoing);
+  // No worker replays a run that has ended, and older clients can read this layout.
+  const stored = { ...storedData(last), slct: last.slct, ...(data.raw && { raw: data.raw }) };
   const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
   return mayRetry ? { run: { ...stored, ...undone } } : { ran: stored };
 }

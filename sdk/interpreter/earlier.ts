@@ -4,11 +4,11 @@
  * No version is stored. Each difference shows in what those workers have not written.
  */
 import { marks, type JournalEntry } from "../../protocol/run.js";
-import type { Run } from "./run.js";
+import { isRecorded, type Run } from "./run.js";
 
 /** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */
-export function undoesBeside({ isReplay, journal }: Run): boolean {
-  return isReplay && journal.get(marks.failed) === undefined;
+export function undoesBeside(run: Run): boolean {
+  return isRecorded(run) && run.journal.get(marks.failed) === undefined;
 }
 
 /** 0.1.0 told a cancellation only to the threads that waited at that moment, also while the run was undone. */
@@ -17,8 +17,8 @@ export function tellsLater(cancellation: JournalEntry): boolean {
 }
 
 /** 0.1.0 stored what JSON makes of a value that is refused now. */
-export function letsValuesPass({ isReplay, hasRefusedValue }: Run): boolean {
-  return isReplay && !hasRefusedValue;
+export function letsValuesPass(run: Run): boolean {
+  return isRecorded(run) && !run.hasRefusedValue;
 }
 
 /** Up to 0.2.0 the code got dates as text. The worker that begins a run decides it: see `RunningData.keepsDates`. */

@@ -11,18 +11,24 @@ import { Failure, type SlctError } from "../values/errors.js";
 import { addResults, mark } from "./agenda.js";
 import { hasChanges, type Commit } from "./commit.js";
 import { undoesBeside } from "./earlier.js";
-import { callsOf, stepsOf, stopThreads } from "./operations.js";
-import { isOver, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
+import { callsOf, cancelBound, stopThreads } from "./operations.js";
+import { dropPortion } from "./portions.js";
+import { needsPutBack } from "./selects.js";
+import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
 import { atMostOnce, endAttempt, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
 import { forgetClosed } from "./notes.js";
 
 export type Input =
   // ---- from the worker
   | { readonly kind: "time"; readonly nowMs: number }
+  /** The state has so many selects, and so many of them have a result. */
+  | { readonly kind: "handedOut"; readonly selects: number; readonly results: number }
   /** Results that the run has already are ignored. `isRepeated`: a worker that died had them before. */
   | { readonly kind: "results"; readonly results: readonly ResultOut[]; readonly isRepeated?: boolean }
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
   | { readonly kind: "stored"; readonly commit: Commit }
+  /** A select that the commit withdraws has a result, and stays in the state. */
+  | { readonly kind: "keepSelect" }
   /** The journal is stored apart from `Data` from now on. */
   | { readonly kind: "journalMoved" }
   /** The service has refused the end of the run with its journal. */
@@ -41,6 +47,8 @@ export function step(run: Run, input: Input): void {
   switch (input.kind) {
     case "time":
       return void (run.clockMs = Math.round(input.nowMs));
+    case "handedOut":
+      return void Object.assign(run.occupancy, { count: input.selects, delivered: input.results });
     case "results":
       return addResults(run, input.results, input.isRepeated ?? false);
     case "attemptEnded": {
@@ -49,6 +57,8 @@ export function step(run: Run, input: Input): void {
     }
     case "stored":
       return stored(run, input.commit);
+    case "keepSelect":
+      return void (run.occupancy.count += 1);
     case "journalMoved":
       return run.journal.moveApart();
     case "accepted":
@@ -58,15 +68,14 @@ export function step(run: Run, input: Input): void {
       if (input.isMain) run.main.thread.knowsOfEnd = false;
       return run.phase.is === "running" ? fail(run, input) : undefined;
     case "ended":
-      if (!isOver(run)) run.phase = { is: "ended", outcome: input.outcome, causes: thrownBy(run) };
-      return;
+      return isOver(run) ? undefined : end(run, input.outcome);
     case "broken":
       if (run.phase.is !== "broken") run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run) };
       return;
     case "deferred":
       return void (run.hasDeferred = true);
     case "valueRefused":
-      return void (run.hasRefusedValue ||= !run.isReplay);
+      return void (run.hasRefusedValue ||= !isRecorded(run));
     case "noRetry":
       return void (run.keeps = run.keeps === "all" ? "timeline" : run.keeps);
     case "keepNothing":
@@ -89,7 +98,11 @@ export type Ready =
  */
 export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.phase.is === "broken") return { kind: "broken", error: run.phase.error };
-  const keepsLock = !isOver(run) && stepsOf(run).some(({ state }) => state !== "sleeping");
+  if (run.portions.length > 0) return { kind: "store", keepsLock: true };
+  const { awake, due } = run.open;
+  // Steps that follow each other would keep the lock for ever, and with it the selects that have had their results.
+  const yields = due.size === awake.size && needsPutBack(run);
+  const keepsLock = !isOver(run) && awake.size > 0 && !yields;
   return keepsLock && !hasOutput && !mustStore(run)
     ? { kind: "work", start: takeDue(run) }
     : { kind: "store", keepsLock };
@@ -100,14 +113,31 @@ export function mustStore(run: Run): boolean {
   return hasChanges(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
 }
 
-function stored(run: Run, { data, journal, vars, add, begun, spilled }: Commit): void {
+function end(run: Run, outcome: Completion): void {
+  cancelBound(run, "");
+  run.phase = { is: "ended", outcome, causes: thrownBy(run) };
+}
+
+function stored(run: Run, commit: Commit): void {
+  const { data, journal, vars, add, cancel, begun, spilled } = commit;
+  const [portion] = run.portions;
+  run.occupancy.count += add.length - cancel.length;
+  run.turns += 1;
+  if (portion && "journal" in data) {
+    run.journal.storedAs(data.journal);
+    run.stored = { data, vars: run.stored.vars, registered: portion.registered, spill: spilled?.spill };
+    return dropPortion(run);
+  }
   const announced = new Set(begun.map(({ op }) => op));
-  for (const one of stepsOf(run)) one.isAnnounced = announced.has(one.op);
-  for (const { ID } of add) run.registered.set(ID, run.open.get(ID)?.is ?? "time");
+  for (const one of run.open.atMostOnce) one.isAnnounced = announced.has(one.op);
+  for (const { ID } of add) {
+    run.registered.set(ID, run.open.get(ID)?.is ?? "time");
+    run.open.register(ID);
+    run.timers.delete(ID);
+  }
   if (journal) run.journal.stored(journal);
   forgetClosed(run);
   run.unstored = noChanges();
-  run.turns += 1;
   if ("journal" in data)
     run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered), spill: spilled?.spill };
 }

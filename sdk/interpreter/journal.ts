@@ -62,6 +62,11 @@ export class Journal {
     this.#stored = keep + add.length;
   }
 
+  /** To be called when the service has stored an earlier form of it. */
+  storedAs(entries: readonly JournalEntry[]): void {
+    if (this.isApart) this.#stored = sharedLength(entries, this.#entries);
+  }
+
   push(entry: JournalEntry): void {
     this.#entries.push(entry);
     this.#byOp.set(entry.op, entry);
@@ -98,6 +103,12 @@ export class Journal {
     }
     return false;
   }
+}
+
+/** How many of their first entries two forms of a journal share. */
+export function sharedLength(one: readonly JournalEntry[], other: readonly JournalEntry[]): number {
+  const changed = one.findIndex((entry, at) => entry !== other[at]);
+  return changed < 0 ? one.length : changed;
 }
 
 /** The journal entry of a result. */

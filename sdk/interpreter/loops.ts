@@ -2,8 +2,9 @@
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
-import { callsOf, endScope } from "./operations.js";
-import { isCancelled, type Named, type OpenLoop, type Run } from "./run.js";
+import type { Named, OpenLoop } from "./open.js";
+import { addName, callsOf, endScope } from "./operations.js";
+import { isCancelled, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
 
@@ -58,7 +59,7 @@ function dropIteration(run: Run, iteration: Scope, next: unknown): readonly Jour
   const used = [...run.used].filter(([op]) => op.startsWith(inside));
   const known = used.length === 0 ? "" : (JSON.stringify(next) ?? "");
   for (const [, { id, chans }] of used)
-    if (!known.includes(JSON.stringify(id).slice(1, -1))) for (const chan of chans) run.unstored.disowned.add(chan);
+    if (!known.includes(JSON.stringify(id).slice(1, -1))) for (const chan of chans) addName(run, "disowned", chan);
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
   return run.journal.drop(iteration.path);

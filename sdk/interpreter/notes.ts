@@ -11,7 +11,9 @@ import { attemptsMade, withTry } from "../../protocol/attempts.js";
 import { shortError } from "../../protocol/shorten.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, StepRetry, WrittenError } from "../../protocol/run.js";
-import type { Effect, Open, OpenStep, Run } from "./run.js";
+import type { Open, OpenStep } from "./open.js";
+import { isOver, type Effect, type Run } from "./run.js";
+import { selectsMax } from "./selects.js";
 
 /** When an attempt began, and how long it took. */
 export type Span = Required<Pick<Notes, "t" | "ms">>;
@@ -144,16 +146,23 @@ export function forgetClosed({ since, open }: Run): void {
 }
 
 /** The members of `Data` for the timeline. */
-export function runNotes(run: Run, steps: readonly OpenStep[], isOver: boolean): RunNotes {
+export function runNotes(run: Run): RunNotes {
   const { parent } = run.data;
   const always = { ...(parent !== undefined && { parent }), ...(run.names && { names: run.names }) };
   if (isOff(run)) return { keep: "result", ...always };
-  const begun = steps
-    .filter(({ state }) => state !== "sleeping")
-    .slice(0, begunMax)
-    .flatMap((step) => begunOf(run, step) ?? []);
+  const begun: Begun[] = [];
+  for (const step of isOver(run) ? [] : run.open.awake) {
+    if (begun.length === begunMax) break;
+    if (!run.ended.has(step.op)) begun.push(begunOf(run, step) as Begun);
+  }
   const waits: Record<string, string[]> = {};
-  for (const [op, t] of isOver ? [] : run.since) if (run.open.has(op)) (waits[t] ??= []).push(op);
+  let count = 0;
+  for (const [op, t] of isOver(run) ? [] : run.since) {
+    if (count === selectsMax) break;
+    if (!run.open.has(op)) continue;
+    (waits[t] ??= []).push(op);
+    count += 1;
+  }
   return {
     ...always,
     ...(begun.length > 0 && { begun }),

@@ -6,11 +6,13 @@
  */
 import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
-import type { SelectBody } from "../../protocol/requests.js";
 import { retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { Failure, SlctError } from "../values/errors.js";
 import type { Thread } from "./cancellation.js";
-import type { Effect, Named, Open, OpenStep, Run } from "./run.js";
+import type { Named, Open, OpenStep } from "./open.js";
+import { addLoad, makeRoom } from "./portions.js";
+import { isRecorded, type Effect, type Run } from "./run.js";
+import { selectsMax } from "./selects.js";
 import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { effectNotes, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
@@ -81,7 +83,9 @@ export function tell({ phase }: Run, thread: Thread): void {
 /** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
-  (run.phase.is !== "stopping" || mayGoOn(open) ? run.open : run.stopped).set(open.op, open);
+  if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.stopped.set(open.op, open);
+  run.open.add(open, run.registered.has(open.op));
+  run.isWide ||= run.open.waits >= selectsMax;
 }
 
 /** Whether this is done before a run that has failed undoes anything: protected scopes, and steps that clean up. */
@@ -93,6 +97,7 @@ function mayGoOn({ kind, thread: { cancellation, knowsOfEnd } }: Open): boolean 
 export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
+  makeRoom(run);
   const entry = { op, is, did: run.origin.refused?.get(op) ?? (true as const), ...notes, ...nowNotes(run) };
   run.journal.push(entry);
   if (entry.did !== true) {
@@ -102,6 +107,8 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
   }
   const effect = make(op);
   run.unstored.effects.set(op, effect);
+  // A message is two states, and its select has the input again.
+  addLoad(run, effect.kind === "spawn" && effect.spawn.to ? [entry, effect, effect] : [entry, effect], true);
   return Object.assign(entry, effectNotes(run, effect));
 }
 
@@ -127,19 +134,6 @@ export function passSpawns(run: Run, part: Scope): void {
 
 export function isWaiting({ open, stopped }: Run, op: string): boolean {
   return open.has(op) || stopped.has(op);
-}
-
-export function stepsOf({ open }: Run): OpenStep[] {
-  return [...open.values()].filter((one) => one.kind === "step");
-}
-
-/** Open selects that are not stored yet. */
-export function newSelects({ open, registered, takeover }: Run): SelectBody[] {
-  return [...open.values()].flatMap((one) =>
-    one.kind === "select" && one.cases.length > 0 && !registered.has(one.op)
-      ? [takeover.keepTimers({ ID: one.op, Cases: one.cases, ...(one.choice && { Choice: one.choice }) })]
-      : [],
-  );
 }
 
 /** IDs of the processes whose results the open operations await, if those go on without their caller. */
@@ -209,12 +203,28 @@ export function stopThreads(run: Run, error: Error): void {
 /** Ends an operation and everything inside: selects are withdrawn, steps and calls aborted. @param path empty for all */
 export function endOperation(run: Run, path: string): void {
   const inside = path && `${path}.`;
-  for (const [op, open] of run.open) {
-    if (op !== path && !op.startsWith(inside)) continue;
+  for (const open of run.open.values()) {
+    if (open.op !== path && !open.op.startsWith(inside)) continue;
     if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
     leave(run, open);
   }
-  for (const [id, op] of run.bound) if (op.startsWith(inside) && run.bound.delete(id)) run.unstored.bound.add(id);
+  cancelBound(run, inside, isRecorded(run));
+}
+
+/** Cancels the children that are bound to the operations with this prefix. @param isStored a replay only forgets them */
+export function cancelBound(run: Run, prefix: string, isStored = false): void {
+  for (const [id, op] of run.bound) {
+    if (!op.startsWith(prefix)) continue;
+    if (!isStored) addName(run, "bound", id);
+    run.bound.delete(id);
+  }
+}
+
+/** The next commit cancels this child, or gives up this channel. */
+export function addName(run: Run, list: "bound" | "disowned", name: string): void {
+  makeRoom(run);
+  run.unstored[list].add(name);
+  addLoad(run, name, true);
 }
 
 export function endScope(run: Run, scope: Scope): void {
@@ -231,18 +241,19 @@ function leave(run: Run, open: Open): void {
 
 /** No further attempt of the step begins. */
 function abortStep(run: Run, step: OpenStep, error: Error): void {
+  if (step.aborted === undefined) run.open.aborted.push(step);
   step.aborted ??= error;
   if (step.state !== "sleeping") return;
   withdraw(run, step.op);
-  step.state = "due";
+  run.open.setState(step, "due");
 }
 
 /** Removes the select of an operation. */
-function withdraw({ retries, ended, registered, unstored }: Run, op: string): void {
+function withdraw({ retries, timers, ended, registered, unstored }: Run, op: string): void {
   const retry = retries.get(op);
   const select = retry === undefined ? op : retrySelect(op, retry.attempts);
   retries.delete(op);
   ended.delete(op);
-  unstored.timers.delete(select);
+  timers.delete(select);
   if (registered.delete(select)) unstored.cancels.add(select);
 }

@@ -11,7 +11,9 @@ import { isStranded } from "./agenda.js";
 import type { Commit } from "./commit.js";
 import { fullestPart, tooMany } from "./payload.js";
 import type { Effect, Origin, Run } from "./run.js";
-import { isAtMostOnce, lostRetry, type DueStep } from "./steps.js";
+import { isAtMostOnce } from "./open.js";
+import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
+import { lostRetry, type DueStep } from "./steps.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 export type Refusal =
@@ -104,7 +106,13 @@ function rewind(
   run: Run,
   { refused = run.origin.refused ?? new Map(), ended, ...rest }: Difference,
 ): Extract<Remedy, { kind: "rewind" }> {
-  const origin = { ...run.stored, data: rescued(run, [], ended), refused, migrating: undefined };
+  const origin = {
+    ...run.stored,
+    data: rescued(run, [], ended),
+    refused,
+    migrating: undefined,
+    occupancy: run.occupancy,
+  };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };
 }
 
@@ -125,14 +133,14 @@ export function rescued(
   } = run;
   if (unstored.ended.size + begun.length === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
-  const retries = { ...data.retries };
+  const retries = unpackRetries(data);
   for (const { step, attempt } of begun) {
     if (ended.has(step.op)) continue;
     if (isAtMostOnce(step)) ended.set(step.op, lostEntry(step));
-    else retries[step.op] = lostRetry(run, step, attempt, retries[step.op]);
+    else retries.set(step.op, lostRetry(run, step, attempt, retries.get(step.op)));
   }
   // No worker that has the run in memory must continue without them.
-  return { ...data, turn: turns + 1, ended: [...ended.values()], retries };
+  return { ...data, turn: turns + 1, ended: [...ended.values()], moreRetries: undefined, ...packRetries(retries) };
 }
 
 function channelOf(effect: Effect): string | undefined {

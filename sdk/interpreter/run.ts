@@ -4,15 +4,16 @@
  * Only the files of this folder change it. The code itself changes `vars` and `headers`.
  */
 import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
+import { unpackRetries } from "../../protocol/failed-steps.js";
 import type { Operation } from "../../protocol/operation.js";
-import type { CaseBody, CloseItem, MakeBody, SelectBody } from "../../protocol/requests.js";
+import type { CloseItem, MakeBody } from "../../protocol/requests.js";
 import { layouts, sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
 import type { Past, ProcessHeaders, RunningData, StepRetry, WrittenError } from "../../protocol/run.js";
-import type { Duration } from "../values/duration.js";
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
-import { Cancellation, type Thread } from "./cancellation.js";
+import { Cancellation } from "./cancellation.js";
 import { Journal } from "./journal.js";
+import { OpenOperations, type Open, type OpenStep } from "./open.js";
 import { newScope, type Scope } from "./scope.js";
 import type { Spill } from "./spill.js";
 import { Takeover, type Left } from "./takeover.js";
@@ -45,7 +46,11 @@ export interface Run {
 
   readonly main: Scope;
   /** Operations that have no answer yet. */
-  readonly open: Map<string, Open>;
+  readonly open: OpenOperations;
+  /** It has had more open waits than a state has selects. */
+  isWide: boolean;
+  /** See {@link RunningData.minRelease}. */
+  needsNewWorker: boolean;
   /** Operations of threads that have stopped. Only the journal of a worker that let them go on has their answers. */
   readonly stopped: Map<string, Open>;
   /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
@@ -72,10 +77,13 @@ export interface Run {
   readonly loops: Map<string, LoopFrame>;
   /** Failed steps that will be tried again, by operation. */
   readonly retries: Map<string, StepRetry>;
+  /** Their timers that the service does not have, by ID of the select. */
+  readonly timers: Map<string, Timer>;
   /** Results of steps that the code has not got yet, by operation. */
   readonly ended: Map<string, JournalEntry>;
   /** Labels of the open selects that the service has, by ID. */
   readonly registered: Map<string, string>;
+  readonly occupancy: Occupancy;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
 
@@ -92,6 +100,35 @@ export interface Run {
   /** What the service has. After a refusal the code runs again from here. */
   stored: Snapshot;
   unstored: Changes;
+  /** The first of these changes, if they are too many for one commit: see portions.ts. */
+  readonly portions: Portion[];
+}
+
+/** The selects of the state while a worker holds it. One that has a result stays there until the run is put back. */
+export interface Occupancy {
+  count: number;
+  /** Those that had a result at the hand-out. A put-back removes only these. */
+  delivered: number;
+}
+
+/** The run when a commit was full. The lists have the keys of its {@link Changes}. */
+export interface Portion extends Readonly<Record<PortionList, readonly string[]>> {
+  readonly data: RunningData;
+  readonly registered: ReadonlyMap<string, string>;
+  /** Steps with one attempt that had begun. */
+  readonly begun: readonly JournalEntry[];
+}
+
+export const portionLists = ["ended", "effects", "cancels", "bound", "disowned"] as const;
+export type PortionList = (typeof portionLists)[number];
+
+/** What a commit has so far. */
+export interface Load {
+  /** Effects, children to cancel, and channels to give up. */
+  items: number;
+  weight: number;
+  /** Values that `weight` does not count yet. Most commits have only one, and nobody asks for its weight. */
+  readonly unweighed: unknown[];
 }
 
 export type Vars = { readonly [name: string]: Json };
@@ -117,6 +154,10 @@ export interface Origin extends Snapshot {
   /** Effects that the service has refused, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
+  /** All its changes reach the service in one request, as the answer to a callback. */
+  readonly hasOneCommit?: boolean;
+  /** After a refusal: that of the run before. */
+  readonly occupancy?: Occupancy;
   /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
   readonly keep?: "timeline" | "result" | undefined;
   /** The name of the worker. */
@@ -138,8 +179,6 @@ export interface Changes {
   /** Entries of the steps that have ended, by operation. */
   readonly ended: Map<string, JournalEntry>;
   readonly effects: Map<string, Effect>;
-  /** Timers of steps that failed, by ID of their select. */
-  readonly timers: Map<string, CaseBody>;
   /** Selects to withdraw. */
   readonly cancels: Set<string>;
   /** Selects that were interrupted. A value that one of them has received must not be lost. */
@@ -152,6 +191,8 @@ export interface Changes {
   readonly disowned: Set<string>;
   /** Something else must be stored before a step begins. */
   hasOther: boolean;
+  /** Of those behind the last portion. */
+  load: Load;
 }
 
 /** A change outside of the run that is made together with a put-back. The service may refuse it. */
@@ -160,47 +201,12 @@ export type Effect =
   | { readonly kind: "close"; readonly close: CloseItem }
   | { readonly kind: "spawn"; readonly spawn: Spawn };
 
-/** An operation with its place in the code, and its label. */
-export interface Named {
-  readonly op: string;
-  readonly is: string;
-  readonly thread: Thread;
-}
-
-export type Open = OpenSelect | OpenStep | OpenLoop;
-
-export interface OpenSelect extends Named {
-  readonly kind: "select";
-  readonly cases: readonly CaseBody[];
-  readonly choice: SelectBody["Choice"];
-}
-
-export interface OpenStep extends Named {
-  readonly kind: "step";
-  readonly name: string;
-  readonly policy: Policy;
-  /** `sleeping`: between two attempts. */
-  state: "due" | "running" | "sleeping";
-  /** Why it was aborted, for example because the run was cancelled. No further attempt follows. */
-  aborted: Error | undefined;
-  /** It runs at most once, and the service knows that it may have begun. */
-  isAnnounced: boolean;
-  /** When the attempt that runs was due. */
-  begunMs?: number | undefined;
-}
-
-/** How often a step is tried, and with which pauses. */
-export interface Policy {
-  readonly attempts?: number;
-  readonly first?: Duration;
-  readonly max?: Duration;
-  readonly factor?: number;
-}
-
-export interface OpenLoop extends Named {
-  readonly kind: "loop";
-  /** The journal has a cancellation that this loop must see before it continues. Without it, it has the loop's end. */
-  readonly untilCancelled?: LoopFrame["cancelled"];
+/** The timer for the next attempt of a step, until the service has it. */
+export interface Timer {
+  readonly time: { readonly After: number } | { readonly At: number };
+  /** `time` counts from the commit after so many. A later commit uses `dueAt`, by the clock of the worker. */
+  readonly turn: number;
+  readonly dueAt: number;
 }
 
 /** agenda.ts says what each of these does. */
@@ -230,7 +236,9 @@ export function newRun(origin: Origin): Run {
     arrived: new Set(),
     nowMs: 0,
     main: newScope("", new Cancellation().newThread()),
-    open: new Map(),
+    open: new OpenOperations(),
+    isWide: false,
+    needsNewWorker: data.minRelease !== undefined,
     stopped: new Map(),
     bound: new Map(),
     used: new Map(),
@@ -244,9 +252,11 @@ export function newRun(origin: Origin): Run {
     headers: { ...data.headers },
     journal: new Journal(data.journal, data.slct === layouts.apart),
     loops: new Map(Object.entries(data.loops ?? {})),
-    retries: new Map(Object.entries(data.retries ?? {})),
+    retries: unpackRetries(data),
+    timers: new Map(),
     ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
     registered: new Map(registered),
+    occupancy: origin.occupancy ?? { count: registered.size, delivered: 0 },
     takeover: new Takeover(left, data.received),
     clockMs: 0,
     since: sinceOf(data),
@@ -255,6 +265,7 @@ export function newRun(origin: Origin): Run {
     turns: data.turn,
     stored: { data, vars, registered, spill: origin.spill },
     unstored: noChanges(),
+    portions: [],
   };
   // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
   if (origin.isPinned) run.unstored.hasOther = true;
@@ -272,14 +283,23 @@ export function noChanges(): Changes {
     results: [],
     ended: new Map(),
     effects: new Map(),
-    timers: new Map(),
     cancels: new Set(),
     interrupted: new Set(),
     handled: new Set(),
     bound: new Set(),
     disowned: new Set(),
     hasOther: false,
+    load: noLoad(),
   };
+}
+
+export function noLoad(): Load {
+  return { items: 0, weight: 0, unweighed: [] };
+}
+
+/** Whether all that the code does now is stored already. The replay of a portion does more than its journal has. */
+export function isRecorded({ isReplay, origin }: Run): boolean {
+  return isReplay && origin.data.partial === undefined;
 }
 
 export function isOver({ phase }: Run): boolean {

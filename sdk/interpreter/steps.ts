@@ -11,9 +11,9 @@ import type { Json } from "../../protocol/answers.js";
 import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
-import { stepsOf } from "./operations.js";
+import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
 import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
-import { isOver, type Named, type OpenStep, type Policy, type Run } from "./run.js";
+import { isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
 /** An attempt that the worker is to run. */
@@ -34,24 +34,32 @@ export type StepResult =
 /** When the next attempt begins, if the failed one has set it. */
 export type NextAttempt = { readonly After: number } | { readonly At: number };
 
-export function newStep({ retries, registered }: Run, named: Named, name: string, policy: Policy): OpenStep {
-  const retry = retries.get(named.op);
-  const state = retry && registered.has(retrySelect(named.op, retry.attempts)) ? "sleeping" : "due";
+export function newStep(run: Run, named: Named, name: string, policy: Policy): OpenStep {
+  const state = isSleeping(run, named.op) ? "sleeping" : "due";
   return { kind: "step", ...named, name, policy, state, aborted: undefined, isAnnounced: false };
 }
 
-/** Steps whose results are not known. */
-export function unfinished(run: Run, state?: OpenStep["state"]): OpenStep[] {
-  return isOver(run)
-    ? []
-    : stepsOf(run).filter((step) => !run.ended.has(step.op) && step.state === (state ?? step.state));
+/** Whether a stored step waits for its timer. If the state has had no room for that, it joins the queue again. */
+function isSleeping({ retries, registered, timers }: Run, op: string): boolean {
+  const stored = retries.get(op);
+  if (stored === undefined) return false;
+  const { dueAt, ...retry } = stored;
+  const id = retrySelect(op, retry.attempts);
+  if (dueAt === undefined) return registered.has(id);
+  retries.set(op, retry);
+  timers.set(id, { time: { At: dueAt }, turn: 0, dueAt });
+  return true;
+}
+
+/** Whether the result of a step is not known. */
+export function isUnfinished(run: Run, { op }: OpenStep): boolean {
+  return !isOver(run) && !run.ended.has(op);
 }
 
 /** Takes the steps that may begin. They count as running from now on. */
 export function takeDue(run: Run): readonly DueStep[] {
-  const due = stepsOf(run).filter(({ state }) => state === "due");
-  return due.map((step) => {
-    step.state = "running";
+  return [...run.open.due].map((step) => {
+    run.open.setState(step, "running");
     step.begunMs = run.clockMs;
     const ended = run.ended.get(step.op);
     // Mended code may ask for another step there.
@@ -91,7 +99,7 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
     const isRefusal = thrown instanceof Failure && !step.aborted && before === 0 && lost === undefined;
     return { op, is, error: isRefusal ? error : { ...error, maybeDone: true }, ...stepNotes(run, op, span) };
   }
-  step.state = "sleeping";
+  run.open.setState(step, "sleeping");
   step.begunMs = undefined;
   const attempts = before + 1;
   const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
@@ -103,7 +111,9 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
     ...failedNotes(run, op, error, span),
   });
   const time = next ?? { After: pauseMs({ seed: run.data.seed, op }, attempts, backoffOf(step.policy)) };
-  run.unstored.timers.set(retrySelect(op, attempts), { Op: 3, ...time });
+  const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.clockMs) + time.After;
+  run.timers.set(retrySelect(op, attempts), { time, turn: run.turns, dueAt });
+  run.unstored.hasOther = true;
   return undefined;
 }
 
@@ -116,7 +126,8 @@ export function mayRetry({ retries }: Run, { op, aborted, policy }: OpenStep, th
 /** The timer after so many attempts has fired. */
 export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string; attempts: number }): void {
   const step = open.get(op);
-  if (step?.kind === "step" && step.state === "sleeping" && retries.get(op)?.attempts === attempts) step.state = "due";
+  if (step?.kind === "step" && step.state === "sleeping" && retries.get(op)?.attempts === attempts)
+    open.setState(step, "due");
 }
 
 /**
@@ -131,13 +142,11 @@ export function loseAttempt(run: Run, step: OpenStep): JournalEntry | undefined 
   return undefined;
 }
 
-export function isAtMostOnce({ policy }: OpenStep): boolean {
-  return policy.attempts === 1;
-}
-
 /** Steps that run at most once, and run now or are about to. The service must know of them first. */
 export function atMostOnce(run: Run): readonly OpenStep[] {
-  return unfinished(run).filter((step) => isAtMostOnce(step) && (step.state === "running" || !step.aborted));
+  return [...run.open.atMostOnce].filter(
+    (step) => isUnfinished(run, step) && (step.state === "running" || !step.aborted),
+  );
 }
 
 /** The record of a step whose attempts up to this one have begun. */

@@ -6,6 +6,7 @@
  */
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { CaseOut, ResultOut, SelectOut } from "../../protocol/answers.js";
+import { unpackRetries } from "../../protocol/failed-steps.js";
 import type { RunningData } from "../../protocol/run.js";
 
 /** Open selects of the code of an earlier version, by ID. */
@@ -31,7 +32,7 @@ export function restartIteration(
   const inside = `${loop}@${frame?.n}.`;
   if (frame === undefined || !op.startsWith(inside)) return undefined;
   const recorded = [...data.journal, ...(data.ended ?? [])].map((entry) => entry.op);
-  const others = [...recorded, ...Object.keys(data.loops ?? {}), ...Object.keys(data.retries ?? {})];
+  const others = [...recorded, ...Object.keys(data.loops ?? {}), ...unpackRetries(data).keys()];
   if (others.some((one) => one.startsWith(inside))) return undefined;
   const own = selects.filter(({ ID }) => ID.startsWith(inside));
   // Others may know the promises and channels of this iteration, whose names contain its number.
@@ -60,6 +61,15 @@ export class Takeover {
   /** Values that the new code has not asked for yet. */
   get received(): readonly ResultOut[] {
     return this.#events;
+  }
+
+  get hasLeftSelects(): boolean {
+    return this.#left.size > 0;
+  }
+
+  /** Whether this is a select of the old code whose result has not come. */
+  isLeft(id: string): boolean {
+    return this.#left.has(id) && !this.#known.has(id);
   }
 
   /** Takes the result of a select of the old code. Returns false for others. */

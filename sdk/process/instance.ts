@@ -11,16 +11,8 @@ import type { Cancellation } from "../interpreter/cancellation.js";
 import { step } from "../interpreter/interpreter.js";
 import { addEffect, addOpen, interrupt, misfitOf, mustStop, nameOperation, tell } from "../interpreter/operations.js";
 import type { Answer, Did } from "../interpreter/operations.js";
-import {
-  newRun,
-  outcomeOf,
-  type Effect,
-  type Named,
-  type Open,
-  type OpenSelect,
-  type OpenStep,
-  type Run,
-} from "../interpreter/run.js";
+import type { Named, Open, OpenSelect, OpenStep } from "../interpreter/open.js";
+import { newRun, outcomeOf, type Effect, type Run } from "../interpreter/run.js";
 import type { Scope } from "../interpreter/scope.js";
 import { newStep } from "../interpreter/steps.js";
 import type { StandardSchema } from "../values/channel.js";

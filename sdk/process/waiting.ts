@@ -3,8 +3,9 @@
  */
 import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
-import { interruptSelect, stepsOf } from "../interpreter/operations.js";
-import type { Open } from "../interpreter/run.js";
+import { isCall, type Open } from "../interpreter/open.js";
+import { interruptSelect } from "../interpreter/operations.js";
+import { selectsMax } from "../interpreter/selects.js";
 import { newScope, type Scope } from "../interpreter/scope.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
@@ -105,9 +106,11 @@ export async function selectIn<C extends Cases>(
   const { run } = instance;
   const bodies = cases.entriesOf(others).map(([, one]) => one.body(0));
   if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
-  if (run.open.size >= selectsMax && run.open.size - stepsOf(run).length >= selectsMax)
-    throw tooMany(`a process has at most ${selectsMax} open waits`);
-  warnOfOpenReceive(scope, instance, bodies);
+  if (!isCall(bodies)) {
+    if (run.open.waits - run.open.calls >= waitsMax)
+      throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
+    warnOfOpenReceive(scope, instance, bodies);
+  }
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
   const entry = await instance.select(scope, { cases: bodies, choice }, (open) => {
     for (const [tag, one] of own) {
@@ -135,9 +138,9 @@ export async function selectIn<C extends Cases>(
 function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
   const received = new Set(bodies.flatMap(({ Op, Chan }) => (Op === 1 ? [Chan] : [])));
   if (received.size === 0) return;
-  const isBeside = (open: Open) =>
-    open.kind === "select" && open.thread === thread && run.registered.has(open.op) && received.has(onlyReceive(open));
-  if (![...run.open.values()].some(isBeside)) return;
+  const isBeside = (open: Open | undefined) =>
+    open?.kind === "select" && open.thread === thread && received.has(onlyReceive(open));
+  if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
   const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite().stack)})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }
@@ -171,7 +174,7 @@ async function recorded<T>(
 
 /** What the service takes. Each process has one select for its cancellation. */
 const casesMax = 1024;
-const selectsMax = 1023;
+const waitsMax = selectsMax - 1;
 
 function tooMany(message: string): SlctError {
   return new SlctError("too_large", message);

@@ -12,15 +12,17 @@ import { withMark, type Labels } from "../../protocol/labels.js";
 import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
 import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
-import { hasFailed, isOver, isPlumbing, outcomeOf, type OpenStep } from "../interpreter/run.js";
+import { hasFailed, isOver, isPlumbing, outcomeOf } from "../interpreter/run.js";
+import type { OpenStep } from "../interpreter/open.js";
+import { fits } from "../interpreter/portions.js";
 import type { DueStep } from "../interpreter/steps.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { decode, encode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, serveLimit, type Admitted } from "./admission.js";
-import { runAttempt } from "./attempt.js";
-import type { Holder } from "./holder.js";
+import { runAttempt, type StepEnd } from "./attempt.js";
+import type { Arrival, Holder } from "./holder.js";
 import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
@@ -55,9 +57,9 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life);
 }
 
-interface Running {
-  readonly step: OpenStep;
-  readonly controller: AbortController;
+/** What the end of an attempt adds to a commit. */
+function storedOf({ result }: StepEnd): unknown {
+  return "value" in result ? result.value : undefined;
 }
 
 class Activation {
@@ -70,9 +72,11 @@ class Activation {
   /** After a refusal another one takes its place. */
   #runner: Runner;
   /** Running steps by operation, the oldest first. */
-  readonly #steps = new Map<string, Running>();
+  readonly #steps = new Map<string, AbortController>();
   /** Attempts whose end is not stored, by operation. */
   readonly #begun = new Map<string, DueStep>();
+  /** Operations of the attempts that have ended since the last commit. */
+  readonly #ended: string[] = [];
   /** The service has refused the last commit for its size or content, so a rescue leaves out the results of steps. */
   #isTooMuch = false;
   /** The code was told of such a refusal, and nothing has been stored since. */
@@ -93,11 +97,13 @@ class Activation {
 
   async run(life: string): Promise<void> {
     const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
+    const { Selects, Results } = this.#state;
+    step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length });
     try {
-      await this.#runner.deliver(await this.#decoded(this.#state.Results), attempt > 1);
+      await this.#runner.deliver(await this.#decoded(Results), attempt > 1);
       for (let hasWorked = false; ;) {
         this.#holder.throwIfAborted();
-        for (const { step, controller } of this.#steps.values()) if (step.aborted) controller.abort(step.aborted);
+        for (const { op, aborted } of this.#runner.run.open.aborted.splice(0)) this.#steps.get(op)?.abort(aborted);
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
@@ -121,7 +127,7 @@ class Activation {
   }
 
   #abortSteps(): void {
-    for (const { controller } of this.#steps.values())
+    for (const controller of this.#steps.values())
       controller.abort(new SlctError("lock_error", `process ${this.#state.ID} is no longer run here`));
   }
 
@@ -150,10 +156,18 @@ class Activation {
     }
     this.#notices.begun();
     if (isOver(runner.run) || mustStore(runner.run)) return;
-    const event = await this.#holder.next(() => this.#hasOutput);
-    if (event === undefined) return;
+    // All that has arrived shares the next commit, as far as it fits.
+    const isWanted = (one: Arrival) =>
+      !isOver(runner.run) && !this.#outbox.isFull && fits(runner.run, "op" in one ? storedOf(one) : one);
+    for (let event = await this.#holder.next(() => this.#hasOutput); event; event = this.#holder.ready(isWanted))
+      await this.#take(event);
+  }
+
+  async #take(event: Arrival): Promise<void> {
+    const runner = this.#runner;
     if ("op" in event) {
       this.#steps.delete(event.op);
+      this.#ended.push(event.op);
       this.#pacer.ended(event.op, "value" in event.result);
       this.#holder.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
     } else {
@@ -176,11 +190,7 @@ class Activation {
   #begin(due: DueStep): void {
     const { step, attempt, lastDetails } = due;
     // After a refused put-back the code runs again, and asks again for the steps that still run.
-    const running = this.#steps.get(step.op);
-    if (running) {
-      if (step.aborted) running.controller.abort(step.aborted);
-      return void this.#steps.set(step.op, { ...running, step });
-    }
+    if (this.#steps.has(step.op)) return;
     const { LastDetails: last } = this.#state;
     // Of an attempt whose worker died. After a failed attempt they are stored with its error.
     const left = typeof last === "object" ? (last as { readonly [op: string]: Json } | null)?.[step.op] : undefined;
@@ -188,7 +198,7 @@ class Activation {
     const controller = new AbortController();
     const publish = this.#pacer.publishFor(
       this.#outbox.begin({ op: step.op, name: step.name, attempt }),
-      () => controller.signal.aborted || this.#steps.get(step.op)?.controller !== controller,
+      () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
     );
     const hold = (ms: number, limit: string | undefined) => {
       this.#notices.hold(this.#runner.run.data, ms, limit);
@@ -204,7 +214,7 @@ class Activation {
       process: this.#holder.subject,
     };
     this.#begun.set(step.op, due);
-    this.#steps.set(step.op, { step, controller });
+    this.#steps.set(step.op, controller);
     void runAttempt(step, { report, lastDetails: left ?? lastDetails, ...common }).then((end) => {
       this.#holder.send({ kind: "stepEnded", op: step.op });
       this.#holder.wake(end);
@@ -220,13 +230,14 @@ class Activation {
     const { client } = this.#holder;
     if (client && needsJournal(run) && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
       step(run, { kind: "journalMoved" });
-    const commit = commitOf(run, outgoing);
+    const commit = commitOf(run, outgoing, keepsLock);
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();
       return false;
     }
     this.#isTooMuch = this.#isTold = false;
-    for (const op of this.#begun.keys()) if (!this.#steps.has(op)) this.#begun.delete(op);
+    if (run.portions.length === 0)
+      for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
     this.#runner.stored(commit);
     this.#outbox.stored(outgoing, { withData: true });
     return true;
@@ -317,6 +328,7 @@ class Activation {
         this.#isTold ||= remedy.rewind.error !== undefined;
         return void (this.#runner = await this.#runner.rewind(remedy.rewind));
       case "keepSelect":
+        step(this.#runner.run, remedy);
         if (outcomeOf(this.#runner.run)) await this.#runner.deliver([remedy.result]);
         return { ...patch, Cancel: Cancel.filter((one) => one !== remedy.result.Select) };
       case "skipMake":

@@ -12,7 +12,8 @@ import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/jso
 import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
-import { hasFailed, interruptionOf, thrownBy, type OpenStep, type Run } from "../interpreter/run.js";
+import { hasFailed, interruptionOf, thrownBy, type Run } from "../interpreter/run.js";
+import type { OpenStep } from "../interpreter/open.js";
 import type { NextAttempt, StepResult } from "../interpreter/steps.js";
 import type { Span } from "../interpreter/notes.js";
 import type { Subject } from "./logger.js";

@@ -71,6 +71,12 @@ export class Holder {
     }
   }
 
+  /** Takes the next arrival if it is there already, and `isWanted`. */
+  ready(isWanted: (arrival: Arrival) => boolean): Arrival | undefined {
+    const [arrival] = this.#arrivals;
+    return arrival !== undefined && isWanted(arrival) ? this.#arrivals.shift() : undefined;
+  }
+
   /** Wakes {@link next}. Without an arrival, that asks `hasOther` again. */
   wake(arrival?: Arrival): void {
     if (arrival) this.#arrivals.push(arrival);

@@ -66,6 +66,7 @@ async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runt
   return {
     log: runtime.reports.logOf(subjectOf(state.ID, found.process.version)),
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
+    hasOneCommit: client === undefined,
     hasState: client?.hasState.bind(client),
     ...originOf(state, found),
     ...runtime.surroundings,

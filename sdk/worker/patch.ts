@@ -13,7 +13,10 @@ import { bytesOf, describeSize, fullestPart, sizeAdvice, tooMany, warningSize } 
 import type { Patch } from "../session/types.js";
 import type { Runtime } from "./runtime.js";
 
-/** The service creates at most 1,024 states at once. If there are more messages, they create their objects themselves. */
+/**
+ * The service creates at most 1,024 states at once. Only the answer to a callback can have more messages than this: then they
+ * create their objects themselves.
+ */
 const sentMax = 512;
 
 /** Each batch of a stream is the value with which a channel is closed. */

@@ -139,5 +139,10 @@ function stateOf({ open }: Run, op: string): string | undefined {
 }
 
 function viewOf(run: Run) {
-  return { phase: run.phase, journal: run.journal.entries, open: [...run.open.keys()].sort(), is: hasChanges(run) };
+  return {
+    phase: run.phase,
+    journal: run.journal.entries,
+    open: Array.from(run.open.values(), ({ op }) => op).sort(),
+    is: hasChanges(run),
+  };
 }

@@ -74,8 +74,8 @@ export class World {
     this.deliver(undefined, true);
   }
 
-  commit(): Commit {
-    return commitOf(this.script.run, { published: new Map() });
+  commit(keepsLock = true): Commit {
+    return commitOf(this.script.run, { published: new Map() }, keepsLock);
   }
 
   /** Does the one thing that is ready. */
@@ -91,7 +91,7 @@ export class World {
 
   #store(keepsLock: boolean): Happening[] {
     const { run } = this.script;
-    const commit = this.commit();
+    const commit = this.commit(keepsLock);
     const happened: Happening[] = [];
     const kept = new Set<string>();
     for (const refusal of this.#refusals(commit)) {

@@ -1,0 +1,58 @@
+/**
+ * The data of a run that goes on, as its next commit stores it.
+ */
+import { packRetries } from "../../protocol/failed-steps.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import { layouts, retrySelect, type RunningData, type StepRetry } from "../../protocol/run.js";
+import { storedHeaders } from "../values/start.js";
+import { keepsDates } from "./earlier.js";
+import { runNotes } from "./notes.js";
+import { isOver, type Run } from "./run.js";
+
+export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "process" | "version" | "request"> {
+  return { process: origin.process.name, version: origin.process.version, ...(request !== undefined && { request }) };
+}
+
+/** @param added the selects that the commit adds */
+export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
+  const { journal, loops, ended } = run;
+  const { received } = run.takeover;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried, admission } = run.data;
+  const isExtended = () => (timeoutMs ?? retried) !== undefined || journal.entries.some((entry) => "keyed" in entry);
+  const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
+  const isBeyondOld = run.needsNewWorker || run.isWide || retries?.moreRetries !== undefined;
+  return {
+    slct: journal.isApart ? layouts.apart : isExtended() ? layouts.extended : layouts.whole,
+    ...headOf(run),
+    seed,
+    ...(task && { task }),
+    ...(callers && { callers }),
+    input,
+    ...(none && { none }),
+    ...(dates && { dates }),
+    ...(keepsDates(run) && { keepsDates: true }),
+    ...(run.hasRefusedValue && { refusedValue: true }),
+    ...(isBeyondOld && { minRelease: "0.4" }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(retried && { retried }),
+    ...(admission && !isOver(run) && { admission }),
+    ...storedHeaders(run.headers),
+    turn: run.turns + 1,
+    journal: [...journal.entries],
+    ...(loops.size > 0 && { loops: Object.fromEntries(loops) }),
+    ...retries,
+    ...(ended.size > 0 && { ended: [...ended.values()] }),
+    ...(received.length > 0 && { received }),
+    ...runNotes(run),
+  };
+}
+
+/** A step whose timer has no room in the state yet stores when that is due. */
+function* retriesOf({ retries, timers }: Run, added: readonly SelectBody[]): Iterable<[string, StepRetry]> {
+  const ids = new Set(added.map(({ ID }) => ID));
+  for (const [op, retry] of retries) {
+    const id = retrySelect(op, retry.attempts);
+    const dueAt = ids.has(id) ? undefined : timers.get(id)?.dueAt;
+    yield [op, dueAt === undefined ? retry : { ...retry, dueAt }];
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through all of
+ * them: this class keeps the groups that the interpreter asks for.
+ */
+import { resultOwner } from "../../protocol/names.js";
+import type { CaseBody, SelectBody } from "../../protocol/requests.js";
+import type { LoopFrame } from "../../protocol/run.js";
+import type { Duration } from "../values/duration.js";
+import type { Thread } from "./cancellation.js";
+
+/** An operation with its place in the code, and its label. */
+export interface Named {
+  readonly op: string;
+  readonly is: string;
+  readonly thread: Thread;
+}
+
+export type Open = OpenSelect | OpenStep | OpenLoop;
+
+export interface OpenSelect extends Named {
+  readonly kind: "select";
+  readonly cases: readonly CaseBody[];
+  readonly choice: SelectBody["Choice"];
+  /** Grows with each select that the code opens. The service registers them in that order. */
+  position?: number;
+}
+
+export interface OpenStep extends Named {
+  readonly kind: "step";
+  readonly name: string;
+  readonly policy: Policy;
+  /** `sleeping`: between two attempts. Only {@link OpenOperations.setState} changes it. */
+  readonly state: "due" | "running" | "sleeping";
+  /** Why it was aborted, for example because the run was cancelled. No further attempt follows. */
+  aborted: Error | undefined;
+  /** It runs at most once, and the service knows that it may have begun. */
+  isAnnounced: boolean;
+  /** When the attempt that runs was due. */
+  begunMs?: number | undefined;
+}
+
+/** How often a step is tried, and with which pauses. */
+export interface Policy {
+  readonly attempts?: number;
+  readonly first?: Duration;
+  readonly max?: Duration;
+  readonly factor?: number;
+}
+
+export interface OpenLoop extends Named {
+  readonly kind: "loop";
+  /** The journal has a cancellation that this loop must see before it continues. Without it, it has the loop's end. */
+  readonly untilCancelled?: LoopFrame["cancelled"];
+}
+
+/** Steps with one attempt that run at the same time. Each commit repeats them all. */
+const atMostOnceMax = 1000;
+
+export class OpenOperations {
+  readonly #all = new Map<string, Open>();
+  /** Selects that the service does not have, the oldest first: those for the result of a child, and all others. */
+  readonly newCalls = new Set<OpenSelect>();
+  readonly newWaits = new Set<OpenSelect>();
+  /** Selects for the result of a child that the service has. */
+  readonly watchedCalls = new Set<OpenSelect>();
+  /** Steps that are due or running, and those of them that are due. */
+  readonly awake = new Set<OpenStep>();
+  readonly due = new Set<OpenStep>();
+  /** Steps with one attempt that may begin, and those that wait for room among them. Only the first are awake. */
+  readonly atMostOnce = new Set<OpenStep>();
+  readonly #queuedOnce = new Set<OpenStep>();
+  /** Steps that were aborted since the worker last looked. */
+  readonly aborted: OpenStep[] = [];
+  #steps = 0;
+  #opened = 0;
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** The number of open operations that are no steps. */
+  get waits(): number {
+    return this.#all.size - this.#steps;
+  }
+
+  /** Those of them that wait for the result of a child. */
+  get calls(): number {
+    return this.newCalls.size + this.watchedCalls.size;
+  }
+
+  get(op: string): Open | undefined {
+    return this.#all.get(op);
+  }
+
+  has(op: string): boolean {
+    return this.#all.has(op);
+  }
+
+  values(): Iterable<Open> {
+    return this.#all.values();
+  }
+
+  /** @param isRegistered it is a select that the service has */
+  add(open: Open, isRegistered = false): void {
+    this.#all.set(open.op, open);
+    if (open.kind === "select" && open.cases.length > 0) {
+      open.position = this.#opened++;
+      (isCall(open.cases) ? this.newCalls : this.newWaits).add(open);
+      if (isRegistered) this.register(open.op);
+    }
+    if (open.kind !== "step") return;
+    this.#steps += 1;
+    if (isAtMostOnce(open) && this.atMostOnce.size >= atMostOnceMax) this.#queuedOnce.add(open);
+    else this.#admit(open);
+  }
+
+  #admit(step: OpenStep): void {
+    if (isAtMostOnce(step)) this.atMostOnce.add(step);
+    this.setState(step, step.state);
+  }
+
+  /** The service has this select now. */
+  register(op: string): void {
+    const open = this.#all.get(op);
+    if (open?.kind !== "select") return;
+    if (this.newCalls.delete(open)) this.watchedCalls.add(open);
+    this.newWaits.delete(open);
+  }
+
+  setState(step: OpenStep, state: OpenStep["state"]): void {
+    Object.assign(step, { state });
+    if (state === "sleeping") this.awake.delete(step);
+    else this.awake.add(step);
+    if (state === "due") this.due.add(step);
+    else this.due.delete(step);
+  }
+
+  delete(op: string): void {
+    const open = this.#all.get(op);
+    this.#all.delete(op);
+    if (open?.kind === "select")
+      for (const group of [this.newWaits, this.newCalls, this.watchedCalls]) group.delete(open);
+    if (open?.kind !== "step") return;
+    this.#steps -= 1;
+    for (const group of [this.awake, this.due, this.#queuedOnce]) group.delete(open);
+    if (!this.atMostOnce.delete(open)) return;
+    const [next] = this.#queuedOnce;
+    if (next && this.#queuedOnce.delete(next)) this.#admit(next);
+  }
+}
+
+export function isAtMostOnce({ policy }: OpenStep): boolean {
+  return policy.attempts === 1;
+}
+
+/**
+ * Whether a select waits for the result of a run, at most until a fixed time. A result stays in its channel, so such a select
+ * loses nothing if the service gets it late.
+ */
+export function isCall(cases: readonly CaseBody[]): boolean {
+  const [first, ...others] = cases;
+  return first?.Op === 1 && resultOwner(first.Chan) !== undefined && others.every(({ At }) => At !== undefined);
+}

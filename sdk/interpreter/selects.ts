@@ -1,0 +1,85 @@
+/**
+ * Decides which new selects go into a commit. A state has at most 1,024 selects, and a wide run waits for many more.
+ *
+ * The others stay in a queue until there is room. Waits on channels go first, because a sender must be able to meet them. Then
+ * come the timers of failed steps, and last the waits for children, whose results are never lost.
+ */
+import { wholeSecond } from "../../protocol/failed-steps.js";
+import type { SelectBody } from "../../protocol/requests.js";
+import type { OpenSelect } from "./open.js";
+import type { Run, Timer } from "./run.js";
+
+/** What the service takes, with the select for the cancellation. */
+export const selectsMax = 1024;
+/** If not all fit, timers fill the state only so far. */
+const filledByTimersMax = 768;
+/** The timers of more steps fire at whole seconds, so that their attempts share commits. */
+const exactTimersMax = 100;
+/** The calls that a wide run watches at a time. The service writes all selects of a state again when one of them fires. */
+const watchedCallsMax = 256;
+
+/** How many of each queue fit into the next commit. */
+function roomOf(run: Run, keepsLock: boolean): Record<"waits" | "timers" | "calls", number> {
+  const { open, timers, occupancy, isWide, unstored } = run;
+  const used = occupancy.count - unstored.cancels.size - (keepsLock ? 0 : occupancy.delivered);
+  const allFit = !isWide && used + open.newWaits.size + timers.size + open.newCalls.size <= selectsMax;
+  const within = (wanted: number, room: number) => Math.max(0, allFit ? wanted : Math.min(wanted, room));
+  const waits = within(open.newWaits.size, selectsMax - used);
+  // One timer always may, or a run with many long waits would never try its steps again.
+  const roomForTimers = Math.min(Math.max(filledByTimersMax - used - waits, 1), selectsMax - used - waits);
+  const due = within(timers.size, roomForTimers);
+  const roomForCalls = Math.min(watchedCallsMax - open.watchedCalls.size, selectsMax - used - waits - due);
+  return { waits, timers: due, calls: within(open.newCalls.size, roomForCalls) };
+}
+
+/** Whether a checkpoint would add a select. */
+export function hasSelectsToAdd(run: Run): boolean {
+  const { waits, timers, calls } = roomOf(run, true);
+  return waits + timers + calls > 0;
+}
+
+/** Whether selects wait for room that a put-back would make, with a result that brings the run back at once. */
+export function needsPutBack({ open, timers, occupancy, registered }: Run): boolean {
+  const hasQueue = open.newWaits.size + timers.size + open.newCalls.size > 0;
+  return hasQueue && occupancy.count >= selectsMax && occupancy.count > registered.size + occupancy.delivered;
+}
+
+export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
+  const { open, timers } = run;
+  const room = roomOf(run, keepsLock);
+  const isShort = room.timers > 0 && room.timers < timers.size;
+  const due = first(isShort ? [...timers].sort(([, a], [, b]) => a.dueAt - b.dueAt) : timers, room.timers);
+  const selects = [...first(open.newWaits, room.waits), ...first(open.newCalls, room.calls)];
+  return [
+    ...due.map(([ID, timer]) => timerSelect(run, ID, timer)),
+    ...selects.sort(({ position: a = 0 }, { position: b = 0 }) => a - b).map((one) => bodyOf(run, one)),
+  ];
+}
+
+/** The new selects that a result of an earlier version, or of a thread that has stopped, may be for. */
+export function newSelects(run: Run): SelectBody[] {
+  const { newWaits, newCalls } = run.open;
+  const selects = [...newWaits, ...first(newCalls, run.takeover.hasLeftSelects ? Infinity : 0)];
+  return selects.map((one) => bodyOf(run, one));
+}
+
+function timerSelect({ retries, turns }: Run, ID: string, { time, turn, dueAt }: Timer): SelectBody {
+  const isExact = turn === turns && retries.size <= exactTimersMax;
+  return { ID, Cases: [{ Op: 3, ...(isExact ? time : { At: wholeSecond(dueAt) }) }] };
+}
+
+function bodyOf({ takeover, isWide, open }: Run, select: OpenSelect): SelectBody {
+  // A call that has waited in the queue may find both its result and the end of its time.
+  const isLate = isWide && select.cases.length > 1 && open.newCalls.has(select);
+  const Choice = isLate ? "order" : select.choice;
+  return takeover.keepTimers({ ID: select.op, Cases: select.cases, ...(Choice && { Choice }) });
+}
+
+function first<T>(all: Iterable<T>, count: number): T[] {
+  const some: T[] = [];
+  for (const one of all) {
+    if (some.length >= count) break;
+    some.push(one);
+  }
+  return some;
+}
