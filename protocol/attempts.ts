@@ -49,9 +49,15 @@ export function died(is: string, attempt: number): WrittenError {
   return { message: `the worker died during attempt ${attempt} of ${is}`, code: "worker_died" };
 }
 
-/** How a step that runs at most once ends if its result is never stored. */
-export function lostEntry({ op, is }: { readonly op: string; readonly is: string }): JournalEntry {
-  return { op, is, error: { ...died(is, 1), maybeDone: true } };
+/** @param why undefined if nobody knows more than that the lease has run out */
+export function lostAttempt(is: string, attempt: number, why: string | undefined): WrittenError {
+  if (why === undefined) return died(is, attempt);
+  return { message: `attempt ${attempt} of ${is} was lost: ${why}`, code: "attempt_lost" };
+}
+
+/** How a step that runs at most once ends if its result is never stored. Programs know that by one code, whatever the cause. */
+export function lostEntry({ op, is }: { readonly op: string; readonly is: string }, why?: string): JournalEntry {
+  return { op, is, error: { ...lostAttempt(is, 1, why), code: "worker_died", maybeDone: true } };
 }
 
 /** The most failed attempts that a step keeps: the first, and the last ones. */

@@ -48,6 +48,7 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     raw,
     keepsDates: kept.length === 0 ? undefined : keepsDates,
     refusedValue,
+    minRelease: kept.length === 0 ? undefined : old.minRelease,
     headers,
     timeoutMs,
   };

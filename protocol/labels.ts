@@ -4,7 +4,7 @@
 
 /** The label by which filters find what the status of a state does not tell. */
 export const markLabel = "slct";
-export const markValues = ["retrying", "cancelled", "terminated"] as const;
+export const markValues = ["retrying", "cancelled", "terminated", "owed"] as const;
 export type Mark = (typeof markValues)[number];
 
 export type Labels = { readonly [name: string]: string };

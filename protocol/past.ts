@@ -46,7 +46,14 @@ function withoutValues(entry: PastEntry): PastEntry {
   const head = { op, is, ...(t > 0 && { t, ms }), ...(n && { n }), ...(due && { due }) };
   const found = errorOf(entry);
   const error = typeof found?.message === "string" && { error: shortError(found) };
-  if ("at" in entry)
-    return Object.assign(head, { at: entry.at, case: entry.case }, error && { closed: true as const, data: error });
+  if ("at" in entry) {
+    const refused = entry.refused && { refused: shortError(entry.refused) };
+    return Object.assign(
+      head,
+      { at: entry.at, case: entry.case },
+      refused,
+      error && { closed: true as const, data: error },
+    );
+  }
   return Object.assign(head, error || { value: null });
 }

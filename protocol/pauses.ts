@@ -25,7 +25,7 @@ export function gaveUp(pausedReason = ""): boolean {
   return isOutOfAttempts(pausedReason) || pausedReason.startsWith(bugReason);
 }
 
-export type PauseCode = "code_changed" | "bug" | "too_large";
+export type PauseCode = "code_changed" | "bug" | "too_large" | "refused";
 
 /** The reason with which a worker pauses a run. That of a bug stays as it is, because released clients look for it. */
 export function pauseReason(code: PauseCode, message: string): string {

@@ -3,8 +3,10 @@
  */
 import type { StateOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
+import { markLabel } from "./labels.js";
 import { typeOf } from "./names.js";
-import { layouts, retrySelect, taskOf, type StoredData } from "./run.js";
+import { owedBy } from "./owed.js";
+import { layouts, retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "./run.js";
 import { shortened } from "./shorten.js";
 import { bugReason, isOutOfAttempts, type PauseCode } from "./pauses.js";
 import type { RunProblemOut, WorkerOut } from "./runs.js";
@@ -12,7 +14,7 @@ import { isServed, limited, upTo } from "./serves.js";
 
 export interface Symptoms {
   readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &
-    Partial<Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results">>;
+    Partial<Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results" | "LastDetails">>;
   /** Undefined if a codec hides it. */
   readonly run: StoredData | undefined;
   /** Undefined if they are not known. */
@@ -26,13 +28,40 @@ const namedMax = 10;
 
 /** To be called for runs that have not ended. */
 export function problemOf(symptoms: Symptoms): RunProblemOut | undefined {
-  return symptoms.state.Status === "paused" ? pauseOf(symptoms) : (lackOf(symptoms) ?? retryOf(symptoms));
+  if (symptoms.state.Status === "paused") return pauseOf(symptoms);
+  return lackOf(symptoms) ?? returnOf(symptoms) ?? retryOf(symptoms);
+}
+
+/** Of a run that has ended. @param done undefined if a codec hides it */
+export function owedOf(
+  { Labels, UpdatedAt: Since }: Pick<StateOut, "Labels" | "UpdatedAt">,
+  done: DoneData | undefined,
+): RunProblemOut | undefined {
+  if (done === undefined)
+    return Labels?.[markLabel] === "owed" ? { Code: "owed", Message: "A compensation has failed.", Since } : undefined;
+  const owed = owedBy(done);
+  if (typeof owed?.error?.message !== "string") return undefined;
+  const { error, op: Op, is, isFinal } = owed;
+  const where = typeof is === "string" && is.startsWith("step ") ? ` in ${is}` : "";
+  const byHand = isFinal ? " No retry can finish it, so undo the work by hand." : "";
+  const cause = shortened(error.message, errorLengthMax).replace(/\.?$/, byHand && ".");
+  const Message = `A compensation has failed${where}: ${cause}${byHand}`;
+  return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
+}
+
+/** The reason stays in the state while the next worker has the run, but that one may go on with it. */
+function returnOf({ state: { Status, LastDetails } }: Symptoms): RunProblemOut | undefined {
+  const returned = Status === "pending" ? returnedIn(LastDetails) : undefined;
+  if (returned === undefined) return undefined;
+  const { code: Code, message, since: Since, op: Op } = returned;
+  return { Code, Message: `A worker has given the run back: ${message}`, Since, ...(Op !== undefined && { Op }) };
 }
 
 /** Workers up to 0.2 write no code. */
 const pauses: readonly (readonly [PauseCode, RegExp])[] = [
   ["code_changed", /^code_changed: |^(?=process .+, operation \S+: the journal has )/],
   ["too_large", /^too_large: |^(?=process .+ cannot be put back: )/],
+  ["refused", /^refused: /],
   ["bug", new RegExp(`^bug: |^(?=${bugReason})`)],
 ];
 
@@ -47,8 +76,14 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
   const text = PausedReason.replace(start, "");
   const [, Op, sides] =
     /, operation (\S+): (the journal has .*?)(?:\. Give changed code a new version)?$/.exec(text) ?? [];
-  if (Code === "code_changed" && Op !== undefined)
-    return { Code, Message: `The code has changed at operation ${Op}: ${sides}.`, Since, Op };
+  if (Code === "code_changed" && Op !== undefined) {
+    const version = /^the run cannot move to version (\S+): /.exec(text)?.[1];
+    const changed =
+      version === undefined ? "The code has changed" : `The run cannot move to version ${version}, which differs`;
+    return { Code, Message: `${changed} at operation ${Op}: ${sides}.`, Since, Op };
+  }
+  const step = Code === "too_large" ? /^the result of step .* \(operation (\S+)\) has /.exec(text)?.[1] : undefined;
+  if (step !== undefined) return { Code, Message: text.replace(/^t/, "T"), Since, Op: step };
   // The reason of a bug has the line, and then the stack.
   return { Code, Message: text.replace(/(:\d+\)) at .*/, "$1").replace(/^\w/, (first) => first.toUpperCase()), Since };
 }

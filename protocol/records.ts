@@ -8,6 +8,7 @@ import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
 import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "./operation.js";
+import { owedBy } from "./owed.js";
 import { errorOf } from "./rollback.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
 import { withTry } from "./attempts.js";
@@ -16,7 +17,7 @@ import type { JournalEntry, Letter, Notes, PastEntry, Stored, Try, WrittenError 
 import type { AttemptOut, RecordCaseOut, RecordOut } from "./runs.js";
 import { errorOut, type Seen } from "./summary.js";
 
-export type Place = Pick<Seen, "space" | "ownId"> & Partial<Pick<Seen, "run">>;
+export type Place = Partial<Pick<Seen, "done">> & Pick<Seen, "space" | "ownId"> & Partial<Pick<Seen, "run">>;
 
 /** A record whose members may be undefined. */
 export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
@@ -31,7 +32,12 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     const why = entry.case > 0 ? { Name: "timeout" } : { Output: entry.data ?? undefined };
     return [{ Op, Kind: "cancel", Status: "completed", ...instant(entry.at), ...why }];
   }
-  if (Op === marks.undo) return [{ Op, Kind: "undo", Status: "completed", ...instant(t) }];
+  if (Op === marks.undo) {
+    const owed = place.done && owedBy(place.done);
+    return [
+      { Op, Kind: "undo", Status: owed ? "failed" : "completed", ...instant(t), Error: owed && errorOut(owed.error) },
+    ];
+  }
   switch (operation?.kind) {
     case "select":
       return [waitRecord(entry, operation.cases, place)];
@@ -187,7 +193,8 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   if (won?.Op !== 1)
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
   const purpose = channelPurpose(won, place);
-  return { ...fired, ...purpose, ...receivedBy(entry, purpose?.Kind) };
+  const refused = entry.refused && { Status: "refused" as const, Error: errorOut(entry.refused) };
+  return { ...fired, ...purpose, ...receivedBy(entry, purpose?.Kind), ...refused };
 }
 
 function receivedBy(entry: Extract<JournalEntry, { at: number }>, kind: RecordOut["Kind"] | undefined): Partial<Draft> {

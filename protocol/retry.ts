@@ -3,10 +3,20 @@
  */
 import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
 import { nearest } from "./near.js";
+import { planCompensation } from "./owed.js";
 import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
-import { rollBack } from "./rollback.js";
-import { layouts, repairSelect, startSelect, type JournalEntry, type RunningData, type WrittenError } from "./run.js";
+import { endOp, errorOf, rollBack, type Rollback } from "./rollback.js";
+import {
+  layouts,
+  marks,
+  repairSelect,
+  startSelect,
+  type DoneData,
+  type JournalEntry,
+  type RunningData,
+  type WrittenError,
+} from "./run.js";
 import { shortError } from "./shorten.js";
 import type { AgainOut } from "./runs.js";
 import { interruption, startNow } from "./start.js";
@@ -19,12 +29,15 @@ export interface FailedRun {
   readonly data: RunningData;
   readonly error: WrittenError;
   readonly undone: true | undefined;
+  readonly done: DoneData;
 }
 
 export interface RetryPlan {
   readonly run: FailedRun;
   readonly from: string | undefined;
-  readonly rollback: NonNullable<ReturnType<typeof rollBack>>;
+  readonly rollback: Rollback;
+  /** It only finishes the compensations that have failed. */
+  readonly isOwed: boolean;
   /** Called runs whose results the code waits for again. */
   readonly children: readonly string[];
   /** Called runs that may have failed too. */
@@ -37,19 +50,55 @@ export interface RetryPlan {
  * @param from an operation, or the name of a step or a called run. Default: the one that failed, or the first one if the run has undone its work
  * @returns undefined if the journal has no such name
  */
-export function planRetry(run: FailedRun, from: string | undefined): RetryPlan | undefined {
+export function planRetry(given: FailedRun, named: string | undefined): RetryPlan | undefined {
+  const owed = planCompensation(given.data, given.done);
+  // The step of a compensation is not a place to go back to, but a user may well name it.
+  const [run, from] = owed ? [{ ...given, undone: undefined }, undefined] : [given, named];
   const { id, data, error, undone } = run;
-  const rollback = rollBack(data, error, from ?? undone);
+  const rollback = owed ?? rollBack(data, error, from ?? undone);
   if (rollback === undefined) return undefined;
   const { awaited, calls } = (from ?? undone) ? { awaited: [], calls: [] } : rollback;
   const children = awaited.flatMap((chan) => resultOwner(chan) ?? []);
   const channels = [permitChannel(id, data), ...rollback.awaited.filter((chan) => isPromiseOf(id, chan))];
-  return { run, from, rollback, children, calls, channels };
+  return { run, from, rollback, isOwed: owed !== undefined, children, calls, channels };
+}
+
+/** Why the retry that a user has asked for must not be made, or would be of no use. @param from as the user gave it */
+export function objectionTo(
+  { run, rollback, isOwed, calls }: RetryPlan,
+  id: string,
+  from: string | undefined,
+): string | undefined {
+  if (isOwed) {
+    if (from === undefined || rollback.removed.some((entry) => isNamed(entry, from, run.data))) return undefined;
+    return `A compensation of ${id} has failed, so its work is not undone. Retry it without "from" first: that only finishes the compensation.`;
+  }
+  const repeatsNothing = calls.length === 0 && rollback.removed.every(({ op }) => op === marks.failed);
+  const handled = from === undefined && !run.undone && repeatsNothing && rollback.journal.findLast(errorOf);
+  if (!handled) return undefined;
+  const name = /^step (.*)$/s.exec(handled.is)?.[1];
+  const what = name === undefined ? `operation ${handled.op}` : handled.is;
+  return [
+    `A retry of ${id} would repeat nothing: its code has caught the failure of ${what}, and has thrown another error.`,
+    `Give "from" to name the step or call to repeat${name === undefined ? "" : `, such as ${JSON.stringify(name)}`}.`,
+    `If you have corrected the code, retry from "${endOp}".`,
+  ].join(" ");
+}
+
+/** A call is named by its start. */
+function isNamed(entry: JournalEntry, from: string, { journal }: RunningData): boolean {
+  const child = "chan" in entry ? resultOwner(entry.chan) : undefined;
+  const start = child === undefined ? undefined : journal.find((one) => one.child === child);
+  const names = [entry, start ?? entry].flatMap(({ op, is, activity }) => {
+    const name = is.replace(/^(step|spawn) /, "");
+    return [op, name, `${name}.${activity}`];
+  });
+  return names.includes(from);
 }
 
 /** @param children says for each of `plan.children` whether it goes on. If not, the run starts another one. */
 export function retriedData(
-  { run: { data: old, undone, error }, from, rollback: { at, journal, loops, removed } }: RetryPlan,
+  { run: { data: old, undone, error }, from, isOwed, rollback: { at, journal, loops, removed } }: RetryPlan,
   children: Readonly<Record<string, boolean>>,
   {
     nowMs,
@@ -66,6 +115,8 @@ export function retriedData(
     ...(old.slct === layouts.whole && { slct: layouts.extended }),
     ...(undone && from === undefined && { seed: newSeed() }),
     ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
+    // Steps that ran beside the failure get all their attempts again too.
+    ...(isOwed && { minRelease: "0.4", retries: {}, moreRetries: undefined }),
     // The schema has refused the input, and a replay would not check it again.
     journal: old.raw && journal.every(({ op }) => op === startSelect) ? [] : journal,
     loops,
@@ -77,6 +128,7 @@ export function retriedData(
       error: shortError(error),
       ...(request !== undefined && { request }),
       ...(forkOf !== undefined && { forkOf }),
+      ...(isOwed && { isOwed }),
     },
     ...(old.streams && { publishing: { ...old.publishing, voids } }),
     gaps: { at, children },

@@ -7,7 +7,7 @@ import { typeOf } from "./names.js";
 import { labelOf, parseLabel } from "./operation.js";
 import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
 
-interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
+export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */
   readonly at: number;
   /** The entries that it removes, with those of failed iterations. */
@@ -78,6 +78,9 @@ export function rollBack(
   };
 }
 
+/** The `Op` of the last record of a timeline. A retry from there repeats only the code behind the last operation. */
+export const endOp = "end";
+
 function before(entries: readonly JournalEntry[], mark: string): readonly JournalEntry[] {
   const at = entries.findIndex(({ op }) => op === mark);
   return at < 0 ? entries : entries.slice(0, at);
@@ -93,6 +96,7 @@ function first(entries: readonly JournalEntry[], from: string | true): number {
   const isTask = ({ is, activity }: JournalEntry) => activity !== undefined && `${is}.${activity}` === labels[1];
   const named = entries.findIndex((entry) => labels.includes(entry.is) || isTask(entry));
   // Operations begin with a digit. The marks, the start and the cancellation have words.
+  if (named < 0 && from === endOp) return before(entries, marks.failed).length;
   return named < 0 && /^\d/.test(from) ? entries.findIndex(({ op }) => op === from) : named;
 }
 
@@ -128,7 +132,7 @@ export function errorOf(entry: JournalEntry): WrittenError | undefined {
 }
 
 /** Workers of 0.2.0 wrote only the label of the select. */
-function closedChannel(entry: JournalEntry): string {
+export function closedChannel(entry: JournalEntry): string {
   if (!("case" in entry)) return "";
   const operation = parseLabel(entry.is);
   const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;

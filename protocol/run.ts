@@ -62,6 +62,8 @@ export interface RunningData extends StoredInput, RunNotes {
    * IDs of the selects that the code still waited for.
    */
   readonly partial?: { readonly selects: readonly string[] };
+  /** Steps that a worker may begin after the next result without a write, as `PLACE LABEL`: see sdk/interpreter/begun.ts. */
+  readonly next?: readonly string[];
   /** How many times the process has been put back. */
   readonly turn: number;
   readonly journal: readonly JournalEntry[];
@@ -141,6 +143,8 @@ export interface Retried {
   /** Fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
   readonly request?: string;
   readonly forkOf?: string;
+  /** It only finishes the compensations that had failed. */
+  readonly isOwed?: true;
 }
 
 /** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
@@ -149,7 +153,7 @@ export interface RunNotes {
   readonly keep?: "result";
   /** The ID of the run that has started this one. */
   readonly parent?: string;
-  /** The steps that run, or begin after this checkpoint. */
+  /** The steps that run, or begin after this checkpoint. New code must ask for them too. */
   readonly begun?: readonly Begun[];
   /** The IDs of the open selects, by the time at which the code reached them. */
   readonly waits?: { readonly [t: string]: readonly string[] };
@@ -199,6 +203,20 @@ export interface DoneData {
   readonly ran?: StoredData;
   /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */
   readonly end?: "cancelled" | "terminated";
+  /**
+   * A compensation has failed. The run is in `ran` then, because a client up to 0.3 would start it again. False: the message
+   * of its error only looks so. SDKs up to 0.3 do not write it.
+   */
+  readonly owed?: Owed | false;
+}
+
+/** The first compensation of a run that has failed, with the operation that it has failed in. */
+export interface Owed {
+  readonly error: WrittenError;
+  readonly op?: string;
+  readonly is?: string;
+  /** A retry cannot finish it: the run is a flow, or has kept no journal. */
+  readonly isFinal?: true;
 }
 
 /** What `Data` has of a process that goes on. */
@@ -335,6 +353,8 @@ export type Outcome =
        * before 0.2 do not write it.
        */
       readonly kept?: true;
+      /** The schema has refused `data`, and the select has waited again. */
+      readonly refused?: WrittenError;
     }
   /**
    * A step or a loop ended. `lost` says why `value` is not what the step returned, `told` that the body of the loop knew
@@ -551,5 +571,37 @@ export interface Holder {
  * each with the `turn` of the data at that time. A node that serves a task over HTTP adds `heardAt`: see task.ts.
  */
 export type LeaseDetails = { readonly [op: string]: Json } & {
-  readonly begun?: readonly (Begun & { readonly turn: number })[];
+  readonly begun?: readonly Extract<LeaseStep, Begun>[];
+  /** The same of a run with a codec. */
+  readonly hidden?: readonly LeaseStep[];
+  readonly returned?: Returned;
 };
+
+/** With a codec it has only a fingerprint of its label. */
+export type LeaseStep = { readonly turn: number } & (Begun | { readonly op: string; readonly hidden: string });
+
+/** Why the last worker has given the run back. Workers up to 0.3 neither write nor read it. */
+export interface Returned {
+  readonly code: "code_changed" | "no_version" | "given_back";
+  readonly message: string;
+  /** When a worker first gave this reason. */
+  readonly since: number;
+  /** The operation at which the new version does not fit. */
+  readonly op?: string;
+  /** A fingerprint of the commit that was refused, and how often it was. */
+  readonly commit?: string;
+  readonly refusals?: number;
+  /** Attempts had begun that the worker could not record. */
+  readonly lostAttempts?: true;
+  /** A lease had run out before. A resume resets the attempts of the state, which also say so. */
+  readonly workerDied?: true;
+}
+
+/** Anybody may write the details of a lease. */
+export function returnedIn(details: unknown): Returned | undefined {
+  const { returned } = (details ?? {}) as { readonly returned?: Partial<Returned> | null };
+  const isKnown = ["code_changed", "no_version", "given_back"].includes(returned?.code ?? "");
+  return isKnown && typeof returned?.message === "string" && typeof returned.since === "number"
+    ? (returned as Returned)
+    : undefined;
+}

@@ -20,8 +20,13 @@ export const runStatuses = [
 /** `pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel. */
 export type RunStatus = (typeof runStatuses)[number];
 
-/** What a filter takes as a status. A `retrying` run has a step that has failed and will be tried again. */
-export type RunStatusFilter = RunStatus | "retrying";
+/**
+ * What a filter takes as a status. A `retrying` run has a step that has failed and will be tried again. An `owed` run has
+ * ended, and one of its compensations has failed.
+ */
+export type RunStatusFilter = RunStatus | "retrying" | "owed";
+
+export const statusFilters = [...runStatuses, "retrying", "owed"] as const satisfies readonly RunStatusFilter[];
 
 /** An error of a run or a step. */
 export interface ErrorOut {
@@ -43,15 +48,18 @@ export const problemCodes = [
   "bug",
   "too_large",
   "out_of_attempts",
+  "given_back",
+  "refused",
+  "owed",
 ] as const;
 
-/** Why a run does not go on. */
+/** Why a run does not go on. A run that has ended can only have the problem `owed`. */
 export interface RunProblemOut {
   readonly Code: (typeof problemCodes)[number];
   /** One or two sentences for people. */
   readonly Message: string;
   readonly Since: number;
-  /** The step that is retried, or the operation at which the code has changed. */
+  /** The step that is retried or whose result is too large, or the operation at which the code has changed. */
   readonly Op?: string;
   /** When the next attempt of the step is due. */
   readonly NextAt?: number;
@@ -132,8 +140,10 @@ export interface RunOut extends RunSummaryOut {
 export interface RunsOut {
   readonly Runs: readonly RunSummaryOut[];
   readonly Cursor: string | null;
-  /** Only with `counts`. The retrying runs also count for their status. */
-  readonly Counts?: { readonly [S in RunStatusFilter]: number };
+  /** Only with `counts`. The retrying and owed runs also count for their status. `owed` is absent if it is 0. */
+  readonly Counts?: {
+    readonly [S in keyof (Record<RunStatus | "retrying", number> & { owed?: number })]: number;
+  };
   /** False: a limit ended the count, and there may be more. */
   readonly Complete?: boolean;
 }
@@ -158,7 +168,7 @@ export const recordKinds = [
 
 export const recordStatuses = [
   ...(["running", "retrying", "waiting", "unread"] as const),
-  ...(["completed", "failed", "cancelled", "terminated"] as const),
+  ...(["completed", "failed", "cancelled", "terminated", "refused"] as const),
 ] as const;
 
 /** One thing that a run has done, or does now. */
@@ -292,6 +302,8 @@ export interface RetryOut {
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
+  /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
+  readonly Owed?: readonly string[];
   /** False: the lists were cut. */
   readonly Complete: boolean;
 }

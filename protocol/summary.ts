@@ -3,7 +3,7 @@
  */
 import type { StateOut } from "./answers.js";
 import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
-import { problemOf } from "./problem.js";
+import { owedOf, problemOf } from "./problem.js";
 import { isEnvelope, isProcessData, layouts, runOf, taskOf } from "./run.js";
 import { shortError } from "./shorten.js";
 import { traceIn } from "./trace.js";
@@ -55,7 +55,8 @@ function isWellFormed(data: { readonly [Member in "version" | "result" | "retrie
 
 /** Without the data of its end. */
 function statusOf({ Status, Labels }: StateOut): RunStatus {
-  return Status !== "done" ? Status : Labels?.[markLabel] === "cancelled" ? "cancelled" : "completed";
+  if (Status !== "done") return Status;
+  return Labels?.[markLabel] === "cancelled" || Labels?.[markLabel] === "owed" ? "cancelled" : "completed";
 }
 
 function endOf({ result, failed, end }: DoneData): RunStatus {
@@ -67,13 +68,18 @@ export function isEnd(status: RunStatus): boolean {
   return status === "completed" || status === "failed" || status === "cancelled" || status === "terminated";
 }
 
+/** It has ended, and one of its compensations has failed. */
+export function isOwing({ state, done, status }: Seen): boolean {
+  return isEnd(status) && owedOf(state, done) !== undefined;
+}
+
 export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
   const { state, space, run, done, codec, status } = seen;
   const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
   const CodeVersion = run?.slct === layouts.unpinned ? undefined : (run ?? done)?.version;
   const Activity = run && taskOf(run)?.activity;
   const Labels = withoutMark(state.Labels);
-  const Problem = isEnd(status) ? undefined : problemOf({ state, run, workers });
+  const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });
   return {
     ...{ ID, Type: typeOf(ID), Status: status },
     ...(CodeVersion && { CodeVersion }),

@@ -210,7 +210,10 @@ function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): 
       return { ...step, Status: "running", ...attempts, Output: details[Op] };
     if (retry === undefined) return { ...step, Status: "waiting", ...attempts };
     const timer = state.Selects.find(({ ID }) => ID === retrySelect(Op, retry.attempts));
-    return { ...step, Status: "retrying", ...attempts, Error: errorOut(retry.error), DueAt: timer && dueOf(timer) };
+    // No timer brings the next attempt of a step that was lost in a pause: it waits for the resume.
+    const Status = state.Status === "paused" && timer === undefined ? "waiting" : "retrying";
+    const DueAt = timer ? dueOf(timer) : retry.dueAt;
+    return { ...step, Status, ...attempts, Error: errorOut(retry.error), DueAt };
   });
   return [...ended.flatMap((entry) => recordsOf(entry, { space: "", ownId: "" })), ...steps];
 }

@@ -53,7 +53,7 @@ export async function changeRuns(service: Service, action: Action, selection: Se
     type,
     prefix,
     label,
-    status: action === "retry" ? "failed" : Status,
+    status: action === "retry" ? (Status ?? "failed") : Status,
     cursor,
     limit,
   });
@@ -93,10 +93,11 @@ function findIds(service: Service, query: RunQuery): Promise<{ runs: Found[]; cu
 function checkSelection(service: Service, action: Action, { Type, Prefix, Status }: Selection): void {
   if (!Type && !Prefix) throw service.error("bad_request", "An action by filter needs a Type or a Prefix.");
   if (Status === undefined) return;
-  if (action === "retry" && Status !== "failed")
+  if (action === "retry" && Status !== "failed" && Status !== "owed")
     throw service.error("bad_request", `Only failed runs can be retried, not ${Status} ones.`);
-  if (action !== "retry" && Status !== "retrying" && isEnd(Status))
-    throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
+  if (action === "retry" || Status === "retrying") return;
+  if (Status === "owed") throw service.error("bad_request", `An owed run has ended, so nobody can ${action} it.`);
+  if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }
 
 async function change(

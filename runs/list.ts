@@ -9,7 +9,7 @@ import { limitType } from "../protocol/limits.js";
 import { namespaceOf, prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
 import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
-import { isEnd, summaryOf, type Seen } from "../protocol/summary.js";
+import { isEnd, isOwing, summaryOf, type Seen } from "../protocol/summary.js";
 import { nameLimit } from "./place.js";
 import type { Service } from "./service.js";
 import { get, seeState, workersOf } from "./states.js";
@@ -33,6 +33,10 @@ export interface RunQuery {
 const limitDefault = 100;
 /** Pages of states that one page of runs reads, if many of them are not wanted. */
 const readsMax = 10;
+/** Begins a cursor among the cancelled runs that owe a compensation. No cursor of states has a colon. */
+const amongOwed = "owed:";
+/** The cursor behind the last of them. */
+const atStart = "start:";
 
 export async function listRuns(service: Service, query: RunQuery): Promise<RunsOut> {
   const { runs, cursor } = await findRuns(service, query);
@@ -47,11 +51,28 @@ export async function listRuns(service: Service, query: RunQuery): Promise<RunsO
   return { Runs, Cursor: cursor, ...(query.counts && (await countRuns(service, query))) };
 }
 
-export async function findRuns(service: Service, query: RunQuery): Promise<{ runs: Seen[]; cursor: string | null }> {
+interface Page {
+  readonly runs: Seen[];
+  readonly cursor: string | null;
+}
+
+/** A cancelled run that owes a compensation has the label for that. These come first among the cancelled ones. */
+export async function findRuns(service: Service, query: RunQuery): Promise<Page> {
+  const { status, cursor = amongOwed, limit = limitDefault } = query;
+  if (status !== "cancelled" || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
+  const states = { ...statesOf({ ...query, status: "owed" }), status: "done" };
+  const owed = await findAmong(service, states, { status, limit, cursor: cursor.slice(amongOwed.length) || undefined });
+  if (owed.cursor !== null) return { runs: owed.runs, cursor: amongOwed + owed.cursor };
+  if (owed.runs.length === limit) return { runs: owed.runs, cursor: atStart };
+  const others = await findAmong(service, statesOf(query), { status, limit: limit - owed.runs.length });
+  return { runs: [...owed.runs, ...others.runs], cursor: others.cursor };
+}
+
+async function findAmong(service: Service, states: object, query: RunQuery): Promise<Page> {
   const { status, limit = limitDefault } = query;
   const runs: Seen[] = [];
-  for (let reads = 1, cursor = query.cursor; ; reads++) {
-    const asked = { ...statesOf(query), counts: undefined, cursor, limit: limit - runs.length };
+  for (let reads = 1, cursor = query.cursor === atStart ? undefined : query.cursor; ; reads++) {
+    const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
     const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
     for (const state of States) {
       const seen = await seeState(service, state);
@@ -67,11 +88,13 @@ export async function findRuns(service: Service, query: RunQuery): Promise<{ run
 /** The query for the states among which these runs are. */
 function statesOf({ status, label = [], ...others }: RunQuery) {
   const mark = markValues.find((one) => one === status);
-  const own = status === "retrying" ? undefined : mark !== undefined || status === "completed" ? "done" : status;
+  const isDone = mark !== undefined || status === "completed";
+  const own = status === "retrying" || status === "owed" ? undefined : isDone ? "done" : status;
   return { ...others, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
 }
 
 function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
+  if (status === "owed") return isOwing(seen);
   if (status !== "retrying") return status === undefined || status === seen.status;
   return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
 }
@@ -88,7 +111,7 @@ async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOu
     };
     return (await get<StatesOut>(service, "/state", asked)) as Required<StatesOut>;
   };
-  const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated")]);
+  const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
   const { prefix = "", type } = query;
   const isWhole = type === undefined && prefix === namespaceOf(prefix);
   const limits = isWhole ? (await count(undefined, prefix + prefixOf(limitType))).Counts : undefined;
@@ -96,8 +119,9 @@ async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOu
   for (const status of Object.keys(states) as Status[])
     states[status] = Math.max(0, states[status] - (limits?.[status] ?? 0));
   const [{ done, ...others }, marked] = [states, all[1].Counts];
-  const [cancelled, terminated] = [all[2].Counts.done, all[3].Counts.done];
+  const [cancelled, terminated] = [all[2].Counts.done + all[4].Counts.done, all[3].Counts.done];
+  const owed = all[4].Counts.done + all[4].Counts.failed;
   const retrying = marked.waiting + marked.pending + marked.running + marked.paused;
   const Counts = { ...others, completed: Math.max(0, done - cancelled - terminated), cancelled, terminated, retrying };
-  return { Counts, Complete: all.every(({ Complete }) => Complete) };
+  return { Counts: { ...Counts, ...(owed > 0 && { owed }) }, Complete: all.every(({ Complete }) => Complete) };
 }

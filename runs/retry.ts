@@ -4,13 +4,16 @@
 import type { StateOut } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
 import { ownChannels, resultChannel } from "../protocol/names.js";
-import { againOf, noSuchPoint, planRetry, repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
+import { owedBy, retriedRun } from "../protocol/owed.js";
+import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
+import { repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
 import type { FailedRun, RetryPlan } from "../protocol/retry.js";
 import { journalChange, storedData, type DoneData, type RunningData, type StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
-import type { Seen } from "../protocol/summary.js";
+import { isOwing, type Seen } from "../protocol/summary.js";
 import type { PatchBody } from "../protocol/requests.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
+import { checkUndone, unfinishedIn } from "./owed.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
@@ -26,6 +29,14 @@ export interface RetryOptions {
 interface Lists {
   readonly Again: AgainOut[];
   readonly MaybeAgain: AgainOut[];
+  readonly Owed: string[];
+}
+
+/** @see RetryOptions */
+interface Revival extends RetryOptions {
+  readonly lists: Lists;
+  /** The run that the user has named, if this one is below it. */
+  readonly top?: Seen;
 }
 
 /** Of each list in the answer. */
@@ -35,22 +46,27 @@ const deleteMs = 2000;
 /** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
 const movedLengthMax = 20 * 1024 * 1024;
 
-/** @throws `not_found`, `not_failed`, `encoded`; `bad_request` if it has kept no journal, or that does not have `from`; `too_large` */
+/**
+ * @throws `not_found`, `not_failed`, `encoded`, `too_large`; `bad_request` if it has kept no journal, if that does not have
+ *   `from`, if the retry would repeat nothing, or if it would repeat work that a failed compensation has not undone
+ */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
   const { isDryRun = false, requestId } = options;
   return withRun(service, id, async (seen) => {
     const { status, done, run } = seen;
-    if (status === "failed") checkReadable(service, seen);
-    const lists: Lists = { Again: [], MaybeAgain: [] };
+    if (status === "failed" || isOwing(seen)) checkReadable(service, seen);
+    const lists: Lists = { Again: [], MaybeAgain: [], Owed: [] };
     const isRepeated = !isDryRun && requestId !== undefined && run?.retried?.request === fingerprint(requestId);
-    if (!isRepeated && !done?.failed) {
+    const mayRetry = done !== undefined && (done.failed === true || isOwing(seen));
+    if (!isRepeated && !mayRetry) {
       const advice = status === "paused" ? " Resume it instead." : done ? " Fork it to run it again." : "";
       throw service.error("not_failed", `Only a failed run can be retried, and ${id} is ${status}.${advice}`);
     }
     if (!isRepeated && done) await revive(service, seen, done, { ...options, lists });
+    const Owed = isRepeated && run?.retried?.isOwed ? [id] : lists.Owed.slice(0, listedMax);
     const [Again, MaybeAgain] = [lists.Again.slice(0, listedMax), lists.MaybeAgain.slice(0, listedMax)];
     const Complete = Math.max(lists.Again.length, lists.MaybeAgain.length) <= listedMax;
-    return { ID: id, DryRun: isDryRun, Again, MaybeAgain, Complete };
+    return { ID: id, DryRun: isDryRun, Again, MaybeAgain, ...(Owed.length > 0 && { Owed }), Complete };
   });
 }
 
@@ -68,25 +84,18 @@ export async function forget(service: Service, id: string): Promise<boolean> {
 }
 
 /** Children come first, because the run must know which of them go on. */
-async function revive(
-  service: Service,
-  seen: Seen,
-  { run, result }: DoneData,
-  options: RetryOptions & { lists: Lists },
-) {
-  const { state, space, ownId } = seen;
-  const { from, isDryRun, requestId, lists } = options;
-  if (run === undefined || !("error" in result))
-    throw service.error("bad_request", `${state.ID} has kept no journal for a retry: start it again.`);
-  const { undone, ...stored } = run;
-  const plan = await planOf(service, state, stored, { id: ownId, error: result.error, undone, from });
+async function revive(service: Service, seen: Seen, done: DoneData, options: Revival): Promise<void> {
+  const { state, space } = seen;
+  const { isDryRun, requestId, lists, top = seen } = options;
+  const plan = await checkedPlan(service, seen, done, options);
+  if (plan.isOwed) lists.Owed.push(state.ID);
   const { again, maybe } = againOf(plan, seen);
   // One more than is listed shows that the list is not complete.
   lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
   lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
   const children: Record<string, boolean> = {};
-  for (const child of plan.children) children[child] = await goesOn(service, space + child, { isDryRun, lists });
-  for (const child of plan.calls) await goesOn(service, space + child, { isDryRun, lists });
+  for (const child of plan.children) children[child] = await goesOn(service, child, { isDryRun, lists, top });
+  for (const child of plan.calls) await goesOn(service, child, { isDryRun, lists, top });
   if (isDryRun) return dropOutline(service, state);
   const request = requestId === undefined ? undefined : fingerprint(requestId);
   const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
@@ -106,6 +115,24 @@ async function revive(
     throw patch.Journal?.Add?.length ? movesTooMuch(service, state) : error;
   });
   await dropOutline(service, state);
+}
+
+/** @throws `bad_request` */
+async function checkedPlan(service: Service, seen: Seen, done: DoneData, { from, top }: Revival): Promise<RetryPlan> {
+  const { state, ownId } = seen;
+  const [run, { result }] = [retriedRun(done), done];
+  const noJournal = () => {
+    const advice = owedBy(done) ? "its compensation has failed, so undo its work by hand" : "start it again";
+    return service.error("bad_request", `${state.ID} has kept no journal for a retry: ${advice}.`);
+  };
+  if (run === undefined || !("error" in result)) throw noJournal();
+  const { undone, ...stored } = run;
+  const plan = await planOf(service, state, stored, { id: ownId, error: result.error, undone, done, from });
+  if (!plan.isOwed && done.run === undefined) throw noJournal();
+  const objection = top ? undefined : objectionTo(plan, state.ID, from);
+  if (objection !== undefined) throw service.error("bad_request", objection);
+  await checkUndone(service, top ?? seen, unfinishedIn(plan.rollback.removed));
+  return plan;
 }
 
 /** Plans on the outline of the journal. The steps that the plan removes or moves have entries of their own there. */
@@ -148,16 +175,17 @@ function movesTooMuch(service: Service, { ID }: StateOut): Error {
   return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
 }
 
-/** Retries a called run. @returns false if the caller has to start another one */
-async function goesOn(service: Service, id: string, options: RetryOptions & { lists: Lists }): Promise<boolean> {
+/** Retries a called run. @param id without its namespace. @returns false if the caller has to start another one */
+async function goesOn(service: Service, id: string, options: Revival & { readonly top: Seen }): Promise<boolean> {
+  const { top } = options;
   const act = async (seen: Seen) => {
     const { done } = seen;
     if (done === undefined || !("error" in done.result)) return true;
-    if (!done.failed || done.run === undefined) return false;
-    await revive(service, seen, done, options);
-    return true;
+    const mayRetry = done.failed === true && (done.owed ? retriedRun(done) : done.run) !== undefined;
+    await (mayRetry ? revive(service, seen, done, options) : checkUndone(service, top, [id]));
+    return mayRetry;
   };
-  return (await withRun(service, id, act).catch(unless("not_found"))) ?? false;
+  return (await withRun(service, top.space + id, act).catch(unless("not_found"))) ?? false;
 }
 
 /** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */

@@ -12,10 +12,11 @@ import { startAndTell } from "../../runs/start-and-tell.js";
 import { newRun, startRun } from "../../runs/start.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
+import { statusFilters } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
 import { bodyOf, idOf, json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
-import { forkOf, letterOf, pointOf, selectionOf, startOf, statusFilters, textOf, valueOf } from "../wire/runs.js";
+import { forkOf, letterOf, pointOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
 
 export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;

@@ -29,7 +29,7 @@ const Wait = Type.Object({
 const Finding = Type.Object({
   Kind: Type.Enum([
     ...(["circle", "orphan", "full", "failed"] as const),
-    ...(["no_worker", "no_version", "code_changed", "too_large", "retrying"] as const),
+    ...(["no_worker", "no_version", "code_changed", "too_large", "retrying", "given_back", "owed"] as const),
   ]),
   Since: ms,
   Members: list(text),

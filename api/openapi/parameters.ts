@@ -1,10 +1,9 @@
 /**
  * Parameters of paths, queries and headers, for /openapi.json.
  */
-import { runStatuses } from "../../protocol/runs.js";
+import { runStatuses, statusFilters } from "../../protocol/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, type Range } from "../wire/query.js";
-import { statusFilters } from "../wire/runs.js";
 
 interface Parameter {
   readonly name: string;
@@ -79,7 +78,11 @@ export const parameters = {
     { enum: [...runStatuses, "ended"] },
     "Wait until the run has this status. Its end and a pause also end the wait.",
   ),
-  runStatus: query("status", { enum: statusFilters }, "Only runs of this status, or those that are retrying a step."),
+  runStatus: query(
+    "status",
+    { enum: statusFilters },
+    "Only runs of this status, those that are retrying a step, or those that owe a failed compensation.",
+  ),
   timelineOrder: query(
     "order",
     { enum: ["oldest", "newest"] },

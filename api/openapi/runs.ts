@@ -90,6 +90,7 @@ const Run = Type.Object({
 const Counts = Type.Object({
   ...{ pending: whole, running: whole, waiting: whole, paused: whole },
   ...{ completed: whole, failed: whole, cancelled: whole, terminated: whole, retrying: whole },
+  owed: maybe(whole),
 });
 
 const Attempt = Type.Object({
@@ -184,7 +185,14 @@ export const runSchemas = {
   Heartbeat: Type.Object({ Cancelled: yes, Reason: maybe(text), LockUntil: ms, LeaseMs: whole }),
   TaskEnd: Type.Object({ ID: text, Status: RunSummary.properties.Status }),
   Told: Type.Object({ ID: text, Inbox: text, Created: Type.Optional(yes) }),
-  Retried: Type.Object({ ID: text, DryRun: yes, Again: again, MaybeAgain: again, Complete: yes }),
+  Retried: Type.Object({
+    ID: text,
+    DryRun: yes,
+    Again: again,
+    MaybeAgain: again,
+    Owed: maybe(list(text)),
+    Complete: yes,
+  }),
   RunsChanged: Type.Object({
     DryRun: yes,
     Changed: list(text),

@@ -5,7 +5,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Letter } from "../../protocol/run.js";
-import { runStatuses } from "../../protocol/runs.js";
+import { statusFilters } from "../../protocol/runs.js";
 import { headersLengthMax, headersOf } from "../../protocol/start.js";
 import type { Selection } from "../../runs/bulk.js";
 import type { ForkOptions } from "../../runs/fork.js";
@@ -16,8 +16,6 @@ import { clamp, oneOf, ranges } from "./query.js";
 import { afterMs, instantMs } from "./times.js";
 import { checkedLabels } from "./traits.js";
 import { namePrefix, plainText, refuse } from "./values.js";
-
-export const statusFilters = [...runStatuses, "retrying"] as const;
 
 /** Characters of the name of an inbox, a step, an activity or a version, and of a reason. */
 const nameLengthMax = 1024;

@@ -6,17 +6,25 @@ import type { FindingOut, FindingsOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
 import type { WorkerOut } from "../../protocol/runs.js";
 import { findInChan, findInState, type Survey } from "../../select/inspect/findings.js";
-import { awaitsRetry, lacksOf, retryingOf } from "../../select/inspect/problems.js";
+import { awaitsRetry, lacksOf, owingOf, retryingOf } from "../../select/inspect/problems.js";
 import { typeFor } from "../../select/inspect/workers.js";
 import type { Chan, State } from "../../select/types.js";
 import type { StateQuery } from "../node.js";
 import { examinedMax, type Pacer } from "./pacer.js";
 import { countTypes, search, searchFull, type Readable } from "./search.js";
 
-/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four. */
-const lists = ["failed", "paused", "full", "waiting", "retrying", "types"] as const;
+/** The lists in the order of the cursor, where nodes of 0.2.0 have the first four, and those of 0.3.0 six. */
+const lists = ["failed", "paused", "full", "waiting", "retrying", "types", "owed"] as const;
 /** The most urgent first. `types`: those with runs that wait for a worker. */
-const byUrgency = ["types", "failed", "paused", "retrying", "full", "waiting"] as const satisfies readonly List[];
+const byUrgency = [
+  "types",
+  "owed",
+  "failed",
+  "paused",
+  "retrying",
+  "full",
+  "waiting",
+] as const satisfies readonly List[];
 type List = (typeof lists)[number];
 
 /** The part of a page that is kept for each later list, so that many failures do not hide a circle. */
@@ -26,6 +34,7 @@ const atStart = "\u0001";
 /** Of each type, so many runs are examined at each end of its queue, however long that is. */
 const sampledMax = 20;
 const retrying = `${markLabel}=retrying`;
+const owed = `${markLabel}=owed`;
 
 export interface FindingsQuery extends Survey {
   readonly cursor: string | undefined;
@@ -76,7 +85,12 @@ export class Findings {
       );
     const inState = (state: State) => pacer.run(findInState(reader, state, survey));
     switch (list) {
+      case "owed":
+        return states({ labels: [owed] }, (state) => Promise.resolve(owingOf(reader, state)));
       case "failed":
+        return states({ status: list, order: "newest" }, (state) =>
+          state.labels?.includes(owed) ? Promise.resolve(undefined) : inState(state),
+        );
       case "paused":
         return states({ status: list, order: "newest" }, inState);
       case "retrying":

@@ -17,6 +17,7 @@ export const runFilters = [
   "retrying",
   "paused",
   "failed",
+  "owed",
   "completed",
   "cancelled",
   "terminated",
@@ -26,7 +27,7 @@ export const runFilters = [
 export type Counts<S> = { readonly text: (status?: S) => string; readonly total: number };
 
 function countsOf<S extends string>(
-  parts: { Counts?: Record<S, number>; Complete?: boolean }[],
+  parts: { Counts?: Partial<Record<S, number>>; Complete?: boolean }[],
   all: readonly S[],
 ): Counts<S> {
   const sum = (some: readonly S[]) =>

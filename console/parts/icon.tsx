@@ -13,6 +13,8 @@ const paths = {
   cancelled: ring(8, 8, 6) + "m-4.2 10.2 8.4-8.4",
   terminated: "M2.5 2.5h11v11h-11zM6 6l4 4M10 6l-4 4",
   retrying: "M13.2 9.8A5.5 5.5 0 1 1 12.6 5M13 1.8v3.5H9.5",
+  owed: "M13 12V7.5A2.5 2.5 0 0 0 10.5 5H3M6 2 3 5l3 3M8.5 8.5v2.6M8.5 13.6v.1",
+  refused: ring(8, 8, 6) + "M5 8h6",
   unread: "M2 3.8h12v8.4H2zM2.4 4.4 8 9l5.6-4.6",
   problem: "M8 2 14.6 13.5H1.4ZM8 6.5v3M8 11.6v.1",
   runs: "M2 3.5h5M5.5 8H11M9.5 12.5H14",

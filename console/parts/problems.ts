@@ -24,7 +24,19 @@ export const problemWords: Record<RunProblemOut["Code"], { readonly brief: strin
   },
   too_large: {
     brief: "Too large",
-    help: "Deploy code that stores less, then resume the run. Or terminate it.",
+    help: "Deploy code that stores less, or raise the limit, then resume the run. Or terminate it.",
+  },
+  given_back: {
+    brief: "Given back",
+    help: "Remove the cause that the worker names. The run then continues by itself.",
+  },
+  refused: {
+    brief: "Commit refused",
+    help: "Let the proxy or the token allow this request, then resume the run.",
+  },
+  owed: {
+    brief: "Compensation failed",
+    help: "Remove the cause, then retry the run. That only finishes the compensation, with the same idempotency key.",
   },
   out_of_attempts: {
     brief: "Out of attempts",

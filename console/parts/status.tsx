@@ -33,7 +33,7 @@ export function RunStatus({ run: { Status, Problem } }: { run: RunSummaryOut }) 
 }
 
 export const glyphOf = ({ Kind }: FindingOut): Glyph =>
-  isAboutWait(Kind) || Kind === "failed" || Kind === "retrying" ? Kind : "problem";
+  isAboutWait(Kind) || Kind === "failed" || Kind === "retrying" || Kind === "owed" ? Kind : "problem";
 
 export function brief(finding: FindingOut) {
   const { Kind, Members } = finding;

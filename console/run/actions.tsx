@@ -28,7 +28,8 @@ const steering = {
 };
 
 /** The nodes cannot read the journal behind a codec. */
-export const mayRetry = ({ ID, Status, Codec }: RunSummaryOut) => Status === "failed" && !Codec && mayWrite(ID);
+export const mayRetry = ({ ID, Status, Problem, Codec }: RunSummaryOut) =>
+  (Status === "failed" || Problem?.Code === "owed") && !Codec && mayWrite(ID);
 export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity && !Codec && mayWrite(`${Type}/`);
 
 export const markedActions: Record<string, Action<RunSummaryOut>> = {
@@ -81,10 +82,13 @@ const againColumns: Columns<AgainOut> = {
   Keys: ({ Keys }) => Keys,
 };
 
-function Plan({ Again, MaybeAgain, Complete }: RetryOut) {
+function Plan({ Again, MaybeAgain, Owed = [], Complete }: RetryOut) {
   const hasNewKeys = [...Again, ...MaybeAgain].some(({ Keys }) => Keys === "new");
   return (
     <div class="plan">
+      {Owed.map((id) => (
+        <p>A compensation of {id} has failed. The retry only finishes it, and the run ends with its first error.</p>
+      ))}
       <h2>Runs again</h2>
       <Table columns={againColumns} items={Again} empty="No step or child. Only the code of the workflow runs again." />
       {MaybeAgain.length > 0 && [

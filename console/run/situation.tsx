@@ -47,6 +47,7 @@ export function Situation({ run }: { run: RunOut }) {
             <p class="lead">
               {Problem?.Message ?? (why?.Circle ? aboutCircle(ID, why.Circle, "runs") : sentence(run))}
             </p>
+            {Problem && hasEnded(run) && <p>{sentence(run)}</p>}
             <Trace lines={traceOfRun(run)} />
             {Problem && <p class="soft">{help(Problem)}</p>}
             {Limit && (Problem || why?.Circle || !isWaiting) && <p>{Limit.Message}</p>}

@@ -135,7 +135,11 @@ function explain({ Kind, Members, Chan = "", Problem }: FindingOut) {
         text: Problem ? `${processes("is", "are")} paused.` : `${processes("has", "have")} failed.`,
         line: some,
       };
+    case "owed":
+      return { text: `${processes("has", "have")} a failed compensation.`, line: some };
     case "code_changed":
+    case "given_back":
+      return { text: `${processes("does", "do")} not go on.`, line: some };
     case "too_large":
       return { text: `${processes("is", "are")} paused.`, line: some };
     case "retrying":

@@ -101,13 +101,17 @@ class Repeated:
 
 @dataclass(frozen=True)
 class RetryPlan:
-    """What a retry runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut."""
+    """What a retry runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut.
+
+    `owed` has the runs with a failed compensation. The retry only finishes that.
+    """
 
     id: str
     dry_run: bool
     again: Sequence[Repeated]
     maybe_again: Sequence[Repeated]
     complete: bool
+    owed: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -138,6 +142,8 @@ def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
 def _member(name: str, value: Any, namespace: Namespace) -> Any:
     if name in _NAMES:
         return namespace.local(value)
+    if name == "owed":
+        return [namespace.local(item) for item in value]
     if name in _LISTS:
         return [read(_LISTS[name], item, namespace) for item in value]
     if name == "since" or name.endswith("_at"):

@@ -203,7 +203,7 @@ def list_runs(
     *,
     type: str | None = None,
     prefix: str = "",
-    status: Status | Literal["retrying"] | None = None,
+    status: Status | Literal["retrying", "owed"] | None = None,
     labels: Mapping[str, str] | None = None,
     since: datetime | None = None,
     before: datetime | None = None,

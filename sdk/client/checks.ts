@@ -20,7 +20,7 @@ import type {
   RunFilter,
   TimelineOptions,
 } from "./runs.js";
-import { runStatuses } from "../../protocol/runs.js";
+import { runStatuses, statusFilters } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
 import type { GetOptions, ListStatesOptions, PollOptions, ResumeFilter, StateFilter } from "./states.js";
 import type { SubscribeOptions } from "./streams.js";
@@ -97,7 +97,7 @@ const timeline: KindsOf<TimelineOptions> = {
   values: oneOf(...valueModes),
   ...read,
 };
-const runStatus = oneOf(...runStatuses, "retrying");
+const runStatus = oneOf(...statusFilters);
 const runs: KindsOf<ListRunsOptions> = { ...filter, status: runStatus, chan: text, order, counts: flag, ...page };
 const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
 const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, reason: text, ...retry };

@@ -1,6 +1,7 @@
 /**
  * `client.retry`: continues failed runs, one or all that pass a filter.
  */
+import { retriedRun } from "../../protocol/owed.js";
 import { isDoneData } from "../../protocol/run.js";
 import { retry as retryRun } from "../../runs/retry.js";
 import { decode } from "../values/codec.js";
@@ -36,8 +37,10 @@ export function retryCalls(access: Access) {
 
   /**
    * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
+   * If a compensation has failed, the retry only finishes that, also for a cancelled process.
    * @returns false if the process has not failed
-   * @throws SlctError `not_found`; `bad_request` if it has kept no journal, or that does not have `from`
+   * @throws SlctError `not_found`; `bad_request` if it has kept no journal, if that does not have `from`, or if the retry would
+   *   repeat nothing
    */
   function retry(run: string | { readonly id: string }, options?: RetryRunOptions): Promise<boolean>;
   /**
@@ -54,7 +57,7 @@ export function retryCalls(access: Access) {
     const retried = new Set<string>();
     for await (const state of access.calls.states({ ...options, ...which, status: "failed" })) {
       const data: unknown = await decode(access.codecs, state.Data);
-      const run = isDoneData(data) ? data.run : undefined;
+      const run = isDoneData(data) ? retriedRun(data) : undefined;
       if (run === undefined || retried.has(state.ID) || (run.task && !which.prefix && !which.type)) continue;
       if (await one(state.ID, options).catch(unless("not_found", "bad_request"))) retried.add(state.ID);
     }

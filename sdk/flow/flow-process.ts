@@ -67,6 +67,8 @@ export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
       if (undo) begin(inner, run, undo, true);
       const outcome = outcomeOf(run);
       showVars(inner, run);
+      for (const { undo } of outcome instanceof Failure ? run.steps : [])
+        if (typeof undo === "object") (p as OwnContext).instance.owe(undo);
       if (outcome instanceof Failure) throw outcome;
       if (outcome !== undefined) return inner.done(outcome);
       const wasEnding = run.ending !== undefined;

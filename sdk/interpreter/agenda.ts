@@ -16,6 +16,7 @@ import {
 } from "../../protocol/run.js";
 import { interruptionError } from "../../protocol/start.js";
 import { readError, writeError } from "../values/errors.js";
+import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
 import { tellsLater } from "./earlier.js";
@@ -52,8 +53,15 @@ export function takeTurn(run: Run): Turn | undefined {
   }
 }
 
-/** @param isRepeated a worker that died had them before. Each step that it could begin has lost an attempt */
-export function addResults(run: Run, results: readonly ResultOut[], isRepeated: boolean): void {
+export interface Delivery {
+  readonly results: readonly ResultOut[];
+  /** A worker had them before, and has left without a record. Each step that it could begin has lost an attempt. */
+  readonly isRepeated?: boolean;
+  /** Why it has left, if it has not died. */
+  readonly why?: string | undefined;
+}
+
+export function addResults(run: Run, { results, isRepeated, why }: Delivery): void {
   const steps = new Set<OpenStep>();
   const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
   run.unstored.results.push(...results);
@@ -63,7 +71,8 @@ export function addResults(run: Run, results: readonly ResultOut[], isRepeated: 
   const isLast = ({ Select }: ResultOut) => Number(Select === cancelSelect);
   for (const result of [...results].sort((one, other) => isLast(one) - isLast(other)))
     run.agenda.push({ kind: "result", result }, { kind: "takeover" }, ...suspect);
-  if (isRepeated) run.agenda.push({ kind: "lose", steps });
+  if (isRepeated) run.agenda.push({ kind: "lose", steps, why });
+  if (run.mayHaveBegun.steps.size > 0) run.agenda.push({ kind: "delivered" });
 }
 
 function perform(run: Run, task: Task): Turn | undefined {
@@ -74,6 +83,10 @@ function perform(run: Run, task: Task): Turn | undefined {
       const awaited = new Set(run.origin.data.partial?.selects);
       for (const id of run.unstored.cancels) if (!awaited.has(id)) run.unstored.handled.add(id);
       return isOver(run) ? undefined : unaskedSelect(run);
+    }
+    case "delivered": {
+      const misfit = unaskedStep(run);
+      return misfit && { kind: "misfit", misfit };
     }
     case "result":
       return takeResult(run, task.result);
@@ -93,7 +106,7 @@ function perform(run: Run, task: Task): Turn | undefined {
     case "lose":
       for (const step of task.steps) {
         task.steps.delete(step);
-        const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step);
+        const entry = run.open.due.has(step) && isUnfinished(run, step) && loseAttempt(run, step, task.why);
         if (!entry) continue;
         run.agenda.unshift(task);
         return endStep(run, entry);
@@ -111,7 +124,8 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   }
   run.agenda.unshift({ kind: "replay", at: at + 1 });
   if (entry.op === marks.undo) return beginUndo(run);
-  return "did" in entry ? undefined : give(run, entry);
+  // A compensation that is put off waits for its mark.
+  return "did" in entry && !run.open.has(entry.op) ? undefined : give(run, entry);
 }
 
 /** Finds a select that the state has and that the code does not ask for. */

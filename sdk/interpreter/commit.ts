@@ -2,9 +2,18 @@
  * The changes of a process that the worker stores when it puts the state back.
  */
 import type { SelectBody, PatchBody } from "../../protocol/requests.js";
-import { layouts, marks, type Batch, type DoneData, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import {
+  layouts,
+  marks,
+  type Batch,
+  type Completion,
+  type DoneData,
+  type JournalEntry,
+  type RunningData,
+} from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
 import { isApart, runOf, storedData, type JournalChange } from "../../protocol/run.js";
+import { undoingText } from "../../protocol/owed.js";
 import type { Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
@@ -102,7 +111,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
   const common = {
     ...effectsOf(run, [...unstored.effects.values()]),
     // After a put-back no step runs.
-    begun: keepsLock ? atMostOnce(run).map(lostEntry) : [],
+    begun: keepsLock ? atMostOnce(run).map((step) => lostEntry(step)) : [],
     published: outgoing.published,
     bound: [...unstored.bound],
     disown: [...unstored.disowned],
@@ -114,9 +123,9 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
     const isCancelled = "error" in result && !hasFailed(run);
     const how = hasFailed(run) ? { failed: true as const } : isCancelled && { end: "cancelled" as const };
     return {
-      mark: isCancelled ? "cancelled" : undefined,
+      mark: run.owed ? "owed" : isCancelled ? "cancelled" : undefined,
       ...common,
-      data: { slct: layouts.whole, ...headOf(run), result, ...how, ...kept },
+      data: { slct: layouts.whole, ...headOf(run), result, ...how, ...kept, ...owedOf(run, result) },
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
@@ -124,13 +133,19 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
   }
   const add = selectsToAdd(run, keepsLock);
   return {
-    data: withStreams(dataOf(run, add), outgoing),
+    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run)),
     mark: run.retries.size > 0 ? "retrying" : undefined,
     ...common,
     ...(journal && { journal }),
     add,
     cancel: [...unstored.cancels],
   };
+}
+
+/** Steps that the run has had already cannot come again. */
+function nextOf({ origin, journal }: Run): Pick<RunningData, "next"> | undefined {
+  const next = [...(origin.firstSteps ?? [])].filter((one) => !journal.get(one.slice(0, one.indexOf(" "))));
+  return next.length > 0 ? { next } : undefined;
 }
 
 /** It adds no select, and leaves the variables to the last commit. */
@@ -167,16 +182,26 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
   return Object.assign(data, streams && { streams, lastAttempt }, publishing && { publishing });
 }
 
-/** What the end keeps for a retry, or only for the timeline. An object and its messages cannot be retried. */
+/** What the end keeps for a retry, or only for the timeline. Older clients retry only what is in `run`. */
 function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | undefined {
   const { origin, data, journal, keeps } = run;
-  const mayRetry = hasFailed(run) && keeps === "all" && (!isPlumbing(origin.process) || origin.process.task);
+  const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
   if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   // No worker replays a run that has ended, and older clients can read this layout.
   const stored = { ...storedData(last), slct: last.slct, ...(data.raw && { raw: data.raw }) };
   const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
-  return mayRetry ? { run: { ...stored, ...undone } } : { ran: stored };
+  return mayRetry && !run.owed ? { run: { ...stored, ...undone } } : { ran: stored };
+}
+
+/** An object and its messages cannot. */
+function canBeRetried({ keeps, origin: { process } }: Run): boolean {
+  return keeps === "all" && (!isPlumbing(process) || process.task === true);
+}
+
+function owedOf(run: Run, result: Completion): Pick<DoneData, "owed"> | undefined {
+  if (run.owed) return { owed: canBeRetried(run) ? run.owed : { ...run.owed, isFinal: true } };
+  return "error" in result && result.error.message.includes(undoingText) ? { owed: false } : undefined;
 }
 
 /** @throws SlctError `not_durable` */

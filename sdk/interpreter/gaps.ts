@@ -6,8 +6,20 @@
  */
 import { resultChannel } from "../../protocol/names.js";
 import { namesChannel, parseLabel } from "../../protocol/operation.js";
-import { startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { isOwedMark, reopened } from "../../protocol/owed.js";
+import { cancelSelect, startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { brokenBy, type Run } from "./run.js";
+
+/**
+ * The data for the first probe of a retry that finishes compensations.
+ * @param replayed the run with its whole journal, if that has no marks: it has added them
+ */
+export function withGapsOfCompensations(given: RunningData, replayed: Run | undefined): RunningData {
+  const broken = replayed && brokenBy(replayed);
+  if (broken) throw broken;
+  const { journal, loops, at } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
+  return { ...given, journal, loops, gaps: { at, children: given.gaps?.children ?? {} } };
+}
 
 /**
  * @param given the data with which the probe began
@@ -20,12 +32,15 @@ export function closeGaps(run: Run, given: RunningData): RunningData {
   const broken = brokenBy(run);
   if (broken) {
     const at = data.journal.findIndex(({ op }) => op === broken.details["Op"]);
-    if (at < gaps.at) throw broken;
+    // A compensation that has finished must not run again under another operation.
+    if (at < gaps.at || data.retried?.isOwed) throw broken;
     return { ...given, journal: data.journal.slice(0, at) };
   }
   const { asked, unasked, spawned } = run.probe;
   const isAsked = (op: string) => op === startSelect || asked.has(op);
-  const kept = data.journal.filter(({ op }, at) => at < gaps.at || (isAsked(op) && !unasked.has(op)));
+  const stays = (entry: JournalEntry) =>
+    isOwedMark(entry) || entry.op === cancelSelect || (isAsked(entry.op) && !unasked.has(entry.op));
+  const kept = data.journal.filter((entry, at) => at < gaps.at || stays(entry));
   const awaits = ({ op, is }: JournalEntry, id: string) => {
     const operation = asked.get(op) ?? parseLabel(is);
     return operation !== undefined && namesChannel(operation, resultChannel(id));

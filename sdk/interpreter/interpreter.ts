@@ -5,14 +5,14 @@
  * and the worker asks {@link takeReady} what to do. Within a turn `p` needs its answers at once, so it calls
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
-import type { Json, ResultOut } from "../../protocol/answers.js";
+import type { Json } from "../../protocol/answers.js";
 import { marks, type Completion, type StoredInput, type WrittenError } from "../../protocol/run.js";
 import { Failure, type SlctError } from "../values/errors.js";
-import { addResults, mark } from "./agenda.js";
+import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit } from "./commit.js";
 import { undoesBeside } from "./earlier.js";
 import { callsOf, cancelBound, stopThreads } from "./operations.js";
-import { dropPortion } from "./portions.js";
+import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
 import { atMostOnce, endAttempt, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
@@ -23,8 +23,8 @@ export type Input =
   | { readonly kind: "time"; readonly nowMs: number }
   /** The state has so many selects, and so many of them have a result. */
   | { readonly kind: "handedOut"; readonly selects: number; readonly results: number }
-  /** Results that the run has already are ignored. `isRepeated`: a worker that died had them before. */
-  | { readonly kind: "results"; readonly results: readonly ResultOut[]; readonly isRepeated?: boolean }
+  /** Results that the run has already are ignored. */
+  | ({ readonly kind: "results" } & Delivery)
   | ({ readonly kind: "attemptEnded" } & AttemptEnd)
   | { readonly kind: "stored"; readonly commit: Commit }
   /** A select that the commit withdraws has a result, and stays in the state. */
@@ -40,6 +40,8 @@ export type Input =
   | { readonly kind: "threw"; readonly isMain: boolean; readonly message: string; readonly causes: readonly string[] }
   | { readonly kind: "ended"; readonly outcome: Completion }
   | { readonly kind: "broken"; readonly error: SlctError }
+  /** Code that undoes its work in its own way has failed to. */
+  | { readonly kind: "owed"; readonly error: WrittenError }
   /** The code has called `p.defer`, was told that a value cannot be stored, or has given up being retried. */
   | { readonly kind: "deferred" | "valueRefused" | "noRetry" };
 
@@ -50,7 +52,7 @@ export function step(run: Run, input: Input): void {
     case "handedOut":
       return void Object.assign(run.occupancy, { count: input.selects, delivered: input.results });
     case "results":
-      return addResults(run, input.results, input.isRepeated ?? false);
+      return addResults(run, input);
     case "attemptEnded": {
       const entry = endAttempt(run, input);
       return void (entry && run.agenda.push({ kind: "stepEnded", entry }));
@@ -72,6 +74,8 @@ export function step(run: Run, input: Input): void {
     case "broken":
       if (run.phase.is !== "broken") run.phase = { is: "broken", error: input.error, outcome: outcomeOf(run) };
       return;
+    case "owed":
+      return void (run.owed ??= { error: input.error });
     case "deferred":
       return void (run.hasDeferred = true);
     case "valueRefused":
@@ -110,7 +114,9 @@ export function takeReady(run: Run, hasOutput = false): Ready {
 
 /** Whether there is something to store before a step begins, or while one runs. */
 export function mustStore(run: Run): boolean {
-  return hasChanges(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
+  // A worker of the old version must not get the run once the new code has begun a step.
+  const isMoving = run.origin.migrating !== undefined && run.turns === run.origin.data.turn;
+  return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
 }
 
 function end(run: Run, outcome: Completion): void {

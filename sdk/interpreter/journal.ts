@@ -72,10 +72,25 @@ export class Journal {
     this.#byOp.set(entry.op, entry);
   }
 
-  /** Replaces the entry of the same operation, which is not stored yet. */
+  /** Adds an entry before `next`, or at the end. */
+  insert(entry: JournalEntry, next: JournalEntry | undefined): void {
+    const at = next ? this.#entries.lastIndexOf(next) : -1;
+    this.#splice(at < 0 ? this.#entries.length : at, 0, entry);
+  }
+
+  /** Replaces the entry of the same operation. */
   replace(entry: JournalEntry): void {
-    this.#entries[this.#entries.findLastIndex(({ op }) => op === entry.op)] = entry;
+    this.#splice(
+      this.#entries.findLastIndex(({ op }) => op === entry.op),
+      1,
+      entry,
+    );
+  }
+
+  #splice(at: number, count: number, entry: JournalEntry): void {
+    this.#entries.splice(at, count, entry);
     this.#byOp.set(entry.op, entry);
+    if (this.#stored !== undefined) this.#stored = Math.min(this.#stored, at);
   }
 
   /** Drops all entries of a scope, and returns them. */

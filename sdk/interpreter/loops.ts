@@ -69,7 +69,8 @@ type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonl
 
 /** One entry takes the place of the loop. */
 export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, end: LoopEnd): void {
-  const last = "error" in end && !isCancelled(run) && { last: failedIteration(run, op, iteration, end.causes) };
+  const last = "error" in end &&
+    (!isCancelled(run) || run.slot) && { last: failedIteration(run, op, iteration, end.causes) };
   const head = { op, is, ...spanNotes(run, run.loops.get(op)?.t) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
   const dropped = dropIteration(run, iteration, "value" in end ? end.value : undefined);

@@ -1,8 +1,8 @@
 /**
  * What a run notes for its timeline: times, workers, failed attempts, and what its journal drops.
  *
- * The notes travel in the commits that happen anyway, and no decision of the interpreter depends on them. With
- * `keep: "result"` a run keeps only its parent and the names of its inboxes.
+ * The notes travel in the commits that happen anyway, and a replay needs none of them. With
+ * `keep: "result"` a run keeps only its parent, the names of its inboxes, the steps that run, and when some selects began.
  */
 import { replacedIn } from "../../protocol/names.js";
 import { storedPast, withPast } from "../../protocol/past.js";
@@ -122,8 +122,8 @@ export function lostNotes(run: Run, op: string, n: number, error: WrittenError):
   return { tries: withTry(run.retries.get(op)?.tries, { ...where, n, error }) };
 }
 
-export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): Begun | undefined {
-  return isOff(run) ? undefined : { op, is, t: begunMs, ...ownNotes(run, op) };
+export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): Begun {
+  return isOff(run) ? { op, is } : { op, is, t: begunMs, ...ownNotes(run, op) };
 }
 
 // ------------------------------------------------------------------------------------------- what the journal lacks
@@ -149,24 +149,31 @@ export function forgetClosed({ since, open }: Run): void {
 export function runNotes(run: Run): RunNotes {
   const { parent } = run.data;
   const always = { ...(parent !== undefined && { parent }), ...(run.names && { names: run.names }) };
-  if (isOff(run)) return { keep: "result", ...always };
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
-    if (!run.ended.has(step.op)) begun.push(begunOf(run, step) as Begun);
+    if (!run.ended.has(step.op)) begun.push(begunOf(run, step));
   }
   const waits: Record<string, string[]> = {};
   let count = 0;
   for (const [op, t] of isOver(run) ? [] : run.since) {
     if (count === selectsMax) break;
-    if (!run.open.has(op)) continue;
+    const open = run.open.get(op);
+    if (open === undefined || (isOff(run) && !hasTimerBesideValue(open))) continue;
     (waits[t] ??= []).push(op);
     count += 1;
   }
   return {
+    ...(isOff(run) && { keep: "result" }),
     ...always,
     ...(begun.length > 0 && { begun }),
     ...(Object.keys(waits).length > 0 && { waits }),
-    ...(run.past && { past: storedPast(run.past, begun.length > 0) }),
+    ...(run.past && !isOff(run) && { past: storedPast(run.past, begun.length > 0) }),
   };
+}
+
+/** If the value is refused, the select waits again for the rest of its time. */
+function hasTimerBesideValue(open: Open): boolean {
+  const cases = open.kind === "select" ? open.cases : [];
+  return cases.some(({ After }) => After !== undefined) && cases.some(({ Op }) => Op === 1);
 }

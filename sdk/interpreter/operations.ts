@@ -8,6 +8,7 @@ import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
 import { retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { Failure, SlctError } from "../values/errors.js";
+import { otherStepAt } from "./begun.js";
 import type { Thread } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
 import { addLoad, makeRoom } from "./portions.js";
@@ -29,6 +30,9 @@ export type Answer =
 
 export type Did = Extract<JournalEntry, { readonly did: unknown }>;
 
+/** More than a journal has entries. */
+const opsOfSlot = 1_000_000;
+
 // ---- asking
 
 /** Whether the code has to stop at its next wait. */
@@ -46,14 +50,20 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
     if (scope.ended) throw new SlctError("not_durable", `${is}: the iteration or thread of this p has ended`);
     if (scope.loop !== undefined) throw new SlctError("not_durable", `${is} ${advice}`);
   }
+  // Corrected code of a compensation may ask for more than it did before it failed. Later ones have those numbers.
+  if (run.slot?.counts?.[scope.path] === scope.count) scope.count += run.slot.number * opsOfSlot;
   const op = nextOp(scope);
+  run.slot?.asked.push(op);
   run.probe?.asked.set(op, operation);
   return { op, is, thread: scope.thread };
 }
 
 /** @param given see `given` of {@link JournalEntry} */
-export function misfitOf(run: Run, { op, is }: Named, given?: string): Misfit | undefined {
+export function misfitOf(run: Run, named: Named, given?: string): Misfit | undefined {
+  const { op, is } = named;
   const entry = run.journal.get(op);
+  const begun = otherStepAt(run, named);
+  if (begun !== undefined && entry === undefined) return { op, recorded: begun, asked: is };
   const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
   const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
   if (recorded !== is && !(entry && isSameInFork(run, recorded, is))) return { op, recorded, asked: is };
@@ -159,6 +169,26 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
   if ((open.kind === "step" && open.aborted && "error" in entry) || ("told" in entry && entry.told))
     open.thread.knowsOfEnd = true;
   return open;
+}
+
+/**
+ * Whether the schema of its channel has refused the value that a select has received, so that the select waits again.
+ * @param error the schema refuses it now
+ * @returns when the select began
+ */
+export function refusalOf(
+  run: Run,
+  op: string,
+  error = run.origin.refused?.get(op),
+): { readonly sinceMs: number } | undefined {
+  const entry = run.journal.get(op);
+  if (entry === undefined || !("at" in entry) || (entry.refused ?? error) === undefined) return undefined;
+  const sinceMs = entry.t ?? run.since.get(op) ?? run.clockMs;
+  if (entry.refused === undefined && error) {
+    run.journal.replace({ ...entry, t: sinceMs, refused: error });
+    run.unstored.hasOther = run.needsNewWorker = true;
+  }
+  return { sinceMs };
 }
 
 /** Ends a select before the service does, unless the code is about to get its result. */

@@ -23,10 +23,13 @@ export function fits(run: Run, value: unknown): boolean {
   return run.portions.length === 0 && weightOf(run.unstored.load) + weigh(value) <= loadMax.weight;
 }
 
+export function isFull({ unstored: { load } }: Run): boolean {
+  return load.items >= loadMax.items || weightOf(load) >= loadMax.weight;
+}
+
 /** To be called before something is added to the changes of a run. Ends the portion if that is full. */
 export function makeRoom(run: Run): void {
-  const { load } = run.unstored;
-  if (run.origin.hasOneCommit || (load.items < loadMax.items && weightOf(load) < loadMax.weight)) return;
+  if (run.origin.hasOneCommit || !isFull(run)) return;
   run.portions.push(portionOf(run));
   run.unstored.load = noLoad();
 }
@@ -66,7 +69,9 @@ function portionOf(run: Run): Portion {
   return {
     data: { ...dataOf(run, []), ...(received.length > 0 && { received }), partial, minRelease: "0.4" },
     registered: new Map(registered),
-    begun: [...open.atMostOnce].filter((step) => step.isAnnounced && !run.ended.has(step.op)).map(lostEntry),
+    begun: [...open.atMostOnce]
+      .filter((step) => step.isAnnounced && !run.ended.has(step.op))
+      .map((step) => lostEntry(step)),
     ended: newKeys("ended"),
     effects: newKeys("effects"),
     cancels: newKeys("cancels"),

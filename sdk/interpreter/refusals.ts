@@ -9,7 +9,7 @@ import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run
 import { SlctError, writeError } from "../values/errors.js";
 import { isStranded } from "./agenda.js";
 import type { Commit } from "./commit.js";
-import { fullestPart, tooMany } from "./payload.js";
+import { bytesOf, fullestPart, isAboutValues, tooMany } from "./payload.js";
 import type { Effect, Origin, Run } from "./run.js";
 import { isAtMostOnce } from "./open.js";
 import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
@@ -53,7 +53,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
     case "lasting": {
       const { error, isTold } = refusal;
       if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
-      const lighter = error.code === "too_many" && withoutFullest(run, commit);
+      const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
       return commit.mustEnd && !isTold ? rewind(run, { error: writeError(error) }) : { kind: "pause", error };
     }
@@ -77,6 +77,11 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
   }
 }
 
+/** The code runs again, and the select `op` waits for another value. */
+export function withoutValue(run: Run, op: string, error: WrittenError): Rewind {
+  return rewind(run, { refused: new Map(run.origin.refused).set(op, error) }).rewind;
+}
+
 /** The code gets the error where it has asked for an effect. */
 function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError): Remedy {
   // If several effects match, the last one is blamed. If it was another one, the next commit is refused too.
@@ -84,9 +89,13 @@ function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError)
   return rewind(run, op === undefined ? { error } : { refused: new Map(run.origin.refused).set(op, error) });
 }
 
+/** A part with fewer values is not why a commit has too many. */
+const blamedValuesMin = 1000;
+
 /** If one effect has too many values, or a step that has just ended: an error takes its place. */
 function withoutFullest(run: Run, commit: Commit): Remedy | undefined {
   const { effect, op, ...part } = fullestPart(commit);
+  if (part.values < blamedValuesMin) return undefined;
   const error = writeError(new SlctError("not_durable", tooMany(part)));
   // A commit may have a copy of a start.
   const isSame = (one: Effect) =>
@@ -108,39 +117,51 @@ function rewind(
 ): Extract<Remedy, { kind: "rewind" }> {
   const origin = {
     ...run.stored,
-    data: rescued(run, [], ended),
+    data: withEnded(run, ended),
     refused,
     migrating: undefined,
+    mayHaveBegun: undefined,
     occupancy: run.occupancy,
   };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };
 }
 
 /**
- * The stored data with what steps have done since then, so that a finished one does not run again.
- * @param begun attempts whose end is not stored
- * @param results of steps. Of two for one step, the later one counts
+ * The stored data with the results of steps since then, so that a finished one does not run again.
+ * @param results of two for one step, the later one counts
  */
-export function rescued(
-  run: Run,
-  begun: readonly Pick<DueStep, "step" | "attempt">[],
-  results: readonly JournalEntry[] = [...run.unstored.ended.values()],
-): RunningData {
-  const {
-    stored: { data },
-    unstored,
-    turns,
-  } = run;
-  if (unstored.ended.size + begun.length === 0) return data;
+function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored.ended.values()]): RunningData {
+  const { data } = run.stored;
+  if (run.unstored.ended.size === 0) return data;
   const ended = new Map([...(data.ended ?? []), ...results].map((entry) => [entry.op, entry]));
+  // No worker that has the run in memory must continue without them.
+  return { ...data, turn: run.turns + 1, ended: [...ended.values()] };
+}
+
+/** Why a worker leaves a run with attempts whose end is not stored. */
+export interface Loss {
+  readonly begun: readonly Pick<DueStep, "step" | "attempt">[];
+  readonly why: string;
+  /** The last commit was refused for its size or content. Only results that cannot be the cause are kept. */
+  readonly isTooMuch: boolean;
+}
+
+/** Bytes of a result that is kept although its commit was too large. */
+const smallResultMax = 64 * 1024;
+
+/** What a worker stores before it leaves: the results of steps, and the attempts that it has lost. */
+export function rescued(run: Run, { begun, why, isTooMuch }: Loss): RunningData {
+  const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
+  const data = withEnded(run, results);
+  const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));
   const retries = unpackRetries(data);
   for (const { step, attempt } of begun) {
-    if (ended.has(step.op)) continue;
-    if (isAtMostOnce(step)) ended.set(step.op, lostEntry(step));
-    else retries.set(step.op, lostRetry(run, step, attempt, retries.get(step.op)));
+    const { op } = step;
+    if (ended.has(op)) continue;
+    if (isAtMostOnce(step)) ended.set(op, lostEntry(step, why));
+    else retries.set(op, lostRetry(run, step, { attempt, why }, retries.get(op)));
   }
-  // No worker that has the run in memory must continue without them.
-  return { ...data, turn: turns + 1, ended: [...ended.values()], moreRetries: undefined, ...packRetries(retries) };
+  return { ...data, turn: run.turns + 1, ended: [...ended.values()], moreRetries: undefined, ...packRetries(retries) };
 }
 
 function channelOf(effect: Effect): string | undefined {

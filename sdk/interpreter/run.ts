@@ -8,7 +8,16 @@ import { unpackRetries } from "../../protocol/failed-steps.js";
 import type { Operation } from "../../protocol/operation.js";
 import type { CloseItem, MakeBody } from "../../protocol/requests.js";
 import { layouts, sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
-import type { Past, ProcessHeaders, RunningData, StepRetry, WrittenError } from "../../protocol/run.js";
+import type {
+  Begun,
+  LeaseStep,
+  Owed,
+  Past,
+  ProcessHeaders,
+  RunningData,
+  StepRetry,
+  WrittenError,
+} from "../../protocol/run.js";
 import { codeOf, type SlctError } from "../values/errors.js";
 import type { Spawn } from "../values/start.js";
 import { Cancellation } from "./cancellation.js";
@@ -61,6 +70,10 @@ export interface Run {
   readonly wentOn: string[];
   /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
   keeps: "all" | "timeline" | "nothing";
+  /** The turn of a compensation: see compensation.ts. */
+  slot: Slot | undefined;
+  /** A compensation has failed. */
+  owed: Owed | undefined;
   /** The code has something to undo. */
   hasDeferred: boolean;
   /** See {@link RunningData.refusedValue}. */
@@ -84,6 +97,8 @@ export interface Run {
   /** Labels of the open selects that the service has, by ID. */
   readonly registered: Map<string, string>;
   readonly occupancy: Occupancy;
+  /** The steps among them go when the code asks for them. */
+  readonly mayHaveBegun: MayHaveBegun;
   /** Results for the code of an earlier version, and for threads that have stopped. */
   readonly takeover: Takeover;
 
@@ -102,6 +117,22 @@ export interface Run {
   unstored: Changes;
   /** The first of these changes, if they are too many for one commit: see portions.ts. */
   readonly portions: Portion[];
+}
+
+export interface Slot {
+  readonly number: number;
+  /** The operations that the compensation has asked for. */
+  readonly asked: string[];
+  /** If it is put off at its mark: how many operations its scopes had there. */
+  readonly counts: { readonly [path: string]: number } | undefined;
+}
+
+/** What earlier workers may have begun without an entry in the journal: see begun.ts. */
+export interface MayHaveBegun {
+  /** By operation. */
+  readonly steps: Map<string, Begun | LeaseStep>;
+  /** See {@link RunningData.next}. */
+  readonly next: readonly string[];
 }
 
 /** The selects of the state while a worker holds it. One that has a result stays there until the run is put back. */
@@ -151,9 +182,12 @@ export interface Origin extends Snapshot {
   readonly isPinned?: true | undefined;
   /** Selects of the earlier version that are withdrawn. */
   readonly left?: Left;
-  /** Effects that the service has refused, by operation. */
+  /** Effects that the service has refused, and selects whose values their schemas have, by operation. */
   readonly refused?: ReadonlyMap<string, WrittenError>;
   readonly isProbe?: true;
+  readonly mayHaveBegun?: MayHaveBegun | undefined;
+  /** The steps that this worker has begun right after a wait, in any run of this code. See {@link RunningData.next}. */
+  readonly firstSteps?: ReadonlySet<string> | undefined;
   /** All its changes reach the service in one request, as the answer to a callback. */
   readonly hasOneCommit?: boolean;
   /** After a refusal: that of the run before. */
@@ -214,8 +248,8 @@ export type Task =
   | { readonly kind: "replay"; readonly at: number }
   | { readonly kind: "result"; readonly result: ResultOut }
   | { readonly kind: "stepEnded"; readonly entry: JournalEntry }
-  | { readonly kind: "replayed" | "takeover" }
-  | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep> };
+  | { readonly kind: "replayed" | "takeover" | "delivered" }
+  | { readonly kind: "suspect" | "lose"; readonly steps: Set<OpenStep>; readonly why?: string | undefined };
 
 export interface Probe {
   readonly asked: Map<string, Operation>;
@@ -245,6 +279,8 @@ export function newRun(origin: Origin): Run {
     wentOn: [],
     keeps: "all",
     hasDeferred: false,
+    slot: undefined,
+    owed: undefined,
     hasRefusedValue: data.refusedValue ?? false,
     probe: origin.isProbe && { asked: new Map(), unasked: new Set(), spawned: new Map() },
     data,
@@ -257,6 +293,7 @@ export function newRun(origin: Origin): Run {
     ended: new Map(data.ended?.map((entry) => [entry.op, entry])),
     registered: new Map(registered),
     occupancy: origin.occupancy ?? { count: registered.size, delivered: 0 },
+    mayHaveBegun: { steps: new Map(origin.mayHaveBegun?.steps), next: origin.mayHaveBegun?.next ?? [] },
     takeover: new Takeover(left, data.received),
     clockMs: 0,
     since: sinceOf(data),
@@ -302,6 +339,11 @@ export function isRecorded({ isReplay, origin }: Run): boolean {
   return isReplay && origin.data.partial === undefined;
 }
 
+/** Changes with each commit, and with each step that ends. */
+export function progressOf({ turns, unstored }: Run): string {
+  return `${turns}.${unstored.ended.size}`;
+}
+
 export function isOver({ phase }: Run): boolean {
   return phase.is === "ended" || phase.is === "broken";
 }
@@ -331,6 +373,7 @@ export function isCancelled(run: Run): boolean {
 export interface Ending {
   readonly outcome: Completion | undefined;
   readonly hasFailed: boolean;
+  readonly owed?: Owed | undefined;
 }
 
 /** It ended with an error, and nobody had cancelled it. */

@@ -12,7 +12,7 @@ import { retrySelect, type JournalEntry, type StepRetry, type Stored, type Writt
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { died, hasAttemptLeft, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
+import { hasAttemptLeft, lostAttempt, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
 import { isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
@@ -131,13 +131,14 @@ export function wakeStep({ open, retries }: Run, { op, attempts }: { op: string;
 }
 
 /**
- * Counts an attempt whose worker died. The next one begins at once. It does not use up the attempts of the policy, unless
+ * Counts an attempt whose worker died, or could not record it. The next one begins at once. It does not use up the attempts of the policy, unless
  * there is only one: such a step runs at most once.
  * @returns the journal entry of the step if it may not be tried again
  */
-export function loseAttempt(run: Run, step: OpenStep): JournalEntry | undefined {
-  if (isAtMostOnce(step)) return lostEntry(step);
-  run.retries.set(step.op, lostRetry(run, step, attemptOf(run, step.op), run.retries.get(step.op)));
+export function loseAttempt(run: Run, step: OpenStep, why: string | undefined): JournalEntry | undefined {
+  if (isAtMostOnce(step)) return lostEntry(step, why);
+  const attempt = attemptOf(run, step.op);
+  run.retries.set(step.op, lostRetry(run, step, { attempt, why }, run.retries.get(step.op)));
   run.unstored.hasOther = true;
   return undefined;
 }
@@ -150,8 +151,13 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
 }
 
 /** The record of a step whose attempts up to this one have begun. */
-export function lostRetry(run: Run, { op, is }: OpenStep, attempt: number, before: StepRetry | undefined): StepRetry {
-  const [attempts, error] = [before?.attempts ?? 0, died(is, attempt)];
+export function lostRetry(
+  run: Run,
+  { op, is }: OpenStep,
+  { attempt, why }: { readonly attempt: number; readonly why: string | undefined },
+  before: StepRetry | undefined,
+): StepRetry {
+  const [attempts, error] = [before?.attempts ?? 0, lostAttempt(is, attempt, why)];
   return { ...before, is, attempts, lost: attempt - attempts, error, ...lostNotes(run, op, attempt, error) };
 }
 

@@ -107,6 +107,8 @@ function hasStarted({ journal }: StoredData): boolean {
 function again(arrival: Arrival, wake: ResultOut, admission: Admission | undefined): Decision {
   const { state, data, demands } = arrival;
   const isNew = wake.Select === startSelect && wake.Op > 2 && !admission && (!hasStarted(data) || data.retried);
+  // A compensation must not be dropped at a full limit, nor replace another run.
+  if (data.retried?.isOwed) return goOn(arrival);
   if (isNew) return next(arrival, wake, { passes: [] });
   const isCounted = demands.some(({ limit }) => limit.attempts) && (data.retries?.[taskOp]?.lost ?? 0) < lostMax;
   if (!isCounted) return goOn(arrival);

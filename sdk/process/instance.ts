@@ -41,6 +41,15 @@ export const endsWithout = "the process ends without it";
 /** The most unused sends that are remembered. */
 const unusedMax = 100;
 
+/** A function of `p.defer`. */
+export interface Compensation {
+  readonly undo: () => PromiseLike<unknown>;
+  readonly scope: Scope;
+  /** A retry has put it off: it has begun, and waits for these operations. */
+  readonly begun?: PromiseLike<unknown>;
+  readonly waiting?: readonly Open[];
+}
+
 interface Waiter {
   readonly resolve: (entry: JournalEntry) => void;
   readonly reject: (error: unknown) => void;
@@ -59,7 +68,9 @@ export class Instance {
   readonly turns: Turns;
   readonly values: Values;
   /** What `p.defer` has registered. */
-  readonly undos: (() => PromiseLike<unknown>)[] = [];
+  readonly compensations: Compensation[] = [];
+  /** Errors of schemas that the code has got for a value of a channel, with the select and the progress of the run then. */
+  readonly schemaErrors = new WeakMap<object, { readonly op: string; readonly progress: string }>();
   /** Labels of the steps that the code has asked for in this turn. */
   readonly newSteps: string[] = [];
   /** Sends that are neither awaited nor selected yet, with their labels. */
@@ -230,6 +241,11 @@ export class Instance {
   /** For code that undoes its work in its own way, and so cannot be retried. */
   forbidRetry(): void {
     step(this.run, { kind: "noRetry" });
+  }
+
+  /** For such code, if it has failed to undo something. */
+  owe(error: WrittenError): void {
+    step(this.run, { kind: "owed", error });
   }
 }
 

@@ -38,7 +38,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
       instance.turns.admit("p.defer");
       if (scope.inLoop)
         throw new SlctError("not_durable", "p.defer in a loop is forgotten with its iteration: keep it in the carry");
-      instance.undos.push(undo);
+      instance.compensations.push({ undo, scope });
       step(run, { kind: "deferred" });
     },
     headers: run.headers,

@@ -5,12 +5,13 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import type { WrittenError } from "../../protocol/run.js";
-import { takeTurn, type Turn } from "../interpreter/agenda.js";
+import { takeTurn, type Delivery, type Turn } from "../interpreter/agenda.js";
+import { hasBegunAround } from "../interpreter/begun.js";
 import type { Commit } from "../interpreter/commit.js";
 import { step } from "../interpreter/interpreter.js";
 import type { Span } from "../interpreter/notes.js";
-import type { Rewind } from "../interpreter/refusals.js";
-import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
+import { withoutValue, type Rewind } from "../interpreter/refusals.js";
+import { brokenBy, isOver, isPlumbing, progressOf, type Run } from "../interpreter/run.js";
 import { mayRetry, type StepResult } from "../interpreter/steps.js";
 import { restartIteration } from "../interpreter/takeover.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
@@ -18,6 +19,7 @@ import { writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
 import { intercept } from "../values/intercept.js";
 import { bugOf, isOutcome, causesOf } from "./thrown.js";
+import { compensate } from "./compensations.js";
 import { Instance } from "./instance.js";
 import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
@@ -40,8 +42,19 @@ export class Runner {
     const { migrating, left = [] } = settings;
     const broken = brokenBy(runner.run);
     if (migrating === undefined || broken?.code !== "journal_mismatch") return runner;
-    const again = restartIteration(broken.details["Op"] as string, runner.run.data, migrating);
+    const op = broken.details["Op"] as string;
+    const again = !hasBegunAround(settings, op) && restartIteration(op, runner.run.data, migrating);
     return again ? Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) }) : runner;
+  }
+
+  /**
+   * The way on for a run that is broken because its code has not caught the error of a schema: a sender must not stop a run.
+   * Undefined if the code has run a step or stored something since it got that error.
+   */
+  withoutInvalidValue(): Rewind | undefined {
+    const cause = brokenBy(this.run)?.cause;
+    const known = typeof cause === "object" && cause !== null ? this.instance.schemaErrors.get(cause) : undefined;
+    return known?.progress === progressOf(this.run) ? withoutValue(this.run, known.op, writeError(cause)) : undefined;
   }
 
   /** A new runner, whose code knows what the service has refused. */
@@ -53,9 +66,8 @@ export class Runner {
     return again;
   }
 
-  /** @param isRepeated a worker that died had them before */
-  deliver(results: readonly ResultOut[], isRepeated = false): Promise<void> {
-    step(this.run, { kind: "results", results, isRepeated });
+  deliver(results: readonly ResultOut[], before: Omit<Delivery, "results"> = {}): Promise<void> {
+    step(this.run, { kind: "results", results, ...before });
     return this.#takeTurns();
   }
 
@@ -145,19 +157,11 @@ export class Runner {
     const { run, instance } = this;
     const isFirst = run.phase.is === "running";
     if (isFirst && !isOutcome(error)) return void instance.turns.break(bugOf(error));
-    let written = writeThrown(error);
+    const written = writeThrown(error);
     step(run, { kind: "threw", isMain, message: written.message, causes: causesOf(error) });
     if (!isFirst) return;
     if (run.phase.is === "stopping") await new Promise<void>((resolve) => (this.#beginUndo = resolve));
-    for (const undo of instance.undos.reverse()) {
-      if (brokenBy(run)) return;
-      try {
-        await undo();
-      } catch (second) {
-        written = { ...written, message: `${written.message}; undoing it: ${writeError(second).message}` };
-      }
-    }
-    instance.turns.end({ error: written });
+    await compensate(instance, written);
   }
 
   /** The service refuses to store what the code did. */

@@ -4,18 +4,18 @@
 import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { isCall, type Open } from "../interpreter/open.js";
-import { interruptSelect } from "../interpreter/operations.js";
+import { interruptSelect, refusalOf } from "../interpreter/operations.js";
 import { selectsMax } from "../interpreter/selects.js";
 import { newScope, type Scope } from "../interpreter/scope.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
-import { Failure, isSlctError, readError, SlctError, writeError } from "../values/errors.js";
-import { schemaMsMax } from "./accepts.js";
-import { isOutcome, causedBy } from "./thrown.js";
-import type { Awaitable, ProcessContext, Running, Sending, Settled, StepContext } from "./context.js";
-import { callSite, placeOf, unwatched, withOrigin } from "./guard.js";
+import { Failure, readError, SlctError, writeError } from "../values/errors.js";
+import { firstReading, recorded, screened } from "./received.js";
+import { isOutcome } from "./thrown.js";
+import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
+import { callSite, placeOf, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
 import { resultOf } from "../interpreter/journal.js";
 
@@ -90,29 +90,26 @@ export function awaitable<Outcome, T>(
   return both;
 }
 
+/** A select that waits again, because the schema has refused a value. Its waits are numbered below its first operation. */
+interface Again {
+  /** When it began. Its timers go on. */
+  readonly sinceMs: number;
+}
+
 export async function selectIn<C extends Cases>(
   scope: Scope,
   instance: Instance,
   some: C,
-  { choice }: { readonly choice?: "random" | "order" } = {},
+  options: { readonly choice?: "random" | "order" } = {},
+  again?: Again,
 ): Promise<Selected<C>> {
-  for (const one of Object.values(some)) {
-    instance.unusedSends.delete(one);
-    synchronous(one.check?.(), one.label);
-  }
+  const { run } = instance;
   const entries = Object.entries(some);
   const own = entries.filter((entry): entry is [string, Running<unknown>] => isRunning(entry[1]));
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
-  const { run } = instance;
-  const bodies = cases.entriesOf(others).map(([, one]) => one.body(0));
-  if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
-  if (!isCall(bodies)) {
-    if (run.open.waits - run.open.calls >= waitsMax)
-      throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
-    warnOfOpenReceive(scope, instance, bodies);
-  }
+  const bodies = bodiesOf(scope, instance, others, again ? Math.max(0, run.clockMs - again.sinceMs) : 0);
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
-  const entry = await instance.select(scope, { cases: bodies, choice }, (open) => {
+  const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
     for (const [tag, one] of own) {
       const end = (read: () => Settled<unknown>) => {
         first ??= { tag, read };
@@ -124,15 +121,37 @@ export async function selectIn<C extends Cases>(
     }
   });
   if ("at" in entry) first = undefined;
-  for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
-  if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
+  const abortLosers = () => {
+    for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
+  };
+  const inner = newScope(entry.op, scope.thread, scope);
   const read = () => cases.readSelected(others, resultOf(entry));
-  let selected!: ReturnType<typeof read>;
-  // An asynchronous schema may use the network and timers.
-  unwatched(() => void (selected = read()));
-  if (selected instanceof Promise) return recorded(newScope(entry.op, scope.thread, scope), instance, selected, read);
-  causedBy((selected as { readonly error?: Failure }).error, entry.op);
-  return selected;
+  if (!first && (again ?? refusalOf(run, entry.op))) {
+    const verdict = await screened(inner, instance, read);
+    const next = again ? scope : newScope(`${entry.op}.0`, scope.thread, scope);
+    if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
+    abortLosers();
+    return verdict.valid;
+  }
+  abortLosers();
+  if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
+  const selected = firstReading(inner, instance, read);
+  return selected instanceof Promise ? recorded(inner, instance, selected, read) : selected;
+}
+
+/** @throws SlctError `too_large`, `invalid_value`, `not_durable` */
+function bodiesOf(scope: Scope, instance: Instance, some: Cases, elapsedMs: number): CaseBody[] {
+  for (const one of Object.values(some)) {
+    instance.unusedSends.delete(one);
+    synchronous(one.check?.(), one.label);
+  }
+  const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
+  if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
+  if (isCall(bodies)) return bodies;
+  const { waits, calls } = instance.run.open;
+  if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
+  warnOfOpenReceive(scope, instance, bodies);
+  return bodies;
 }
 
 function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodies: readonly CaseBody[]): void {
@@ -143,33 +162,6 @@ function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodie
   if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
   const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite().stack)})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
-}
-
-type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly details: SlctError["details"] };
-
-/**
- * Waits for an asynchronous schema in a step, so that a replay gets the same verdict. A schema that throws is retried.
- * @throws SlctError `invalid_value`
- */
-async function recorded<T>(
-  scope: Scope,
-  instance: Instance,
-  first: Promise<T>,
-  again: () => T | Promise<T>,
-): Promise<T> {
-  // A replay does not wait for it.
-  first.catch(() => undefined);
-  const run = async ({ attempt }: StepContext): Promise<Verdict<T>> => {
-    try {
-      return { valid: await (attempt === 1 ? first : again()) };
-    } catch (error) {
-      if (!isSlctError(error, "invalid_value")) throw error;
-      return { message: error.message, details: error.details };
-    }
-  };
-  const verdict = (await instance.step(scope, "schema", run, { timeout: schemaMsMax })) as Verdict<T>;
-  if ("valid" in verdict) return verdict.valid;
-  throw new SlctError("invalid_value", verdict.message, { details: verdict.details });
 }
 
 /** What the service takes. Each process has one select for its cancellation. */

@@ -1,5 +1,5 @@
 /**
- * What a program learns from its runs, also across sessions: which steps are quick, and how long a run that it could
+ * What a program learns from its runs, also across sessions: which steps are quick, which ones follow a wait, and how long a run that it could
  * not use should wait before it is offered again.
  */
 import { hashOf } from "../../protocol/fingerprint.js";
@@ -15,13 +15,37 @@ const backoffs = {
 } as const;
 const secondMs = 100;
 const quickMs = 1000;
+/** Each commit of a workflow has its first steps. */
+const firstStepsMax = 8;
 /** The most runs, and the most steps, that are remembered. */
 const rememberedMax = 10_000;
+
+interface Code {
+  readonly name: string;
+  readonly version: string;
+}
 
 export class Experience {
   readonly #quick = new Set<string>();
   /** How often each run was released since its last result, with the log index of that result. */
   readonly #releases = new Map<string, { readonly index: number; readonly count: number }>();
+
+  readonly #firstSteps = new Map<string, Set<string>>();
+
+  /** The last steps that began right after a wait in runs of this code. The set stays current. */
+  firstStepsOf({ name, version }: Code): Set<string> {
+    const key = `${name} ${version}`;
+    const steps = this.#firstSteps.get(key) ?? new Set<string>();
+    this.#firstSteps.set(key, steps);
+    return steps;
+  }
+
+  beganFirst(code: Code, step: string): void {
+    const steps = this.firstStepsOf(code);
+    steps.delete(step);
+    const [oldest] = steps.add(step);
+    if (steps.size > firstStepsMax && oldest !== undefined) steps.delete(oldest);
+  }
 
   /** It was over soon when it last ran here, so it is not expected to block the program for long. */
   isQuick(step: string): boolean {

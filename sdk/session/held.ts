@@ -3,7 +3,7 @@
  *
  *     queued → opening → working ⇄ starting
  *                        working ⇄ storing | lingering → stored
- *                        any of these → aborting → rescuing → pausing → releasing
+ *                        any of these → aborting → rescuing → noting → pausing → releasing
  *
  * The service decides who holds a run: the one with the current lock. This worker believes that it does until `endsAtMs`.
  *
@@ -15,7 +15,8 @@
  * | an extension           | It is sent again. When the lease is over, the worker asks for a new lock.                 |
  * | the lock               | Under a new one the work goes on, if nobody has stored anything and no result is unseen.  |
  * |                        | Otherwise the run is lost: its steps are aborted, and nothing is written.                 |
- * | a rescue               | The lease of a first attempt runs out, so that the next worker counts what has begun.     |
+ * | a rescue               | The note tells the next worker to count what has begun.                                   |
+ * | a note (returns.ts)    | After a lost rescue, the lease of a first attempt runs out, which tells the same.         |
  * | a pause                | The run is released with a backoff. The next worker meets the same error, and pauses it.  |
  * | a release              | The lease runs out.                                                                       |
  *
@@ -23,13 +24,26 @@
  * only if the next worker will know of the steps that have begun.
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/answers.js";
-import { pauseReason } from "../../protocol/pauses.js";
-import { begunMax } from "../../protocol/run.js";
+import { pauseReason, type PauseCode } from "../../protocol/pauses.js";
+import { begunMax, returnedIn } from "../../protocol/run.js";
 import { isTerminated } from "../../protocol/pauses.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
 import { wellFormed } from "../values/excerpt.js";
 import type { Asker, Core } from "./core.js";
-import type { Call, HandOut, Once, Outcome, Patch, Report, RequestId, RunEffect, RunEvent, Step } from "./types.js";
+import type {
+  Call,
+  HandOut,
+  Once,
+  Outcome,
+  Patch,
+  Remains,
+  Report,
+  RequestId,
+  RunEffect,
+  RunEvent,
+  Step,
+} from "./types.js";
+import { lastingRefusal, noteOf, type Leaving } from "./returns.js";
 import { Watch } from "./watch.js";
 
 type Phase =
@@ -45,7 +59,8 @@ type Phase =
   /** It is put back, and its code is finishing. `next` came with the answer. */
   | { readonly is: "stored"; readonly next: StateOut | undefined }
   | { readonly is: "aborting"; readonly error: unknown }
-  | { readonly is: "rescuing" | "pausing"; readonly error: unknown; readonly isRecorded: boolean }
+  | { readonly is: "rescuing" | "pausing"; readonly leaving: Leaving }
+  | { readonly is: "noting"; readonly leaving: Leaving; readonly request: RequestId }
   | { readonly is: "releasing" | "gone" };
 
 interface Store {
@@ -60,7 +75,7 @@ interface Store {
 }
 
 type Renewal =
-  | { readonly is: "extending"; readonly request: RequestId; readonly sentMs: number }
+  | { readonly is: "extending"; readonly request: RequestId; readonly sentMs: number; readonly phase: Phase }
   | { readonly is: "relocking"; readonly request: RequestId; readonly tries: number; readonly error: unknown };
 
 /** The session, as a hand-out sees it. */
@@ -119,6 +134,8 @@ export class Held implements Asker {
   /** The last heartbeat of each step, for the next holder. */
   #details: Record<string, Json> | undefined;
   readonly #lastDetails: object | undefined;
+  /** The details of the last extension. */
+  #sentDetails: Json | undefined;
   #heartbeat = { isUnsent: false, sentMs: -Infinity };
 
   constructor(core: Core, holdings: Holdings, state: StateOut) {
@@ -192,7 +209,9 @@ export class Held implements Asker {
         this.#enter({ is: "gone" });
         return phase.is === "stored" && phase.next ? this.#holdings.arrive(phase.next, "store") : undefined;
       case "threw":
-        return this.#leave(phase.is === "aborting" ? phase.error : event.error, event.rescue);
+        return phase.is === "aborting"
+          ? this.#leave(phase.error, { rescue: event.rescue })
+          : this.#leave(event.error, event);
     }
   }
 
@@ -213,11 +232,16 @@ export class Held implements Asker {
     const { phase } = this;
     const { nowMs, settings, experience } = this.#core;
     if ((phase.is !== "opening" && phase.is !== "starting") || this.#renewal?.is === "relocking") return false;
+    if (this.#needsRecord) return false;
     if (this.#endsAtMs - nowMs >= settings.leaseMs * freshPart) return true;
     // The last lease may have ended because the code itself blocks its program for longer.
     const isQuick =
       phase.is === "opening" ? this.attempt === 1 : phase.steps.every(({ name }) => experience.isQuick(name));
     return isQuick && nowMs < this.#endsAtMs;
+  }
+
+  get #needsRecord(): boolean {
+    return this.phase.is === "starting" && this.phase.steps.some(({ needsRecord }) => needsRecord);
   }
 
   #proceed(): void {
@@ -237,11 +261,12 @@ export class Held implements Asker {
       const results = this.#watch.answered(call, outcome);
       if (results.length > 0) this.#tell({ kind: "results", results });
       if ("error" in outcome && isSlctError(outcome.error, "not_found")) this.abort(outcome.error);
-    } else if (call.kind === "extend") this.#extended(outcome);
+    } else if (phase.is === "noting" && request === phase.request) this.#noted(phase.leaving, "answer" in outcome);
+    else if (call.kind === "extend") this.#extended(outcome);
     else if (call.kind === "lock") this.#relocked(request, outcome);
     else if ("store" in phase) this.#stored(phase.store, call, outcome);
-    else if (phase.is === "rescuing") this.#pause(phase.error, "answer" in outcome);
-    else if (phase.is === "pausing") this.#return(phase.error, phase.isRecorded, "answer" in outcome);
+    else if (phase.is === "rescuing") this.#note({ ...phase.leaving, isRecorded: "answer" in outcome });
+    else if (phase.is === "pausing") this.#return(phase.leaving, "answer" in outcome);
     else this.#enter({ is: "gone" });
   }
 
@@ -332,25 +357,29 @@ export class Held implements Asker {
 
   #extend(): void {
     const { nowMs, settings } = this.#core;
-    const steps = [...this.#steps.values(), ...(this.phase.is === "starting" ? this.phase.steps : [])];
+    const steps = [...(this.phase.is === "starting" ? this.phase.steps : []), ...this.#steps.values()];
     const begun = steps.slice(0, begunMax).flatMap((step) => step.begun ?? []);
     // Details replace each other. Those of a worker that died must last until a step reports new ones.
+    const named = begun.some((step) => "hidden" in step) ? { hidden: begun } : { begun };
     const details =
-      begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), begun } as unknown as Json);
+      begun.length === 0 ? this.#details : ({ ...(this.#details ?? this.#lastDetails), ...named } as unknown as Json);
     const timeoutMs = settings.leaseMs / 3;
+    this.#sentDetails = details ?? this.#sentDetails;
     if (this.#details) this.#heartbeat = { isUnsent: false, sentMs: nowMs };
     const request = this.#core.send(this, { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs });
-    this.#renewal = { is: "extending", request, sentMs: nowMs };
+    this.#renewal = { is: "extending", request, sentMs: nowMs, phase: this.phase };
   }
 
   #extended(outcome: Outcome): void {
     const { nowMs, settings, firstLeaseMs } = this.#core;
     if (this.#renewal?.is !== "extending") return;
-    const { sentMs } = this.#renewal;
+    const { sentMs, phase } = this.#renewal;
     this.#renewal = undefined;
     if ("answer" in outcome) {
       this.#endsAtMs = sentMs + settings.leaseMs;
-      return nowMs < this.#endsAtMs ? this.#proceed() : undefined;
+      // An extension that was sent before the steps were due does not name them.
+      const isNamed = phase === this.phase || !this.#needsRecord;
+      return nowMs < this.#endsAtMs && isNamed ? this.#proceed() : undefined;
     }
     const { error } = outcome;
     this.#retryAtMs = nowMs + Math.max(1, Math.min(settings.leaseMs / 6, firstLeaseMs / 3));
@@ -426,7 +455,7 @@ export class Held implements Asker {
   /** Ends the work: the lock is lost, or the grace of a stop is over. */
   abort(error: unknown): void {
     const { phase } = this;
-    if (phase.is === "queued" || phase.is === "opening") return this.#leave(error, undefined);
+    if (phase.is === "queued" || phase.is === "opening") return this.#leave(error, {});
     if (!this.#isHolding) return;
     if ("store" in phase) {
       this.#isUncertain ||= phase.store.request !== undefined;
@@ -436,27 +465,52 @@ export class Held implements Asker {
     this.#tell({ kind: "abort", error });
   }
 
-  #leave(error: unknown, rescue: Patch | null | undefined): void {
+  #leave(error: unknown, { rescue, commit }: Remains): void {
     const core = this.#core;
     if (isSlctError(error, "lock_error", "not_found")) {
       // At a stop, a put-back whose wait was ended may be with another worker already.
       if (!core.isStopping) this.#report(error === terminated ? "terminated" : "lost", error);
       return this.#enter({ is: "gone" });
     }
-    if (!rescue || this.#isUncertain) return this.#pause(error, rescue === undefined);
-    this.#enter({ is: "rescuing", error, isRecorded: false });
+    const leaving = {
+      error,
+      commit,
+      nowMs: core.clockMs ?? 0,
+      attempt: this.attempt,
+      isRecorded: rescue === undefined,
+    };
+    if (!rescue || this.#isUncertain) return this.#note(leaving);
+    this.#enter({ is: "rescuing", leaving });
     const store = { patch: rescue, keepsLock: true, once: this.#newKey() };
     core.send(this, { kind: "store", id: this.id, lock: this.#lock, ...store, timeoutMs: leavingMsMax });
   }
 
-  /** If every worker would meet the error again, the run waits until somebody has repaired it. */
-  #pause(error: unknown, isRecorded: boolean): void {
-    if (!isLasting(error)) return this.#return(error, isRecorded, false);
-    this.#enter({ is: "pausing", error, isRecorded });
-    this.#core.send(this, pauseCall(this.id, error));
+  /** Stores why the run is given back. A pause has its own reason, but a resume forgets that a worker has died. */
+  #note(leaving: Leaving): void {
+    const { error, isRecorded, attempt } = leaving;
+    const before = returnedIn(this.#lastDetails);
+    const returned = noteOf(before, leaving);
+    const isNeeded = isLasting(error) ? attempt > 1 || !isRecorded : error !== stopping;
+    if (!isNeeded || returned === before) return this.#pause(leaving);
+    const details = { ...((this.#sentDetails ?? this.#lastDetails) as object), returned } as unknown as Json;
+    const call = { kind: "extend", id: this.id, lock: this.#lock, details, timeoutMs: leavingMsMax } as const;
+    this.#enter({ is: "noting", leaving, request: this.#core.send(this, call) });
   }
 
-  #return(error: unknown, isRecorded: boolean, isPaused: boolean): void {
+  #noted(leaving: Leaving, isStored: boolean): void {
+    if (!isStored) return this.#pause(leaving);
+    const refusal = lastingRefusal(noteOf(returnedIn(this.#lastDetails), leaving), leaving);
+    this.#pause({ ...leaving, error: refusal ?? leaving.error, isRecorded: true }, refusal !== undefined);
+  }
+
+  /** If every worker would meet the error again, the run waits until somebody has repaired it. */
+  #pause(leaving: Leaving, isLast = isLasting(leaving.error)): void {
+    if (!isLast) return this.#return(leaving, false);
+    this.#enter({ is: "pausing", leaving });
+    this.#core.send(this, pauseCall(this.id, leaving.error));
+  }
+
+  #return({ error, isRecorded }: Leaving, isPaused: boolean): void {
     const core = this.#core;
     this.#report(isPaused ? "paused" : "returned", error);
     // From the second attempt on, the next worker counts them in any case. More would pause the run in an outage.
@@ -498,8 +552,12 @@ const terminated = new SlctError("lock_error", "its steps are aborted");
 
 export function pauseCall(id: string, error: unknown): Call {
   const text = writeError(error).message || "an error without a message";
-  const isLarge = isSlctError(error, "too_large", "too_many");
-  const code = isSlctError(error, "journal_mismatch") ? "code_changed" : isLarge ? "too_large" : "bug";
-  const reason = wellFormed(pauseReason(code, text).replace(/\s+/g, " ").slice(0, reasonLengthMax));
+  const reason = wellFormed(pauseReason(pauseCodeOf(error), text).replace(/\s+/g, " ").slice(0, reasonLengthMax));
   return { kind: "pause", id, reason, timeoutMs: leavingMsMax };
+}
+
+function pauseCodeOf(error: unknown): PauseCode {
+  if (!isSlctError(error)) return "bug";
+  if (error.code === "too_large" || error.code === "too_many" || error.status === 413) return "too_large";
+  return error.code === "journal_mismatch" ? "code_changed" : error.code === "forbidden" ? "refused" : "bug";
 }

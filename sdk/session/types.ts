@@ -3,7 +3,7 @@
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import type { LeaseDetails } from "../../protocol/run.js";
+import type { LeaseStep } from "../../protocol/run.js";
 
 export type RequestId = number;
 /** Each time that a run is handed to this worker, it gets a new number. */
@@ -42,15 +42,23 @@ export type RunEvent =
   /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
   | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "late" | "never" }
   | { readonly kind: "closed" }
-  /** `rescue` records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
-  | { readonly kind: "threw"; readonly error: unknown; readonly rescue?: Patch | null | undefined };
+  | ({ readonly kind: "threw"; readonly error: unknown } & Remains);
+
+export interface Remains {
+  /** Records the attempts that have begun, if the end of one is not stored. Null: it could not be written. */
+  readonly rescue?: Patch | null | undefined;
+  /** Identifies the commit, if the error is a refusal of it that may pass. */
+  readonly commit?: string | undefined;
+}
 
 export interface Step {
   readonly op: string;
   /** With the name of its workflow. */
   readonly name: string;
-  /** For the timeline. It goes with the extensions of the lease. */
-  readonly begun?: NonNullable<LeaseDetails["begun"]>[number] | undefined;
+  /** It goes with the extensions of the lease. */
+  readonly begun?: LeaseStep | undefined;
+  /** The step may begin only when an extension has stored that. */
+  readonly needsRecord?: boolean;
 }
 
 export type Outcome = { readonly answer: unknown } | { readonly error: unknown };

@@ -119,8 +119,20 @@ function orElse<T>(run: () => T | Promise<T>, onError: (error: unknown) => T | P
  * @throws SlctError `invalid_value` with `details.Issues`
  */
 export function checked<Out>(schema: StandardSchema<unknown, Out>, value: unknown, about: Checked): Out | Promise<Out> {
-  const result = schema["~standard"].validate(copyOf(value));
-  return result instanceof Promise ? result.then((later) => outputOf(later, about)) : outputOf(result, about);
+  try {
+    const result = schema["~standard"].validate(copyOf(value));
+    return result instanceof Promise ? result.then((later) => outputOf(later, about)) : outputOf(result, about);
+  } catch (error) {
+    if (typeof error === "object" && error !== null) schemaErrors.add(error);
+    throw error;
+  }
+}
+
+const schemaErrors = new WeakSet<object>();
+
+/** Whether a synchronous schema has refused a value with this error. One that transforms may throw anything. */
+export function isSchemaError(error: unknown): error is object {
+  return schemaErrors.has(error as object);
 }
 
 export interface Checked {

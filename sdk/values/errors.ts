@@ -67,9 +67,11 @@ const lastingCodes = ["bug", "journal_mismatch", "not_durable", "too_large", "ba
 /** So does the service with a request that it refuses because of its content. */
 const lastingStatus: ReadonlySet<number> = new Set([400, 413, 422]);
 
-/** Whether every retry would give this error again, so that only a person can help. Trouble on the way never counts. */
+/** Whether every retry would give this error again, so that only a person can help. */
 export function isLasting(error: unknown): error is SlctError {
-  if (!isSlctError(error) || error.code === "bad_answer" || error.code === "unreachable") return false;
+  if (!isSlctError(error) || error.code === "unreachable") return false;
+  // A proxy may refuse anything for a while, but its limit on the size stays.
+  if (error.code === "bad_answer") return error.status === 413;
   return error.status === undefined ? isSlctError(error, ...lastingCodes) : lastingStatus.has(error.status);
 }
 

@@ -7,7 +7,8 @@
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
-import { isProcessData, storedData } from "../../protocol/run.js";
+import { fingerprint } from "../../protocol/fingerprint.js";
+import { isProcessData, returnedIn, storedData } from "../../protocol/run.js";
 import { withMark, type Labels } from "../../protocol/labels.js";
 import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
@@ -23,15 +24,18 @@ import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, serveLimit, type Admitted } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
 import type { Arrival, Holder } from "./holder.js";
+import { shortened } from "../../protocol/shorten.js";
+import { stopping } from "../session/held.js";
+import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
-import { endedAgain, mended, open } from "./opening.js";
-import { explained, warnOfSize, closesOf, patchOf } from "./patch.js";
+import { endedAgain, leftFor, mended, open } from "./opening.js";
+import { doubtfulRefusal, explained, warnOfSize, closesOf, patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
-import { begunOf } from "../interpreter/notes.js";
+import { firstStepOf, leaseStepOf, needsRecord } from "../interpreter/begun.js";
 
 /**
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
@@ -57,6 +61,9 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life);
 }
 
+/** Characters of the reason in the error of a lost attempt. */
+const whyLengthMax = 300;
+
 /** What the end of an attempt adds to a commit. */
 function storedOf({ result }: StepEnd): unknown {
   return "value" in result ? result.value : undefined;
@@ -77,7 +84,7 @@ class Activation {
   readonly #begun = new Map<string, DueStep>();
   /** Operations of the attempts that have ended since the last commit. */
   readonly #ended: string[] = [];
-  /** The service has refused the last commit for its size or content, so a rescue leaves out the results of steps. */
+  /** The service has refused the last commit for its size or content, so a rescue leaves out large results. */
   #isTooMuch = false;
   /** The code was told of such a refusal, and nothing has been stored since. */
   #isTold = false;
@@ -97,23 +104,28 @@ class Activation {
 
   async run(life: string): Promise<void> {
     const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
-    const { Selects, Results } = this.#state;
+    const { Selects, Results, LastDetails } = this.#state;
+    const returned = returnedIn(LastDetails);
+    const why = returned?.lostAttempts && returned.message;
     step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length });
     try {
-      await this.#runner.deliver(await this.#decoded(Results), attempt > 1);
+      await this.#runner.deliver(await this.#decoded(Results), { isRepeated: attempt > 1 || why !== undefined, why });
       for (let hasWorked = false; ;) {
         this.#holder.throwIfAborted();
+        for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
+          this.#runner = await this.#runner.rewind(rewind);
         for (const { op, aborted } of this.#runner.run.open.aborted.splice(0)) this.#steps.get(op)?.abort(aborted);
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
-        if (ready.kind === "broken") throw ready.error;
+        if (ready.kind === "broken") throw leftFor(ready.error, this.#runner.run, this.#state, this.#runtime);
         if (ready.kind === "work") await this.#work(ready.start);
         else if ((await this.#store(ready.keepsLock)) && !ready.keepsLock) return await this.#leave(life);
       }
     } catch (error) {
       this.#abortSteps();
-      if (!isSlctError(error, "lock_error", "not_found")) this.#holder.rescue = await this.#rescue().catch(() => null);
+      if (isSlctError(error, "lock_error", "not_found")) throw error;
+      this.#holder.remains = { ...this.#holder.remains, rescue: await this.#rescue(error).catch(() => null) };
       throw error;
     } finally {
       this.#abortSteps();
@@ -132,14 +144,15 @@ class Activation {
   }
 
   /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
-  async #rescue(): Promise<Patch | undefined> {
+  async #rescue(error: unknown): Promise<Patch | undefined> {
     if (this.#begun.size === 0) return undefined;
     const { codecs } = this.#runtime;
     const isWhole = !this.#isTooMuch;
     const { published, streams, lastAttempt = 0, publishing } = this.#outbox.outgoing(this.#state.ID, () => "waiting");
     const batches = published.size > 0 && (await closesOf(published, codecs));
+    const why = error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax);
     const data = {
-      ...rescued(this.#runner.run, [...this.#begun.values()], isWhole ? undefined : []),
+      ...rescued(this.#runner.run, { begun: [...this.#begun.values()], why, isTooMuch: this.#isTooMuch }),
       ...(isWhole && streams && { streams, lastAttempt, publishing }),
     };
     return { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
@@ -176,14 +189,16 @@ class Activation {
     }
   }
 
-  /** The details of a lease are not encoded, so with a codec only checkpoints name the steps that run. */
   #stepOf(step: OpenStep): Step {
     const { run } = this.#runner;
-    const begun = this.#runtime.codecs.length === 0 ? begunOf(run, step) : undefined;
+    const { codecs, experience } = this.#runtime;
+    const isUnrecorded = needsRecord(run, step);
+    if (isUnrecorded) experience.beganFirst(run.origin.process, firstStepOf(step));
     return {
       op: step.op,
       name: `${this.#holder.subject.process} ${step.is}`,
-      begun: begun && Object.assign(begun, { turn: run.turns }),
+      begun: leaseStepOf(run, step, codecs.length > 0),
+      needsRecord: isUnrecorded,
     };
   }
 
@@ -236,8 +251,7 @@ class Activation {
       return false;
     }
     this.#isTooMuch = this.#isTold = false;
-    if (run.portions.length === 0)
-      for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
+    for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
     this.#runner.stored(commit);
     this.#outbox.stored(outgoing, { withData: true });
     return true;
@@ -306,13 +320,22 @@ class Activation {
       const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
       return { kind: "resolved", result };
     }
-    if (!isSlctError(error, "closed", "exists")) throw error;
+    if (!isSlctError(error, "closed", "exists")) throw this.#noRefusal(error);
     const { message, code } = error;
     const chan = error.details["Chan"] as string;
     const made = code === "exists" && Make?.find(({ Chan }) => Chan === chan);
     if (made && (await this.#holder.client?.getChannel(chan))?.Buffer === made.Buffer)
       return { kind: "made", make: made };
     return { kind: "channel", chan, error: { message, code } };
+  }
+
+  /** The session counts how often the same commit meets an error that may pass. */
+  #noRefusal(error: unknown): unknown {
+    const doubtful = doubtfulRefusal(error);
+    const { journal, loops } = this.#runner.run;
+    const place = [journal.entries.length, ...Array.from(loops.values(), ({ n }) => n)];
+    if (doubtful) this.#holder.remains = { commit: fingerprint(place.join()) };
+    return doubtful ?? error;
   }
 
   /** @returns what is to be sent instead of `patch`, unless the run has changed */
@@ -342,7 +365,12 @@ class Activation {
     const { client, subject } = this.#holder;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
-    if (outcome) this.#runtime.reports.ended(subject, { outcome, hasFailed: hasFailed(run) });
+    if (outcome)
+      this.#runtime.reports.ended(subject, {
+        outcome,
+        hasFailed: hasFailed(run),
+        owed: run.owed && { ...run.owed, ...(run.keeps !== "all" && { isFinal: true }) },
+      });
     else this.#runtime.keep(this.#state.ID, this.#runner, life);
     // The SDK's own processes have no inboxes.
     if (outcome && !isPlumbing(run.origin.process))

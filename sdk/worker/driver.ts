@@ -116,7 +116,7 @@ export class Driver {
     this.#holders.set(handOut, holder);
     activate(state, holder, this.#runtime).then(
       () => send({ kind: "closed" }),
-      (error: unknown) => send({ kind: "threw", error, rescue: holder.rescue }),
+      (error: unknown) => send({ kind: "threw", error, ...holder.remains }),
     );
   }
 

@@ -3,7 +3,7 @@
  */
 import type { ResultOut, StateOut } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import type { Patch, RunEffect, RunEvent, Step } from "../session/types.js";
+import type { Patch, Remains, RunEffect, RunEvent, Step } from "../session/types.js";
 import type { StepEnd } from "./attempt.js";
 import { subjectOf, type Subject } from "./logger.js";
 
@@ -15,8 +15,8 @@ export class Holder {
   subject: Subject;
   /** For reads. `serve` without endpoints has none. */
   readonly client: Client | undefined;
-  /** To be set before the code throws, if attempts have begun whose end is not stored. */
-  rescue: Patch | null | undefined;
+  /** To be set before the code throws. */
+  remains: Remains = {};
   readonly send: (event: RunEvent) => void;
   readonly #controller = new AbortController();
   #isAborted = false;

@@ -6,14 +6,24 @@ import { labelOfBodies } from "../../protocol/operation.js";
 import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
 import { ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
-import { cancelSelect, repairSelect, taskOf, type DoneData, type StoredData } from "../../protocol/run.js";
+import {
+  cancelSelect,
+  repairSelect,
+  returnedIn,
+  taskOf,
+  type DoneData,
+  type RunningData,
+  type StoredData,
+} from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
-import { closeGaps } from "../interpreter/gaps.js";
+import { isOwedMark } from "../../protocol/owed.js";
+import { closeGaps, withGapsOfCompensations } from "../interpreter/gaps.js";
 import { withoutSpill } from "../interpreter/spill.js";
 import type { Settings } from "../process/settings.js";
-import { brokenBy } from "../interpreter/run.js";
+import { mayHaveBegun } from "../interpreter/begun.js";
+import { isPlumbing, type Run } from "../interpreter/run.js";
 import type { Holder } from "./holder.js";
 import type { Patch } from "../session/types.js";
 import { readJournal } from "./journals.js";
@@ -31,9 +41,28 @@ const deploymentMs = 5 * 60_000;
 export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
   const options = await optionsOf(state, data, holder, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
-  const broken = brokenBy(runner.run);
-  if (!options.migrating || broken?.code !== "journal_mismatch" || !isNew(state, runtime)) return runner;
-  throw new SlctError("unknown_process", `it cannot move to version ${options.process.version}: ${broken.message}`);
+  if (!isFirstStepUnknown(state, runner.run)) return runner;
+  const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
+  const risk = `If this version begins with another step, that one gets its idempotency key`;
+  const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
+  const error = new SlctError("journal_mismatch", `${why}. ${risk}. ${advice}`, { details: { Op: "1" } });
+  throw leftFor(error, runner.run, state, runtime);
+}
+
+/** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
+function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
+  const { id, migrating, process, data, mayHaveBegun } = origin;
+  const isOwn = isPlumbing(process) || id.startsWith("slct.");
+  return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
+}
+
+/** The error with which a worker leaves a broken run. One that does not fit a new version first waits for its own. */
+export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Runtime): SlctError {
+  const { migrating, process, data } = run.origin;
+  if (migrating === undefined || run.turns > data.turn || error.code !== "journal_mismatch") return error;
+  const why = error.message.replace(/\. Give changed code a new version$/, "");
+  const code = isNew(state, runtime) ? "unknown_process" : error.code;
+  return new SlctError(code, `the run cannot move to version ${process.version}: ${why}`, { details: error.details });
 }
 
 /** The put-back that completes a retry. The process gets its results again: the start, and perhaps a cancellation. */
@@ -41,8 +70,11 @@ export async function mended(state: StateOut, data: StoredData, holder: Holder, 
   const options = await optionsOf(state, data, holder, runtime);
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
   const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
+  const probe = async (data: RunningData) => (await Runner.open({ ...options, data, isProbe: true })).run;
   let closed = options.data;
-  while (closed.gaps) closed = closeGaps((await Runner.open({ ...options, data: closed, isProbe: true })).run, closed);
+  if (closed.retried?.isOwed)
+    closed = withGapsOfCompensations(closed, closed.journal.some(isOwedMark) ? undefined : await probe(closed));
+  while (closed.gaps) closed = closeGaps(await probe(closed), closed);
   return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add };
 }
 
@@ -68,16 +100,18 @@ async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runt
     onBroken: (error) => !data.gaps && runtime.isKept(state.ID) && runtime.onLate(state.ID, error),
     hasOneCommit: client === undefined,
     hasState: client?.hasState.bind(client),
+    firstSteps: runtime.experience.firstStepsOf(found.process),
     ...originOf(state, found),
     ...runtime.surroundings,
   };
 }
 
 export function originOf(
-  { ID: id, Vars: vars = {}, Selects }: StateOut,
+  { ID: id, Vars: vars = {}, Selects, Attempt = 1, LastDetails }: StateOut,
   { process, data, isMigrated, isPinned }: Found,
 ) {
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
+  const isSuspect = isMigrated === true && (Attempt > 1 || returnedIn(LastDetails)?.workerDied === true);
   return {
     id,
     process,
@@ -85,6 +119,8 @@ export function originOf(
     vars,
     registered,
     migrating: isMigrated && Selects,
+    // A task has one step, whatever the code.
+    mayHaveBegun: process.task ? undefined : mayHaveBegun(data, LastDetails, isSuspect),
     isPinned,
     keep: process.keepOf?.(data.input),
   };

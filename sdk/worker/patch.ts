@@ -9,7 +9,8 @@ import { newStates } from "../values/start.js";
 import { storedData } from "../../protocol/run.js";
 import { ownership, type Commit } from "../interpreter/commit.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { bytesOf, describeSize, fullestPart, sizeAdvice, tooMany, warningSize } from "../interpreter/payload.js";
+import { bytesOf, describeExcess, describeSize, fullestPart, isAboutValues } from "../interpreter/payload.js";
+import { sizeAdvice, sizeText, tooMany, warningSize } from "../interpreter/payload.js";
 import type { Patch } from "../session/types.js";
 import type { Runtime } from "./runtime.js";
 
@@ -70,13 +71,34 @@ export function warnOfSize({ id, patch, commit }: PutBack, { warn }: Runtime): v
   warn(`process ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${step}`);
 }
 
-/** A refusal for size, with the part that has caused it. Other errors stay as they are. */
-export function explained(error: unknown, { id, patch, commit }: PutBack): unknown {
-  if (!isSlctError(error, "too_large", "too_many") || !isLasting(error)) return error;
-  const { code, status = 413, details } = error;
-  const why =
-    code === "too_large"
-      ? `${describeSize(bytesOf(patch), commit)}; ${advice}`
-      : `${tooMany(fullestPart(commit))}. ${error.message}`;
-  return new SlctError(code, `process ${id} cannot be put back: ${why}`, { status, details, cause: error });
+/** A refusal for size, with the part that has caused it and whose limit it is. Other errors stay as they are. */
+export function explained(error: unknown, { patch, commit }: PutBack): unknown {
+  if (!isLasting(error) || (error.status !== 413 && error.code !== "too_many")) return error;
+  const more = { status: error.status ?? 413, details: error.details, cause: error };
+  if (error.code === "too_many") {
+    const why = isAboutValues(error) ? tooMany(fullestPart(commit)) : "the service refuses a commit of the run";
+    return new SlctError("too_many", `${why}. ${error.message}`, more);
+  }
+  return new SlctError("too_large", `${describeExcess(bytesOf(patch), commit)}; ${limitOf(error)}`, more);
+}
+
+function limitOf({ code, message }: SlctError): string {
+  if (code === "bad_answer")
+    return `a proxy in front of the service refuses that with 413. Raise its limit, such as client_max_body_size of nginx, or ${sizeAdvice}`;
+  const bytesMax = Number(/larger than (\d+) bytes/.exec(message)?.[1]);
+  return `${bytesMax > 0 ? `the limit is ${sizeText(bytesMax)}` : "the service takes less"}: ${sizeAdvice}`;
+}
+
+/**
+ * A refusal that may pass, or may come again for ever: by a proxy, a firewall, or for the rights of the token. Undefined for the
+ * errors with which the service says that it is busy.
+ */
+export function doubtfulRefusal(error: unknown): SlctError | undefined {
+  if (!isSlctError(error, "bad_answer", "forbidden", "unreachable") || error.status === 429 || error.status === 503)
+    return undefined;
+  const { code, status, details } = error;
+  const who =
+    code === "bad_answer" ? `a proxy in front of the service has refused a commit with ${status}.` : undefined;
+  const message = who ?? `a commit was not stored: ${error.message.replace(/\.?$/, ".")}`;
+  return new SlctError(code, message, { ...(status !== undefined && { status }), details, cause: error });
 }

@@ -105,7 +105,21 @@ export class Reports {
   }
 
   /** A process has ended, and that is stored. */
-  ended(subject: Subject, { outcome, hasFailed }: Ending): void {
+  ended(subject: Subject, { outcome, hasFailed, owed }: Ending): void {
+    if (owed) {
+      const one = subjectOf(subject.processId, subject.version);
+      const [text, advice] = [
+        `a compensation of ${nameOf(one)} has failed`,
+        owed.isFinal ? undefined : "a retry of the run finishes it",
+      ];
+      this.#failure(`${one.process} owed`, {
+        level: "error",
+        subject: one,
+        text,
+        error: readError(owed.error),
+        advice,
+      });
+    }
     const error = outcome && "error" in outcome ? outcome.error : undefined;
     if (hasFailed) return this.left("failed", subject, error && readError(error));
     this.#metrics?.processes.add({ process: subject.process, result: error ? "cancelled" : "done" });

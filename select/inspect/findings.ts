@@ -5,6 +5,7 @@ import { isEnded } from "../draft.js";
 import type { Steps } from "../txn.js";
 import type { Chan, State } from "../types.js";
 import type { FindingOut, GroupOut, WaitOut } from "../../protocol/inspection.js";
+import { undoingText } from "../../protocol/owed.js";
 import { gaveUp } from "../../protocol/pauses.js";
 import { gateAt, isOfLimit } from "../../protocol/waiting.js";
 import { waitersOf } from "./channel.js";
@@ -25,7 +26,9 @@ export interface Survey {
 export function* findInState(reader: Reader, state: State, survey: Survey): Steps<FindingOut | undefined> {
   const { id, status, paused } = state;
   const lastError = errorOf(reader, state) ?? paused?.reason;
-  const problem = paused && problemIn(reader, state);
+  // Of a failed compensation, a worker up to 0.3 has left only this text.
+  const mayOwe = status === "failed" && lastError?.includes(undoingText) === true;
+  const problem = paused || mayOwe ? problemIn(reader, state) : undefined;
   const own = problem && findingOf(problem, id);
   if (own) return own;
   if (status === "failed" || problem || gaveUp(paused?.reason)) {

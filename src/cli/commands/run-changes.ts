@@ -2,7 +2,7 @@
  * `slct run cancel`, `terminate` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { runStatuses, type RunOut, type RunStatusFilter } from "../../../protocol/runs.js";
+import { statusFilters, type RunOut, type RunStatusFilter } from "../../../protocol/runs.js";
 import { key, pairs } from "../arguments.js";
 import { noteOf, UsageError } from "../errors.js";
 import { confirm } from "../input.js";
@@ -49,7 +49,7 @@ const actions = {
 } as const;
 
 export function statusOption() {
-  return new Option("--status <status>", "only runs with this status").choices([...runStatuses, "retrying"] as const);
+  return new Option("--status <status>", "only runs with this status").choices(statusFilters);
 }
 
 /** @param isTerse for IDs it prints each ID and nothing else, also that of a run that is unchanged or unknown */
@@ -106,7 +106,8 @@ async function changeOne(shell: Shell, action: Action, id: string, options: Opti
 async function previewOne(shell: Shell, action: Action, id: string, { from }: Options): Promise<number | void> {
   const { client, out, signal } = shell;
   const run = await client.getRun(id, { signal });
-  const applies = action === "retry" ? run.Status === "failed" : run.EndedAt === undefined;
+  const applies =
+    action === "retry" ? run.Status === "failed" || run.Problem?.Code === "owed" : run.EndedAt === undefined;
   if (!applies) return reportUnchanged(shell, action, run);
   if (action !== "retry") return report(shell, action, id, true);
   const plan = await client.previewRetry(id, { signal, ...(from !== undefined && { from }) });

@@ -19,7 +19,7 @@ export function adviceOf({ why, run, others, holder, canRetry, blockers, names }
   if (atLimit) return atLimit;
   if (run?.Problem?.Code === "retrying" && others?.count)
     return suggest(`run ls ${option("type", run.Type)} --status retrying`);
-  if (run?.Problem) return forProblem(run, run.Problem, suggest);
+  if (run?.Problem) return forProblem(run, run.Problem, suggest, canRetry);
   const blocker = Status === "waiting" && !why.Circle && blockers?.[0]?.run;
   if (blocker && blocker.Problem) return forProblem(blocker, blocker.Problem, suggest);
   if (blocker) return suggest(blocker.Status === "paused" ? "state resume" : "why", blocker.ID);
@@ -39,7 +39,12 @@ export function adviceOf({ why, run, others, holder, canRetry, blockers, names }
   }
 }
 
-function forProblem({ ID, Type, CodeVersion, Activity }: RunOut, { Code }: RunProblemOut, suggest: Suggest): string {
+function forProblem(
+  { ID, Type, Status, CodeVersion, Activity }: RunOut,
+  { Code }: RunProblemOut,
+  suggest: Suggest,
+  canRetry = true,
+): string {
   const resume = suggest("state resume", ID);
   switch (Code) {
     case "retrying":
@@ -51,11 +56,17 @@ function forProblem({ ID, Type, CodeVersion, Activity }: RunOut, { Code }: RunPr
       return `deploy ${missing}, or ${suggest("run terminate", ID)}`;
     }
     case "code_changed":
-      return `deploy the code that this run began with, then ${resume}`;
+      return `deploy the code that this run began with${Status === "paused" ? `, then ${resume}` : ""}`;
+    case "given_back":
+      return `remove the cause that the worker names, and watch the run with ${suggest("why -w", ID)}`;
+    case "refused":
+      return `let the proxy or the token allow this request, then ${resume}`;
     case "bug":
       return `correct the code and deploy it, then ${resume}`;
     case "too_large":
-      return `deploy code that stores less, then ${resume}`;
+      return `deploy code that stores less, or raise the limit, then ${resume}`;
+    case "owed":
+      return canRetry ? `remove the cause of that failure, then ${suggest("run retry", ID)}` : suggest("run show", ID);
     case "out_of_attempts":
       return `remove what makes the attempts fail, then ${resume}`;
   }

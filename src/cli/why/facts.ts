@@ -50,7 +50,8 @@ export async function readFacts(client: Client, id: string, options: CallOptions
   const others = run?.Problem?.Code === "retrying" ? await countOthers(client, run, options) : undefined;
   const last = run?.Limit?.Value === "0" ? undefined : run?.Limit?.Holders?.at(-1);
   const holder = last && (await optional(client.getRun(last.ID, options)));
-  const plan = run?.Status === "failed" ? await optional(client.previewRetry(id, options)) : undefined;
+  const mayRetry = run?.Status === "failed" || run?.Problem?.Code === "owed";
+  const plan = mayRetry ? await optional(client.previewRetry(id, options)) : undefined;
   const isAtInbox = why.Waits.some(({ Chan }) => isInboxOf(id, Chan ?? ""));
   const inboxes = isAtInbox
     ? await optional(client.listChannels({ ...options, prefix: inboxPrefix(id), limit: inboxesMax }))

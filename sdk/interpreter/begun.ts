@@ -1,0 +1,91 @@
+/**
+ * Keeps the idempotency key of a step that may have begun. The key follows from the operation, so other code at that operation
+ * would take it, and the step would run again with a new one. The journal cannot tell: a step begins without a commit.
+ *
+ * So something else says what may have begun, and new code must fit that like a journal:
+ *
+ * | the step begins                       | its record                                                             |
+ * | ------------------------------------- | ---------------------------------------------------------------------- |
+ * | after a checkpoint                    | `begun` in the data                                                    |
+ * | after a wait, as in other runs before | `next` in the data, which counts only for a new version after a crash  |
+ * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
+ * | first in its run                      | perhaps none. After a crash such a run does not move to a new version  |
+ */
+import { fingerprint } from "../../protocol/fingerprint.js";
+import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../protocol/run.js";
+import { begunOf } from "./notes.js";
+import type { Named, OpenStep } from "./open.js";
+import type { MayHaveBegun, Origin, Run } from "./run.js";
+
+/** The place of an operation in the code: its name without the numbers of iterations. */
+function placeOf(op: string): string {
+  return op.replace(/@\d+/g, "@");
+}
+
+/** An item of `next`. */
+export function firstStepOf({ op, is }: Named): string {
+  return `${placeOf(op)} ${is}`;
+}
+
+/** Whether the service must learn of this step before it begins. */
+export function needsRecord({ stored: { data }, retries, origin }: Run, step: OpenStep): boolean {
+  const { begun = [], next = [], journal } = data;
+  // The code of a task is its one step.
+  if (origin.process.task || (journal.length === 0 && !origin.process.eager)) return false;
+  if (retries.has(step.op) || begun.length >= begunMax || begun.some(({ op }) => op === step.op)) return false;
+  return !next.includes(firstStepOf(step));
+}
+
+/** The details of a lease are not encoded, so with a codec they have only a fingerprint of the step's name. */
+export function leaseStepOf(run: Run, step: OpenStep, isEncoded: boolean): LeaseStep {
+  const { op, is } = step;
+  return isEncoded
+    ? { op, turn: run.turns, hidden: hiddenLabel(run.data, is) }
+    : Object.assign(begunOf(run, step), { turn: run.turns });
+}
+
+function hiddenLabel({ seed }: Pick<StoredData, "seed">, is: string): string {
+  return fingerprint(`${seed} ${is}`);
+}
+
+/** @param isSuspect the run moves to a new version, and a worker of the old one has died with it */
+export function mayHaveBegun(data: StoredData, details: unknown, isSuspect: boolean): MayHaveBegun {
+  const { hidden, begun = hidden } = (details ?? {}) as LeaseDetails;
+  const all: readonly LeaseStep[] = begun instanceof Array ? begun : [];
+  const leased = all.filter(({ turn }) => turn === data.turn);
+  const steps = new Map([...(data.begun ?? []), ...leased].map((step) => [step.op, step]));
+  return { steps, next: isSuspect && leased.length === 0 ? (data.next ?? []) : [] };
+}
+
+/** The label of the step that may have begun at this operation, if the code now asks for something else. */
+export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
+  const { steps, next } = run.mayHaveBegun;
+  const step = steps.get(op);
+  if (step !== undefined) {
+    steps.delete(op);
+    if ("is" in step) return step.is === is ? undefined : step.is;
+    return step.hidden === hiddenLabel(run.data, is) ? undefined : hiddenStep;
+  }
+  // Only what follows from the results that the dead worker had. The handlers of an object share their places.
+  const isOpenQuestion = next.length > 0 && !run.isReplay && run.turns === run.origin.data.turn;
+  if (!isOpenQuestion || (run.origin.process.eager && !is.startsWith("step "))) return undefined;
+  const prefix = `${placeOf(op)} `;
+  const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
+  return labels.includes(is) ? undefined : labels[0];
+}
+
+/** A step that has begun, and that the code has not asked for although it has had all its results. */
+export function unaskedStep({ mayHaveBegun: { steps } }: Run): { op: string; recorded: string } | undefined {
+  const [step] = steps.values();
+  steps.clear();
+  return step && { op: step.op, recorded: "is" in step ? step.is : hiddenStep };
+}
+
+/** Whether a step may have begun in the loop around `op`, so that its iteration must not begin again under another number. */
+export function hasBegunAround({ mayHaveBegun: known }: Origin, op: string): boolean {
+  const loop = placeOf(op).replace(/[^@]*$/, "");
+  const places = [...Array.from(known?.steps.keys() ?? [], placeOf), ...(known?.next ?? [])];
+  return places.some((place) => place.startsWith(loop));
+}
+
+const hiddenStep = "another step";

@@ -1,0 +1,63 @@
+/**
+ * The compensations of a run that has failed. They have their turns one after the other, and each turn has a number, its slot.
+ *
+ * One that fails leaves a mark in the journal. A retry removes its failure (protocol/owed.ts) and flags the mark. The replay then
+ * puts that compensation off at its mark, where it waits for what had failed, and the later ones get their recorded results
+ * under their old operations. At the end it has another slot, in which it continues. So nothing that has finished runs again.
+ */
+import { owedMark, type OwedMark } from "../../protocol/owed.js";
+import { errorOf } from "../../protocol/rollback.js";
+import type { WrittenError } from "../../protocol/run.js";
+import { shortError } from "../../protocol/shorten.js";
+import { nowNotes } from "./notes.js";
+import type { Open, OpenLoop } from "./open.js";
+import type { Run } from "./run.js";
+import type { Scope } from "./scope.js";
+
+/**
+ * @param scope that of the `p.defer`
+ * @param waiting what {@link putOff} has given, if the compensation continues
+ * @returns the wait for the mark at which it is put off, if a retry has flagged that
+ */
+export function beginSlot(run: Run, slot: number, scope: Scope, waiting: readonly Open[]): OpenLoop | undefined {
+  for (const open of waiting) if (run.stopped.delete(open.op)) run.open.add(open, run.registered.has(open.op));
+  const mark = run.journal.get(owedMark(slot)) as OwedMark | undefined;
+  run.slot = { number: slot, asked: waiting.map(({ op }) => op), counts: mark?.again && mark.counts };
+  return mark?.again && { kind: "loop", op: mark.op, is: mark.is, thread: scope.thread };
+}
+
+/** The replay has reached the mark of this slot. @returns the operations that the compensation waits for */
+export function putOff(run: Run, scope: Scope): readonly Open[] {
+  const { asked = [], counts = {} } = run.slot ?? {};
+  const waiting = asked.flatMap((op) => run.open.get(op) ?? []);
+  for (const open of waiting) {
+    run.open.delete(open.op);
+    run.stopped.set(open.op, open);
+  }
+  // It may have asked for more after its failure, for example in a `catch`.
+  for (const one of withAncestors(scope)) one.count = counts[one.path] ?? one.count;
+  return waiting;
+}
+
+/** @param thrown the operations that the error has come from, as far as that is known */
+export function failSlot(run: Run, scope: Scope, error: WrittenError, thrown: readonly string[]): void {
+  const { journal, open, slot } = run;
+  const op = owedMark(slot?.number ?? 0);
+  const asked = slot?.asked ?? [];
+  const entries = asked.flatMap((one) => journal.get(one) ?? []);
+  const failed = thrown.length > 0 ? thrown : entries.filter(errorOf).map((entry) => entry.op);
+  const causes = [...failed, ...asked.filter((one) => open.has(one))];
+  const counts = Object.fromEntries(withAncestors(scope).map(({ path, count }) => [path, count]));
+  const mark: OwedMark = { op, is: "owed", did: shortError(error), causes, counts, ...nowNotes(run) };
+  const [next] = run.agenda;
+  // In the replay of a journal of a worker up to 0.3, the mark belongs before the entries that are still to come.
+  if (journal.get(op) === undefined)
+    journal.insert(mark, next?.kind === "replay" ? run.origin.data.journal[next.at] : undefined);
+  const [cause] = failed;
+  run.owed ??= { error, ...(cause !== undefined && { op: cause, is: journal.get(cause)?.is ?? "" }) };
+}
+
+/** A compensation may use the `p` of any function around its `p.defer`. */
+function withAncestors(scope: Scope): Scope[] {
+  return scope.parent ? [scope, ...withAncestors(scope.parent)] : [scope];
+}

@@ -1,0 +1,97 @@
+/**
+ * Applies the schema of a channel to the value that a select has received. In each function `scope` is that of the select's
+ * operation, and `read` gives the outcome of the select, or throws the error of the schema.
+ *
+ * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
+ * and from then on the select refuses such values by itself.
+ */
+import { refusalOf } from "../interpreter/operations.js";
+import { progressOf } from "../interpreter/run.js";
+import type { Scope } from "../interpreter/scope.js";
+import { isSchemaError } from "../values/channel.js";
+import { isSlctError, SlctError, writeError, type Failure } from "../values/errors.js";
+import { schemaMsMax } from "./accepts.js";
+import type { StepContext } from "./context.js";
+import { unwatched } from "./guard.js";
+import type { Instance } from "./instance.js";
+import { causedBy } from "./thrown.js";
+
+type Read<T> = () => T | Promise<T>;
+
+const schemaStep = "schema";
+
+/** Gives a promise if the schema is asynchronous. */
+export function firstReading<T>(scope: Scope, instance: Instance, read: Read<T>): T | Promise<T> {
+  let selected!: T | Promise<T>;
+  try {
+    // An asynchronous schema may use the network and timers.
+    unwatched(() => void (selected = read()));
+  } catch (error) {
+    throw isSchemaError(error) ? noted(scope, instance, error) : error;
+  }
+  causedBy((selected as { readonly error?: Failure }).error, scope.path);
+  return selected;
+}
+
+type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly details: SlctError["details"] };
+
+/**
+ * Waits for an asynchronous schema in a step, so that a replay gets the same verdict. A schema that throws is retried.
+ * @throws SlctError `invalid_value`
+ */
+export async function recorded<T>(scope: Scope, instance: Instance, first: Promise<T>, again: Read<T>): Promise<T> {
+  // A replay does not wait for it.
+  first.catch(() => undefined);
+  const run = async ({ attempt }: StepContext): Promise<Verdict<T>> => {
+    try {
+      return { valid: await (attempt === 1 ? first : again()) };
+    } catch (error) {
+      if (!isSlctError(error, "invalid_value")) throw error;
+      return { message: error.message, details: error.details };
+    }
+  };
+  const verdict = (await instance.step(scope, schemaStep, run, { timeout: schemaMsMax })) as Verdict<T>;
+  if ("valid" in verdict) return verdict.valid;
+  throw noted(scope, instance, new SlctError("invalid_value", verdict.message, { details: verdict.details }));
+}
+
+/** A value that a replay finds invalid was valid once, and the code has gone on with it. */
+function noted(scope: Scope, { run, schemaErrors }: Instance, error: object): unknown {
+  if (!run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
+  return error;
+}
+
+/** For a select that refuses invalid values. A replay takes the refusal from the journal, because schemas change. */
+export async function screened<T>(
+  scope: Scope,
+  instance: Instance,
+  read: Read<T>,
+): Promise<{ readonly valid: T } | { readonly sinceMs: number }> {
+  const { run, schemaErrors } = instance;
+  const op = scope.path;
+  const known = refusalOf(run, op);
+  if (known) {
+    const hasStep = (run.journal.get(`${op}.1`) ?? run.ended.get(`${op}.1`)) !== undefined;
+    if (hasStep) await instance.step(scope, schemaStep, () => null, {});
+    warnOfRefusal(instance, op);
+    return known;
+  }
+  try {
+    const selected = firstReading(scope, instance, read);
+    return { valid: selected instanceof Promise ? await recorded(scope, instance, selected, read) : selected };
+  } catch (error) {
+    const refused = schemaErrors.has(error as object) && refusalOf(run, op, writeError(error));
+    if (!refused) throw error;
+    warnOfRefusal(instance, op);
+    return refused;
+  }
+}
+
+function warnOfRefusal({ run, settings: { id, process, warn } }: Instance, op: string): void {
+  const entry = run.journal.get(op);
+  if (run.isReplay || entry === undefined || !("refused" in entry)) return;
+  const { message } = entry.refused;
+  unwatched(() =>
+    warn(`run ${id} has refused a value, and waits for the next one: ${message}`, `${process.name} ${message}`),
+  );
+}

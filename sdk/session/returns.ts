@@ -1,0 +1,55 @@
+/**
+ * What a worker notes when it gives a run back because of an error. The note goes into the details of the lease, so nodes can
+ * show it at once, also with a codec, and the next worker gets it. The next put-back removes it.
+ */
+import type { Returned } from "../../protocol/run.js";
+import { shortened } from "../../protocol/shorten.js";
+import { isSlctError, SlctError, writeError } from "../values/errors.js";
+import { wellFormed } from "../values/excerpt.js";
+
+export interface Leaving {
+  readonly error: unknown;
+  readonly nowMs: number;
+  /** How often the run was handed out since it was last put back. */
+  readonly attempt: number;
+  /** False: attempts have begun that the data of the run does not have. */
+  readonly isRecorded: boolean;
+  /** Identifies the commit, if the error is its refusal. */
+  readonly commit: string | undefined;
+}
+
+const messageLengthMax = 1000;
+/** A commit that is refused so often pauses its run: at once if steps have to run again, otherwise after this time. */
+const refusalsMax = { count: 3, ms: 5 * 60_000 } as const;
+
+/** Gives `before` itself if there is nothing new to store. */
+export function noteOf(before: Returned | undefined, leaving: Leaving): Returned {
+  const { error, nowMs, isRecorded, commit } = leaving;
+  const message = wellFormed(shortened(firstLineOf(error), messageLengthMax));
+  const isSame = commit === undefined ? before?.message === message : before?.commit === commit;
+  const op = isSlctError(error, "unknown_process") ? error.details["Op"] : undefined;
+  const lacksCode = isSlctError(error, "unknown_process");
+  const note: Returned = {
+    code: typeof op === "string" ? "code_changed" : lacksCode ? "no_version" : "given_back",
+    message,
+    since: before && isSame ? before.since : Math.floor(nowMs),
+    ...(typeof op === "string" && { op }),
+    ...(commit !== undefined && { commit, refusals: (isSame ? (before?.refusals ?? 0) : 0) + 1 }),
+    ...((!isRecorded || before?.lostAttempts) && { lostAttempts: true }),
+    ...((leaving.attempt > 1 || before?.workerDied) && { workerDied: true }),
+  };
+  return before && JSON.stringify(before) === JSON.stringify(note) ? before : note;
+}
+
+/** The error with which the run is paused, if its commit is refused every time although the service takes other requests. */
+export function lastingRefusal(note: Returned, { nowMs, isRecorded }: Leaving): SlctError | undefined {
+  const { refusals = 0, since, message } = note;
+  if (refusals < refusalsMax.count || (isRecorded && nowMs - since < refusalsMax.ms)) return undefined;
+  return new SlctError("forbidden", `${message} That has happened ${refusals} times.`);
+}
+
+/** A bug has its stack below. */
+export function firstLineOf(error: unknown): string {
+  const [line = ""] = writeError(error).message.split(/\n\s/);
+  return line || "an error without a message";
+}
