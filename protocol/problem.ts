@@ -50,9 +50,11 @@ export function owedOf(
 }
 
 /** The reason stays in the state while the next worker has the run, but that one may go on with it. */
-function returnOf({ state: { Status, LastDetails } }: Symptoms): RunProblemOut | undefined {
+function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): RunProblemOut | undefined {
   const returned = Status === "pending" ? returnedIn(LastDetails) : undefined;
   if (returned === undefined) return undefined;
+  // What the workers serve now is newer than what one of them has lacked.
+  if (returned.code === "no_version" && run && workers) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;
   return { Code, Message: `A worker has given the run back: ${message}`, Since, ...(Op !== undefined && { Op }) };
 }

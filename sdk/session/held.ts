@@ -500,7 +500,8 @@ export class Held implements Asker {
   #noted(leaving: Leaving, isStored: boolean): void {
     if (!isStored) return this.#pause(leaving);
     const refusal = lastingRefusal(noteOf(returnedIn(this.#lastDetails), leaving), leaving);
-    this.#pause({ ...leaving, error: refusal ?? leaving.error, isRecorded: true }, refusal !== undefined);
+    const isLast = refusal !== undefined || isLasting(leaving.error);
+    this.#pause({ ...leaving, error: refusal ?? leaving.error, isRecorded: true }, isLast);
   }
 
   /** If every worker would meet the error again, the run waits until somebody has repaired it. */

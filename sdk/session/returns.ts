@@ -27,10 +27,9 @@ export function noteOf(before: Returned | undefined, leaving: Leaving): Returned
   const { error, nowMs, isRecorded, commit } = leaving;
   const message = wellFormed(shortened(firstLineOf(error), messageLengthMax));
   const isSame = commit === undefined ? before?.message === message : before?.commit === commit;
-  const op = isSlctError(error, "unknown_process") ? error.details["Op"] : undefined;
-  const lacksCode = isSlctError(error, "unknown_process");
+  const { Op: op, Version: lacking } = isSlctError(error, "unknown_process") ? error.details : {};
   const note: Returned = {
-    code: typeof op === "string" ? "code_changed" : lacksCode ? "no_version" : "given_back",
+    code: typeof op === "string" ? "code_changed" : lacking === undefined ? "given_back" : "no_version",
     message,
     since: before && isSame ? before.since : Math.floor(nowMs),
     ...(typeof op === "string" && { op }),

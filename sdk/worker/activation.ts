@@ -169,9 +169,12 @@ class Activation {
     }
     this.#notices.begun();
     if (isOver(runner.run) || mustStore(runner.run)) return;
-    // All that has arrived shares the next commit, as far as it fits.
-    const isWanted = (one: Arrival) =>
-      !isOver(runner.run) && !this.#outbox.isFull && fits(runner.run, "op" in one ? storedOf(one) : one);
+    // All that has arrived shares the next commit, as far as it fits. A result may cancel the run, and a step that the code has
+    // asked for before that begins all the same.
+    const isWanted = (one: Arrival) => {
+      if (isOver(runner.run) || this.#outbox.isFull) return false;
+      return "op" in one ? fits(runner.run, storedOf(one)) : runner.run.open.due.size === 0 && fits(runner.run, one);
+    };
     for (let event = await this.#holder.next(() => this.#hasOutput); event; event = this.#holder.ready(isWanted))
       await this.#take(event);
   }

@@ -75,7 +75,9 @@ export class Registry {
     const known = versions.length
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
       : `no such ${isTask ? "queue" : "process"}`;
-    throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`);
+    throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`, {
+      details: { Version: data.version },
+    });
   }
 
   /** Of versions without an order, the last one in the list is the newest. @throws SlctError `unknown_process` */

@@ -144,13 +144,14 @@ describe("a retry", () => {
     expect(ran.join(" ")).toBe(again);
   });
 
-  test("repeats nothing if the error leads to no operation, and work has followed the failure", async () => {
+  test("is refused if it would repeat nothing, unless it is from the end", async () => {
     const main = process("main", { version: 1 }, (p) => pay(p).then(wrap("not found", false)));
     quietWorker({ processes: [main] });
     const { id } = await cluster.client.start(main);
     await failureOf(cluster.client.result(id));
     [isDown, ran] = [false, []];
-    await cluster.client.retry(id);
+    await expect(cluster.client.retry(id)).rejects.toThrow(/would repeat nothing: .* Give "from" .* such as "coupon"/);
+    await cluster.client.retry(id, { from: "end" });
     expect([(await failureOf(cluster.client.result(id))).message, ran]).toEqual(["not found", []]);
   });
 });

@@ -62,7 +62,7 @@ describe("W19 an error that is no Failure pauses the process, and no step runs a
   });
 });
 
-test("a value that does not fit the schema of a channel pauses the process, until its code catches it", async () => {
+test("a value that does not fit the schema of a channel is refused, also for later code that would catch the error", async () => {
   const whole = {
     validate: (value: unknown) =>
       Number.isInteger(value) ? { value: value as number } : { issues: [{ message: "not whole" }] },
@@ -74,12 +74,11 @@ test("a value that does not fit the schema of a channel pauses the process, unti
   const { id } = await cluster.client.start(cart(() => Promise.resolve(0)));
   await cluster.client.send("items", 0.5, { wait: "1m" });
   await cluster.advance("1s");
-  expect(await cluster.client.getState(id)).toMatchObject({ Status: "paused" });
+  expect(await cluster.client.getState(id)).toMatchObject({ Status: "waiting" });
   first.kill();
   cluster.worker({ processes: [cart((p) => p.recv(items).catch(() => 0))] });
-  await cluster.client.resumeState(id);
-  await cluster.client.send("items", 7, { wait: "1m" });
-  expect(await cluster.complete(cluster.client.result(id))).toBe(7);
+  for (const count of [7, 2]) await cluster.client.send("items", count, { wait: "1m" });
+  expect(await cluster.complete(cluster.client.result(id))).toBe(9);
 });
 
 test("a bug in a loop is still one when it was caught, stored, and thrown again", async () => {

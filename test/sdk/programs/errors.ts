@@ -275,6 +275,13 @@ export const errors: Programs = {
       const [isRetried, , effects] = await retry();
       return [isRetried, effects];
     },
-    changes: { "0.3.0": { from: [true, "pay 1, mail 2, pay 1"], to: [true, "pay 1, mail 2"], breaks: "retryByCause" } },
+    changes: {
+      "0.3.0": { from: [true, "pay 1, mail 2, pay 1"], to: [true, "pay 1, mail 2"], breaks: "retryByCause" },
+      today: {
+        from: [true, "pay 1, mail 2"],
+        to: ["bad_request", "pay 1, mail 2"],
+        wasWrong: "The retry reported success although it repeated nothing, and the run failed again.",
+      },
+    },
   },
 };

@@ -7,6 +7,7 @@ import type { StateOut } from "../../../protocol/answers.js";
 import { Experience } from "../../../sdk/session/experience.js";
 import { Session } from "../../../sdk/session/session.js";
 import type { Call, Effect, Event, Outcome, RunEffect, RunEvent } from "../../../sdk/session/types.js";
+import { returnedIn } from "../../../protocol/run.js";
 import { SlctError } from "../../../sdk/values/errors.js";
 import type { Command } from "../../../select/command.js";
 import { dataOf } from "../../../select/data.js";
@@ -192,8 +193,9 @@ class Worker {
     const delay = () => (world.chance(0.04) ? world.random.integer(1000, 35_000) : world.random.integer(1, 20));
     const answer = (outcome: Outcome) => {
       if (!this.#open.delete(request)) return;
+      const isNote = call.kind === "extend" && returnedIn(call.details)?.lostAttempts;
       for (const code of this.codes.values())
-        if ("answer" in outcome && call.kind === "store" && code.id === call.id) code.isUnrecorded = false;
+        if ("answer" in outcome && (call.kind === "store" || isNote) && code.id === call.id) code.isUnrecorded = false;
       this.step({ kind: "answered", request, outcome });
     };
     const giveUp = () => answer({ error: new SlctError("unreachable", "no answer") });

@@ -79,7 +79,7 @@ test("a process that the service does not take is paused, with what is too large
   expect([Status, PausedReason]).toEqual([
     "paused",
     expect.stringMatching(
-      /^too_large: process large\/1 cannot be put back: \d+ KiB, most of it step fetch \(operation 1\) with 4097 KiB; the service takes 4 MiB/,
+      /^too_large: the result of step fetch \(operation 1\) has 4 MiB; the limit is 4 MiB: store large/,
     ),
   ]);
 });

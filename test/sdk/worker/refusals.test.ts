@@ -22,12 +22,13 @@ const problem = (status: number, members: object) =>
 const own = (status: number, code: string, detail: string, instance?: string) =>
   problem(status, { type: `/problems/${code}`, title: code, code, detail, instance });
 
-type Gateway = (url: URL, method?: string) => Response | Promise<never> | false;
+type Gateway = (url: URL, method: string | undefined, body: string) => Response | Promise<never> | false;
 
 /** Starts a worker for which `gateway` answers some requests. @returns what the worker says */
 function behind(gateway: Gateway, options: Partial<WorkerOptions> = {}, endpoints = ["http://slct"]): string[] {
   const texts: string[] = [];
-  const fetch: Fetch = async (url, init) => gateway(new URL(url), init.method) || cluster.fetch(url, init);
+  const fetch: Fetch = async (url, init) =>
+    gateway(new URL(url), init.method, String(init.body)) || cluster.fetch(url, init);
   const client = createClient({ endpoints, fetch, clock: cluster.time, random: () => 0 });
   worker({ processes: [order], client, clock: cluster.time, warn: (text) => void texts.push(text), ...options });
   return texts;
@@ -41,7 +42,7 @@ async function statusAfter(ms: number): Promise<string> {
 
 test.each([
   ["a page with 400", "done", () => new Response("<h1>Bad Request</h1>", { status: 400 })],
-  ["a page with 413", "done", () => new Response("<h1>Too Large</h1>", { status: 413 })],
+  ["a page with 413", "paused", () => new Response("<h1>Too Large</h1>", { status: 413 })],
   ["a gateway's problem", "done", () => problem(422, { type: "about:blank", code: "too_large" })],
   ["a problem without a code", "done", () => problem(400, { title: "Blocked" })],
   ["too many headers", "done", () => own(431, "too_large", "The headers are too large.", "/state")],
@@ -53,16 +54,28 @@ test.each([
   expect(await statusAfter(5000)).toBe(status);
 });
 
-test("a proxy that refuses the result of a step for 15 minutes does not pause the run", async () => {
+test.each([
+  [413, [1], "too_large", /proxy/],
+  [403, [1, 2, 3], "refused", /403.* That has happened \d+ times/],
+])("a proxy that refuses the result of a step with %i pauses the run", async (status, expected, Code, Message) => {
   const attempts: number[] = [];
-  const pay = process("order", { version: 1 }, (p) => p.step("charge", ({ attempt }) => void attempts.push(attempt)));
-  const endMs = cluster.time.now() + 900_000;
-  // Checkpoints have no wait, and pass.
-  const isBlocked = (url: URL, method?: string) =>
-    method === "PATCH" && url.searchParams.has("wait") && cluster.time.now() < endMs;
-  behind((url, method) => isBlocked(url, method) && new Response("Too Large", { status: 413 }), { processes: [pay] });
-  expect(await statusAfter(1_000_000)).toBe("done");
-  expect(attempts).toEqual(attempts.map((_, n) => n + 1));
+  const pay = process("order", { version: 1 }, (p) =>
+    p.step("charge", ({ attempt }) => (attempts.push(attempt), "a receipt")),
+  );
+  let isBlocked = true;
+  behind((_url, _method, body) => isBlocked && body.includes("a receipt") && new Response("No", { status }), {
+    processes: [pay],
+  });
+  const { id } = await cluster.client.start(pay, null);
+  await cluster.advance("10m");
+  expect(await cluster.client.getRun(id)).toMatchObject({
+    Status: "paused",
+    Problem: { Code, Message: expect.stringMatching(Message) },
+  });
+  expect(attempts).toEqual(expected);
+  isBlocked = false;
+  await cluster.client.resumeState(id);
+  expect(await cluster.complete(cluster.client.result(id))).toBe("a receipt");
 });
 
 describe("a token that allows no further wait", () => {
