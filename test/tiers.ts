@@ -60,7 +60,7 @@ export const tiers: readonly Tier[] = [
         "takeover/everywhere",
         "testing/survival",
       ),
-      ...below("sdk/process", "endless", "selecting-crash", "threads-crash"),
+      ...below("sdk/process", "endless", "selecting-crash", "threads-crash", "wide"),
     ],
   },
   {

@@ -84,7 +84,7 @@ describe.concurrent("a run with a problem", () => {
     ],
     [
       "too_large",
-      "deploy code that stores less, then ",
+      "deploy code that stores less, or raise the limit, then ",
       (p: ProcessContext) => good(p).then(() => "x".repeat(5_000_000)),
     ],
   ] as const)("%s: resume continues it after the deployment", async ([code, words, bad]) => {
@@ -99,6 +99,19 @@ describe.concurrent("a run with a problem", () => {
     await begin(code, good);
     await follow(id, words);
     expect(await client().result(id)).toBe("shipped");
+  });
+
+  test("owed: retry finishes the compensation", async () => {
+    let isDown = true;
+    await begin("trip", async (p) => {
+      await p.step("book", () => 1);
+      p.defer(() => p.step("refund", () => (isDown ? Promise.reject(new Failure("bank is down")) : null)));
+      throw new Failure("no hotel");
+    });
+    await until("trip/1", has("owed"));
+    isDown = false;
+    await follow("trip/1", "remove the cause of that failure, then ");
+    await until("trip/1", ({ Status, Problem }) => Status === "failed" && Problem === undefined);
   });
 
   test("out of attempts: resume hands it out again", async () => {

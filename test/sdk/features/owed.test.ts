@@ -8,7 +8,7 @@ useTestCluster();
 let down = new Set<string>();
 let ran: string[] = [];
 let keys = new Map<string, Set<string>>();
-beforeEach(() => void ([down, ran, keys] = [new Set(["ship", "refund"]), [], new Map()]));
+beforeEach(() => void ([down, ran, keys] = [new Set(["ship", "refund"]), [], new Map<string, Set<string>>()]));
 
 function act(name: string, key: string): null {
   ran.push(name);

@@ -28,7 +28,7 @@ type Gateway = (url: URL, method: string | undefined, body: string) => Response 
 function behind(gateway: Gateway, options: Partial<WorkerOptions> = {}, endpoints = ["http://slct"]): string[] {
   const texts: string[] = [];
   const fetch: Fetch = async (url, init) =>
-    gateway(new URL(url), init.method, String(init.body)) || cluster.fetch(url, init);
+    gateway(new URL(url), init.method, typeof init.body === "string" ? init.body : "") || cluster.fetch(url, init);
   const client = createClient({ endpoints, fetch, clock: cluster.time, random: () => 0 });
   worker({ processes: [order], client, clock: cluster.time, warn: (text) => void texts.push(text), ...options });
   return texts;
@@ -68,10 +68,8 @@ test.each([
   });
   const { id } = await cluster.client.start(pay, null);
   await cluster.advance("10m");
-  expect(await cluster.client.getRun(id)).toMatchObject({
-    Status: "paused",
-    Problem: { Code, Message: expect.stringMatching(Message) },
-  });
+  const { Status, Problem } = await cluster.client.getRun(id);
+  expect([Status, Problem?.Code, Problem?.Message]).toEqual(["paused", Code, expect.stringMatching(Message)]);
   expect(attempts).toEqual(expected);
   isBlocked = false;
   await cluster.client.resumeState(id);
