@@ -1,0 +1,83 @@
+/** A new version takes over after a crash in a step: the step keeps its idempotency key, and no other one gets it. */
+import { beforeEach, describe, expect, test } from "vitest";
+import { encrypted, Failure, process, type ProcessContext } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+/** The steps after the crash, each with the `same` key as the step that has begun, or a `new` one. */
+let ran: string[] = [];
+let begunKey: string | undefined;
+beforeEach(() => void ([ran, begunKey] = [[], undefined]));
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+/** A workflow that runs `rest` at some place. */
+type Place = (p: ProcessContext, rest: Code) => PromiseLike<unknown>;
+const step = (p: ProcessContext, name: string) =>
+  p.step(name, ({ idempotencyKey }) => ran.push(`${name} ${idempotencyKey === begunKey ? "same" : "new"}`));
+const charge: Code = (p) => step(p, "charge");
+const checkAndCharge: Code = (p) => step(p, "check").then(() => charge(p));
+
+const first: Place = (p, rest) => rest(p);
+const afterTimer: Place = (p, rest) => p.sleep("1s").then(() => rest(p));
+const afterSignal: Place = (p, rest) => p.loop(0, async (_, p) => (await p.inbox("go"), p.done(await rest(p))));
+const places: [string, Place][] = [
+  ["after a step", (p, rest) => p.step("reserve", () => null).then(() => rest(p))],
+  ["after a timer", afterTimer],
+  ["after a signal in a loop", afterSignal],
+  ["in a compensation", (p, rest) => (p.defer(() => rest(p)), afterTimer(p, () => Promise.reject(new Failure("no"))))],
+];
+
+const run = () => cluster.client.getRun("main/1");
+
+// A warm worker has completed a run before, so it knows the step and can save the write that announces it.
+describe.for([
+  { worker: "a cold worker", ids: ["1"], codec: [] },
+  { worker: "a warm worker with a codec", ids: ["0", "1"], codec: [encrypted(new Uint8Array(16))] },
+])("$worker dies", ({ ids, codec }) => {
+  async function crash(place: Place): Promise<void> {
+    const dying: Code = (p) =>
+      p.step("charge", ({ idempotencyKey }) => {
+        if (p.info.key !== "1") return;
+        begunKey = idempotencyKey;
+        worker.kill();
+      });
+    const old = process("main", { version: 1 }, (p) => place(p, dying));
+    const worker = quietWorker({ processes: [old], codec, lease: "2s" });
+    for (const id of ids) {
+      await cluster.newClient({ codec }).start(old, null, { id });
+      await cluster.untilQuiescent();
+      if (place === afterSignal) await cluster.client.tell(`main/${id}`, "go", null);
+      await cluster.advance("1s");
+    }
+    expect(begunKey).toBeDefined();
+  }
+
+  function deploy(version: number, place: Place, rest: Code) {
+    const main = process("main", { version, migrate: () => ({ input: null }) }, (p) => place(p, rest));
+    return quietWorker({ processes: [main], codec });
+  }
+  const end = () => cluster.complete(cluster.client.getRun("main/1", { until: "ended", wait: "40s" }));
+
+  test.for(places)("%s, and new code repeats the step with its key", async ([, place]) => {
+    await crash(place);
+    deploy(2, place, (p) => charge(p).then(() => step(p, "mail")));
+    await end();
+    expect(ran).toEqual(["charge same", "mail new"]);
+  });
+
+  test.for<[string, Place]>([
+    ["in the first step", first],
+    ["after a timer", afterTimer],
+    ["after a signal in a loop", afterSignal],
+  ])("%s, and code with another step there leaves the run to the old version", async ([, place]) => {
+    await crash(place);
+    const worker = deploy(2, place, checkAndCharge);
+    await cluster.advance("2s");
+    expect([await run(), ran]).toMatchObject([{ Status: "pending", Problem: { Code: "code_changed" } }, []]);
+    await worker.stop();
+    deploy(1, place, charge);
+    await end();
+    expect(ran).toEqual(["charge same"]);
+  });
+});

@@ -1,0 +1,115 @@
+/** What a run shows when its worker gives it back, and what its timeline says about a lost attempt. */
+import { beforeEach, expect, test } from "vitest";
+import { activity, encrypted, implement, process, type Codec, type ProcessContext } from "../../../sdk/sdk.js";
+import { cluster, quietWorker, until, useTestCluster } from "../cluster-fixture.js";
+
+useTestCluster();
+
+let down: "encode" | "decode" | undefined;
+let keys: string[] = [];
+beforeEach(() => void ([down, keys] = [undefined, []]));
+
+const aes = encrypted(new Uint8Array(16));
+const outage = () => Promise.reject(new Error("the key service is down"));
+/** A codec that asks a key service. */
+const codec: Codec = {
+  name: aes.name,
+  encode: (text) => (down === "encode" ? outage() : aes.encode(text)),
+  decode: (bytes) => (down === "decode" ? outage() : aes.decode(bytes)),
+};
+const client = () => cluster.newClient({ codec: aes });
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+const charge: Code = (p) => p.step("charge", ({ idempotencyKey }) => keys.push(idempotencyKey));
+const findings = async () =>
+  (await cluster.client.listFindings()).Findings.map(({ Kind, Members }) => `${Kind} ${Members.join()}`);
+const attemptsOf = async (id: string) =>
+  (await client().getTimeline(id)).Records.flatMap(({ Attempts = [] }) => Attempts).map(
+    ({ Error }) => `${Error?.Code}: ${Error?.Message}`,
+  );
+
+/** Starts a run whose worker loses the key service before the run begins, or while it sleeps. */
+async function giveBack(side: typeof down, when: "at the start" | "after a wait"): Promise<void> {
+  const main = process("main", { version: 1, concurrency: 1 }, (p) => p.sleep("1s").then(() => charge(p)));
+  quietWorker({ processes: [main], codec });
+  if (when === "at the start") down = side;
+  await client().start(main, null, { id: "1" });
+  await cluster.untilQuiescent();
+  down = side;
+  if (when === "after a wait") await cluster.advance("1s");
+}
+
+test.for([
+  ["decode", "at the start"],
+  ["decode", "after a wait"],
+  ["encode", "at the start"],
+  ["encode", "after a wait"],
+] as const)("a run that its worker cannot %s %s shows why at once, and continues by itself", async ([side, when]) => {
+  await giveBack(side, when);
+  expect(await cluster.client.getRun("main/1")).toMatchObject({
+    Status: "pending",
+    Problem: { Code: "given_back", Message: expect.stringContaining("the key service is down") as string },
+  });
+  expect(await findings()).toEqual(["given_back main/1"]);
+  down = undefined;
+  await cluster.complete(client().result("main/1"));
+  expect([(await client().getRun("main/1")).Problem, await findings(), new Set(keys).size]).toEqual([undefined, [], 1]);
+});
+
+test.for([
+  ["cancel", "cancelled"],
+  ["terminate", "terminated"],
+] as const)("%s ends a run that was given back, and its problem", async ([action, status]) => {
+  await giveBack("decode", "after a wait");
+  await client()[action]("main/1");
+  down = undefined;
+  await cluster.advance("5s");
+  const { Status, Problem } = await client().getRun("main/1");
+  expect([Status, Problem, await findings(), keys]).toEqual([status, undefined, [], []]);
+});
+
+test("a step whose result cannot be stored runs once during the outage, and its attempt has the reason", async () => {
+  const main = process("main", { version: 1 }, (p) =>
+    p.step("charge", ({ idempotencyKey }) => void (keys.push(idempotencyKey) === 1 && (down = "encode"))),
+  );
+  quietWorker({ processes: [main], codec });
+  await client().start(main, null, { id: "1" });
+  await cluster.advance("2m");
+  expect(keys).toHaveLength(1);
+  down = undefined;
+  await cluster.complete(client().result("main/1"));
+  expect([keys, await attemptsOf("main/1")]).toEqual([
+    [keys[0], keys[0]],
+    ["attempt_lost: attempt 1 of step charge was lost: the key service is down"],
+  ]);
+});
+
+const died = "the worker died during attempt 1 of step render";
+const stopped = "attempt 1 of step render was lost: its worker has stopped";
+
+test.for([
+  { end: "kill", of: "a step", attempts: 2, error: `worker_died: ${died}`, status: "completed" },
+  { end: "stop", of: "a step", attempts: 2, error: `attempt_lost: ${stopped}`, status: "completed" },
+  { end: "kill", of: "an activity", attempts: 2, error: `worker_died: ${died}`, status: "completed" },
+  { end: "stop", of: "an activity", attempts: 2, error: `attempt_lost: ${stopped}`, status: "completed" },
+  { end: "kill", of: "a step", attempts: 1, error: `worker_died: ${died}`, status: "failed" },
+  { end: "stop", of: "a step", attempts: 1, error: `worker_died: ${stopped}`, status: "failed" },
+] as const)("$end in $of with $attempts attempts: $error", async ({ end, of, attempts, error, status }) => {
+  let begun = 0;
+  // The second attempt throws, so the third one runs only if the lost one does not count.
+  const render = () =>
+    ++begun === 1 ? new Promise<null>(() => undefined) : begun === 2 ? Promise.reject(new Error("busy")) : null;
+  const task = activity<null, null>("tasks", "render", { retry: { attempts } });
+  const main = process("main", { version: 1 }, (p) =>
+    of === "a step" ? p.step("render", render, { retry: { attempts } }) : p.call(task, null, { id: "1" }),
+  );
+  const options = { processes: [main], activities: [implement(task, render)], grace: 0 };
+  const worker = quietWorker(options);
+  await cluster.client.start(main, null, { id: "1" });
+  await until(() => begun === 1);
+  await worker[end]();
+  quietWorker(options);
+  await cluster.complete(cluster.client.result("main/1").catch(() => undefined));
+  const [lost] = await attemptsOf(of === "a step" ? "main/1" : "tasks/1");
+  expect([lost, (await cluster.client.getRun("main/1")).Status]).toEqual([error, status]);
+});
