@@ -5,6 +5,7 @@
  */
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import { isInboxOf } from "../../protocol/names.js";
+import { isOwedMark } from "../../protocol/owed.js";
 import {
   cancelSelect,
   letterOf,
@@ -25,8 +26,8 @@ import type { OpenStep } from "./open.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { newSelects } from "./selects.js";
 import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
-import { interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
-import { isUnfinished, loseAttempt, wakeStep } from "./steps.js";
+import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
+import { explainLosses, isUnfinished, loseAttempt, wakeStep } from "./steps.js";
 import { nowNotes, waitNotes } from "./notes.js";
 
 export type Turn =
@@ -64,6 +65,7 @@ export interface Delivery {
 export function addResults(run: Run, { results, isRepeated, why }: Delivery): void {
   const steps = new Set<OpenStep>();
   const suspect = isRepeated ? [{ kind: "suspect", steps } as const] : [];
+  if (why !== undefined) explainLosses(run, why);
   run.unstored.results.push(...results);
   run.arrived = new Set(results.map(({ Select }) => Select));
   run.agenda.push(...suspect);
@@ -117,6 +119,8 @@ function perform(run: Run, task: Task): Turn | undefined {
 
 function replayEntry(run: Run, at: number): Turn | undefined {
   const entry = run.origin.data.journal[at];
+  const misfit = entry && skippedUndo(run, at);
+  if (misfit) return { kind: "misfit", misfit };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
     run.agenda.unshift({ kind: "replayed" });
@@ -126,6 +130,18 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   if (entry.op === marks.undo) return beginUndo(run);
   // A compensation that is put off waits for its mark.
   return "did" in entry && !run.open.has(entry.op) ? undefined : give(run, entry);
+}
+
+/** New code must not go on where the run has begun to undo its work, and must not end without a compensation that it owes. */
+function skippedUndo(run: Run, at: number): Misfit | undefined {
+  if (brokenBy(run)) return undefined;
+  const { journal } = run.origin.data;
+  for (const entry of journal.slice(at, isOver(run) ? undefined : at + 1)) {
+    if (entry.op === marks.undo && !thrownBy(run)) return { op: entry.op, recorded: "the failure of the run" };
+    if (isOwedMark(entry) && entry.again && !run.open.has(entry.op))
+      return { op: entry.op, recorded: "a compensation that has failed" };
+  }
+  return undefined;
 }
 
 /** Finds a select that the state has and that the code does not ask for. */

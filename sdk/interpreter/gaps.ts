@@ -8,17 +8,22 @@ import { resultChannel } from "../../protocol/names.js";
 import { namesChannel, parseLabel } from "../../protocol/operation.js";
 import { isOwedMark, reopened } from "../../protocol/owed.js";
 import { cancelSelect, startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
-import { brokenBy, type Run } from "./run.js";
+import { brokenBy, type Origin, type Run } from "./run.js";
 
 /**
- * The data for the first probe of a retry that finishes compensations.
+ * The data for the first probe of a retry that finishes compensations, and the steps that must keep their idempotency keys.
  * @param replayed the run with its whole journal, if that has no marks: it has added them
  */
-export function withGapsOfCompensations(given: RunningData, replayed: Run | undefined): RunningData {
+export function withGapsOfCompensations(
+  given: RunningData,
+  replayed: Run | undefined,
+): Pick<Origin, "data" | "mayHaveBegun"> {
   const broken = replayed && brokenBy(replayed);
   if (broken) throw broken;
-  const { journal, loops, at } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
-  return { ...given, journal, loops, gaps: { at, children: given.gaps?.children ?? {} } };
+  const { journal, loops, at, removed } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
+  const steps = new Map(removed.filter(({ is }) => is.startsWith("step ")).map(({ op, is }) => [op, { op, is }]));
+  const data = { ...given, journal, loops, gaps: { at, children: given.gaps?.children ?? {} } };
+  return { data, mayHaveBegun: { steps, next: [] } };
 }
 
 /**

@@ -12,7 +12,7 @@ import { retrySelect, type JournalEntry, type StepRetry, type Stored, type Writt
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { hasAttemptLeft, lostAttempt, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
+import { died, hasAttemptLeft, lostAttempt, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
 import { isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
@@ -54,6 +54,13 @@ function isSleeping({ retries, registered, timers }: Run, op: string): boolean {
 /** Whether the result of a step is not known. */
 export function isUnfinished(run: Run, { op }: OpenStep): boolean {
   return !isOver(run) && !run.ended.has(op);
+}
+
+/** Before a step with one attempt begins, its worker stores that it has died in it. This one has left for another reason. */
+export function explainLosses({ ended }: Run, why: string): void {
+  for (const entry of ended.values())
+    if ("error" in entry && entry.error.message === died(entry.is, 1).message)
+      ended.set(entry.op, lostEntry(entry, why));
 }
 
 /** Takes the steps that may begin. They count as running from now on. */

@@ -7,7 +7,7 @@ import { beginSlot, failSlot, putOff } from "../interpreter/compensation.js";
 import { brokenBy } from "../interpreter/run.js";
 import { writeThrown } from "../values/frames.js";
 import type { Instance } from "./instance.js";
-import { causesOf } from "./thrown.js";
+import { bugOf, causesOf } from "./thrown.js";
 
 /** Failed compensations that the message of the run names. */
 const namedMax = 20;
@@ -32,6 +32,8 @@ export async function compensate(instance: Instance, first: WrittenError): Promi
     try {
       await (one.begun ?? undo());
     } catch (thrown) {
+      // The runner refuses that value, and the compensation waits for the next one.
+      if (instance.selectOfInvalid(thrown) !== undefined) return void instance.turns.break(bugOf(thrown));
       const error = writeThrown(thrown);
       failSlot(run, scope, error, causesOf(thrown));
       if (messages.length < namedMax) messages.push(undoingText + error.message);

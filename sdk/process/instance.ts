@@ -12,7 +12,7 @@ import { step } from "../interpreter/interpreter.js";
 import { addEffect, addOpen, interrupt, misfitOf, mustStop, nameOperation, tell } from "../interpreter/operations.js";
 import type { Answer, Did } from "../interpreter/operations.js";
 import type { Named, Open, OpenSelect, OpenStep } from "../interpreter/open.js";
-import { newRun, outcomeOf, type Effect, type Run } from "../interpreter/run.js";
+import { newRun, outcomeOf, progressOf, type Effect, type Run } from "../interpreter/run.js";
 import type { Scope } from "../interpreter/scope.js";
 import { newStep } from "../interpreter/steps.js";
 import type { StandardSchema } from "../values/channel.js";
@@ -177,6 +177,12 @@ export class Instance {
       step(this.run, { kind: "accepted", op, input });
       return input ?? given;
     });
+  }
+
+  /** The select whose value has caused this error of a schema, unless the code has run a step or stored something since. */
+  selectOfInvalid(thrown: unknown): string | undefined {
+    const known = this.schemaErrors.get(thrown as object);
+    return known?.progress === progressOf(this.run) ? known.op : undefined;
   }
 
   // ---- cancellations and threads

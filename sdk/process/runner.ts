@@ -11,7 +11,7 @@ import type { Commit } from "../interpreter/commit.js";
 import { step } from "../interpreter/interpreter.js";
 import type { Span } from "../interpreter/notes.js";
 import { withoutValue, type Rewind } from "../interpreter/refusals.js";
-import { brokenBy, isOver, isPlumbing, progressOf, type Run } from "../interpreter/run.js";
+import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
 import { mayRetry, type StepResult } from "../interpreter/steps.js";
 import { restartIteration } from "../interpreter/takeover.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
@@ -53,8 +53,8 @@ export class Runner {
    */
   withoutInvalidValue(): Rewind | undefined {
     const cause = brokenBy(this.run)?.cause;
-    const known = typeof cause === "object" && cause !== null ? this.instance.schemaErrors.get(cause) : undefined;
-    return known?.progress === progressOf(this.run) ? withoutValue(this.run, known.op, writeError(cause)) : undefined;
+    const op = this.instance.selectOfInvalid(cause);
+    return op === undefined ? undefined : withoutValue(this.run, op, writeError(cause));
   }
 
   /** A new runner, whose code knows what the service has refused. */

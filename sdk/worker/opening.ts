@@ -70,11 +70,14 @@ export async function mended(state: StateOut, data: StoredData, holder: Holder, 
   const options = await optionsOf(state, data, holder, runtime);
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
   const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
-  const probe = async (data: RunningData) => (await Runner.open({ ...options, data, isProbe: true })).run;
-  let closed = options.data;
-  if (closed.retried?.isOwed)
-    closed = withGapsOfCompensations(closed, closed.journal.some(isOwedMark) ? undefined : await probe(closed));
-  while (closed.gaps) closed = closeGaps(await probe(closed), closed);
+  const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) =>
+    (await Runner.open({ ...options, data, mayHaveBegun, isProbe: true })).run;
+  const given = options.data;
+  const owed =
+    given.retried?.isOwed &&
+    withGapsOfCompensations(given, given.journal.some(isOwedMark) ? undefined : await probe(given));
+  let closed = owed?.data ?? given;
+  while (closed.gaps) closed = closeGaps(await probe(closed, owed?.mayHaveBegun), closed);
   return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add };
 }
 

@@ -84,6 +84,17 @@ test("a step whose result cannot be stored runs once during the outage, and its 
   ]);
 });
 
+test("a step with one attempt fails with that reason", async () => {
+  const main = process("main", { version: 1 }, (p) =>
+    p.step("charge", () => void (down = "encode"), { retry: { attempts: 1 } }),
+  );
+  quietWorker({ processes: [main], codec });
+  await client().start(main, null, { id: "1" });
+  await cluster.advance("2m");
+  down = undefined;
+  await expect(cluster.complete(client().result("main/1"))).rejects.toThrow("was lost: the key service is down");
+});
+
 const died = "the worker died during attempt 1 of step render";
 const stopped = "attempt 1 of step render was lost: its worker has stopped";
 

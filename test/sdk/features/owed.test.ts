@@ -148,6 +148,35 @@ test("a compensation that has thrown runs in the corrected code", async () => {
   expect([await retried(), await end()]).toEqual(["refund", "ship is down"]);
 });
 
+describe.for([1, 2])("other code in version %i", (version) => {
+  const order =
+    (undo: Code | undefined, last: Code = () => Promise.reject(new Failure("not allowed"))): Code =>
+    async (p) => {
+      await step(p, "charge");
+      if (undo) p.defer(() => undo(p));
+      return last(p);
+    };
+  test.for<[string, Code]>([
+    ["does not fail any more", order(refund, () => Promise.resolve("confirmed"))],
+    ["goes on with another step", order(refund, ship)],
+    ["has no compensation", order(undefined)],
+    ["has another step in the place of the failed one", order((p) => step(p, "look").then(() => refund(p)))],
+  ])("that %s is not run, and the old code finishes the compensation", async ([, code]) => {
+    await (await begin(order(refund))).stop();
+    [down, ran] = [new Set(), []];
+    const other = quietWorker({
+      processes: [process("main", { version, ...(version > 1 && { migrate: () => ({}) }) }, code)],
+    });
+    await cluster.client.retry("main/1");
+    await cluster.untilQuiescent();
+    expect([(await cluster.client.getRun("main/1")).Problem?.Code, ran]).toEqual(["code_changed", []]);
+    await other.stop();
+    quietWorker({ processes: [process("main", { version: 1 }, order(refund))] });
+    await cluster.client.resumeState("main/1");
+    expect([await end(), ran, keys.get("refund")?.size]).toEqual(["not allowed", ["refund"], 1]);
+  });
+});
+
 test("from names only the failed compensation meanwhile", async () => {
   await begin(saga());
   await expect(cluster.client.retry("main/1", { from: "charge" })).rejects.toThrow('Retry it without "from" first');

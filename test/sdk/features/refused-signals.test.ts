@@ -134,3 +134,14 @@ test("a worker with a codec refuses encoded and plain signals", async () => {
   await client.tell("main/1", amount, 3);
   expect(await cluster.complete(client.result("main/1"))).toBe(3);
 });
+
+test("a compensation gets the next valid signal too", async () => {
+  await begin((p) => {
+    p.defer(() => p.inbox(amount).then(() => step(p, "refund")));
+    throw new Failure("not shipped");
+  });
+  await tell("much");
+  await tell(5);
+  const { Error, Problem } = await run();
+  expect([Error?.Message, Problem, ran, (await refusals()).length]).toEqual(["not shipped", undefined, ["refund"], 1]);
+});
