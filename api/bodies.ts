@@ -223,7 +223,14 @@ export const runBodies = {
   CompleteBody: Type.Object({ Lock: taskLock, Output: json("Any JSON: the result of the activity.") }),
   FailBody: Type.Object({
     Lock: taskLock,
-    Error: Type.Object({ Message: Type.String(), Code: maybe(["string"]), Details: json("Any JSON.") }),
+    Error: Type.Object({
+      Message: Type.String(),
+      Code: maybe(["string"]),
+      Details: json("Any JSON."),
+      Class: json("Text: the class of what the code threw. Other JSON is ignored."),
+      Frames: json("A list of texts: the stack frames of the user's code, the innermost first. Other JSON is ignored."),
+      Cause: json("An object with Message, and optionally Code, Class, Frames and Cause. Other JSON is ignored."),
+    }),
     Final: maybe(["boolean"], { description: "No further attempt follows." }),
     RetryAfter: maybe(["number", "string"], {
       description: 'The pause before the next attempt: milliseconds or "1m".',

@@ -3,19 +3,16 @@
  */
 import { isProcessName, splitId } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
-import { shortened } from "../../protocol/shorten.js";
 import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
 import type { Service } from "../../runs/service.js";
 import { idOf, json, neededBodyOf, waitMsOf, warn, type Exchange, type Reply } from "../exchange.js";
 import { lockOf } from "../wire/commands.js";
+import { errorOf } from "../wire/errors.js";
 import { clamp, msOf, preconditionsOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
-import { textOf, valueOf } from "../wire/runs.js";
+import { valueOf } from "../wire/runs.js";
 import { afterMs } from "../wire/times.js";
 import { refuse } from "../wire/values.js";
 import type { RunHandler } from "./runs.js";
-
-/** Characters of the message of an error. The rest is cut, because a worker could not do better. */
-const messageLengthMax = 16 * 1024;
 
 export const pollQueue: RunHandler = async (exchange, service) => {
   const { api, params, query, req, res } = exchange;
@@ -53,11 +50,7 @@ export const completeTask: RunHandler = async (exchange, service) => {
 
 export const failTask: RunHandler = async (exchange, service) => {
   const { Lock, Error, Final, RetryAfter } = await neededBodyOf(exchange, "FailBody");
-  const [code, details] = [textOf(Error.Code, "Error.Code"), valueOf(Error.Details, "Error.Details")];
-  const message =
-    shortened(Error.Message, messageLengthMax).replace(/\p{Surrogate}/gu, "\ufffd") ||
-    (code ?? "an error without a message");
-  const error = { message, ...(code !== undefined && { code }), ...(details !== undefined && { details }) };
+  const error = errorOf(Error);
   const retryAfterMs = RetryAfter == null ? undefined : afterMs(RetryAfter, "RetryAfter");
   return end(exchange, service, Lock, { kind: "fail", error, isFinal: Final ?? false, retryAfterMs });
 };

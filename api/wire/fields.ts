@@ -15,6 +15,8 @@ import { refuse } from "./values.js";
 export interface Field {
   readonly name: string;
   readonly inside: "opaque" | "opaques" | "plain" | Fields;
+  /** See {@link lenient}. */
+  readonly isLenient: boolean;
 }
 
 /** The names at one place of a body. */
@@ -80,6 +82,12 @@ const synonyms: readonly (readonly [string, string])[] = [
   ["url", "URI"],
 ];
 
+/**
+ * Fields whose names release 0.3.0 ignored. The bodies that it took stay valid, so a similar name (`Causes`) and a second
+ * spelling (`class` after `Class`) are ignored too.
+ */
+const lenient: ReadonlySet<string> = new Set(["Error.Class", "Error.Frames", "Error.Cause"]);
+
 const built = new Map<BodyName, Fields>();
 
 /** The names of a body. */
@@ -93,8 +101,9 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
   const members = Object.entries(propertiesOf(schema)).map(([name, member]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
     const { items } = member as Outline;
-    if (items !== undefined && isUnknown(items)) return { name, inside: "opaques" };
-    return { name, inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain") };
+    const isLenient = lenient.has(place);
+    if (items !== undefined && isUnknown(items)) return { name, isLenient, inside: "opaques" };
+    return { name, isLenient, inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain") };
   });
   const answers = answerNames.flatMap((name) => Object.keys(propertiesOf(answerSchemas[name])));
   return {
@@ -170,7 +179,7 @@ export function judgeNames({ fields, positions, given, others }: Oddity): string
 
 /** The right name for each one that may be meant. */
 function meantNames({ exact }: Fields, given: object): Map<string, string> {
-  const meant = new Map([...exact.keys()].map((name) => [name, name]));
+  const meant = new Map([...exact.values()].filter(({ isLenient }) => !isLenient).map(({ name }) => [name, name]));
   for (const [synonym, right] of synonyms) {
     if (exact.has(right) && !(right in given)) meant.set(synonym, right);
   }

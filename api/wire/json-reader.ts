@@ -126,14 +126,17 @@ function readObject(scan: Scan, depth: number, fields: Fields): Envelope {
   checkDepth(scan, depth);
   const object = new Bare();
   let others: Set<string> | undefined;
+  let lenientKeys: Set<string> | undefined;
   scan.at += 1;
   skipSpace(scan);
   if (byteAt(scan) === 0x7d) return ((scan.at += 1), object);
   do {
     const key = readKey(scan);
     const field = fields.exact.get(key) ?? fields.anyCase.get(key.toLowerCase());
-    if (field !== undefined) {
+    const isSecondSpelling = field?.isLenient && field.name in object && !lenientKeys?.has(key);
+    if (field !== undefined && !isSecondSpelling) {
       if (field.name in object) fail(scan, `duplicate key ${JSON.stringify(key)}`);
+      if (field.isLenient) (lenientKeys ??= new Set()).add(key);
       object[field.name] = readValue(scan, depth, field.inside);
     } else {
       others ??= new Set();

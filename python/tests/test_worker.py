@@ -88,6 +88,21 @@ def test_an_exception_is_retried_by_the_policy_of_the_caller(call, serve, caplog
     assert failure_of(call("flaky", retry={"never": ["ValueError"]})).message.endswith("1")
 
 
+def test_the_caller_gets_the_trace_of_an_activity(call, serve):
+    def scan():
+        try:
+            {}["page"]
+        except KeyError as error:
+            raise LookupError("no page") from error
+
+    serve(scan)
+    failure = failure_of(call("scan", retry=ONCE))
+    cause = failure.__cause__
+    assert (failure.class_name, cause.class_name, cause.message) == ("LookupError", "KeyError", "'page'")
+    for error in (failure, cause):
+        assert re.fullmatch(r"scan \(\S*test_worker\.py:\d+\)", error.frames[0])
+
+
 def test_the_trace_of_an_exception_has_only_the_code_of_the_user():
     def parse():
         json.loads("{")

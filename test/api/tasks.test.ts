@@ -1,5 +1,5 @@
 /** The routes of docs/api/activities.md, with real callers, and TypeScript workers at the same queue. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { TaskOut } from "../../protocol/runs.js";
 import { activity, encrypted, implement, process, type ActivityOptions, type Failure } from "../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -90,6 +90,70 @@ test.for<[string, ActivityOptions<unknown, unknown>, object, true | undefined]>(
   expect(again).toMatchObject({ ID: first.ID, Attempt: 1, IdempotencyKey: first.IdempotencyKey });
   await report(again, "complete", { Output: 5 });
   expect(await cluster.client.result("main/1")).toBe(5);
+});
+
+describe("the trace of an error", () => {
+  const stored = async () => (await cluster.client.getRun("ocr/1")).Error;
+
+  test("reaches the timeline and the caller", async () => {
+    const main = process("main", { version: 1 }, (p) =>
+      p.call(scanWith({ retry: { attempts: 2, first: 1 } }), null, { id: "1" }),
+    );
+    quietWorker({ processes: [main] });
+    await cluster.client.start(main, null, { id: "1" }).then(() => cluster.untilQuiescent());
+    const Cause = { Message: "no key", Code: "key", Class: "KeyError", Frames: ["load (pages.py:5)"] };
+    const Error = { ...busy.Error, Class: "Busy", Frames: ["scan (ocr.py:12)", "main (ocr.py:30)"], Cause };
+    const step = async () => (await cluster.client.getTimeline("ocr/1", { values: "full" })).Records[1];
+    expect((await report(await take(), "fail", { Error })).headers.get("slct-warning")).toBeNull();
+    expect(await step()).toMatchObject({ Status: "retrying", Error });
+    await cluster.advance("1s");
+    await report(await take(), "fail", { Error });
+    expect(await step()).toMatchObject({ Error, Attempts: Array(2).fill({ Error: { Class: "Busy" } }) });
+    expect(await failureOf(cluster.client.result("main/1"))).toMatchObject({
+      className: "Busy",
+      frames: Error.Frames,
+      cause: { message: "no key", code: "key", className: "KeyError", frames: Cause.Frames },
+    });
+  });
+
+  test("is cut to its limits", async () => {
+    await call();
+    const long = "x".repeat(20_000);
+    const chain = (n: number): object => ({ Message: `cause ${n}`, ...(n < 9 && { Cause: chain(n + 1) }) });
+    const Cause = { Message: long, Code: long, Frames: Array(9).fill(long), Cause: chain(2) };
+    const Error = { Message: "no", Class: long, Frames: Array(9).fill("a\nb"), Cause };
+    await report(await take(), "fail", { Error, Final: true });
+    const cut = (length: number) => `${long.slice(0, length - 1)}…`;
+    expect(await stored()).toEqual({
+      ...{ Message: "no", Code: "failed", Class: cut(100), Frames: Array(8).fill("a\ufffdb") },
+      Cause: {
+        ...{ Message: cut(16_384), Code: cut(1024), Frames: Array(5).fill(`…${long.slice(0, 199)}`) },
+        Cause: { Message: "cause 2", Cause: { Message: "cause 3", Cause: { Message: "cause 4" } } },
+      },
+    });
+  });
+
+  test.for<[string, object]>([
+    ['"Class":7,"Frames":"scan","Cause":"no key"', {}],
+    ['"Class":null,"Frames":null,"Cause":null', {}],
+    ['"Class":{},"Frames":[0.1234567890123456789,"scan",{}],"Cause":{"Message":7}', { Frames: ["scan"] }],
+    [
+      '"cause":{"message":"a\\ud800","code":7,"details":0.1234567890123456789,"cause":[]}',
+      { Cause: { Message: "a\ufffd" } },
+    ],
+    ['"Causes":[],"Frame":"scan","Clas":"Busy"', {}],
+    ['"class":"Busy","Class":"Other"', { Class: "Busy" }],
+  ])("may be %s, which release 0.3.0 accepted", async ([fields, kept]) => {
+    await call();
+    const body = `{"Lock":"${(await take()).Lock}","Final":true,"Error":{"Message":"no",${fields}}}`;
+    expect((await ask("POST /run/shop:ocr%2F1/fail", body)).body).toMatchObject({ Status: "failed" });
+    expect(await stored()).toEqual({ Message: "no", Code: "failed", ...kept });
+  });
+
+  test("has no key twice", async () => {
+    const body = '{"Lock":"1","Error":{"Message":"no","class":"a","class":"b"}}';
+    expect((await ask("POST /run/shop:ocr%2F1/fail", body)).body.code).toBe("bad_json");
+  });
 });
 
 test("both kinds of worker take turns at one task", async () => {
