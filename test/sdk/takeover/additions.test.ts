@@ -1,23 +1,34 @@
 /** Fixtures of what was added to stored formats after 0.3.0, and what workers of 0.3.0 do with it (docs/upgrades.md). */
 import { describe, expect, test } from "vitest";
 import type { WrittenError } from "../../../protocol/run.js";
-import type { Codec, ProcessContext, WorkerOptions } from "../../../sdk/sdk.js";
+import {
+  channel,
+  Failure,
+  type Codec,
+  type ProcessContext,
+  type StandardSchema,
+  type WorkerOptions,
+} from "../../../sdk/sdk.js";
 import { readError } from "../../../sdk/values/errors.js";
-import { cluster, dataOf, failureOf, useTestCluster } from "../cluster-fixture.js";
+import { cluster, dataOf, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 import { releases, type Version } from "../releases.js";
 
 useTestCluster({ namespace: undefined });
 
 type Code = (p: ProcessContext, input: string | null) => PromiseLike<unknown>;
 
-/** Starts a worker of a release for the workflow `job`. It needs no stop: its clock stands still after the test. */
-function deploy(version: Version, code: Code, more: Pick<WorkerOptions, "codec"> = {}, options = {}) {
-  const { createClient, process, worker } = releases[version];
+function clientOf(version: Version, more: Pick<WorkerOptions, "codec"> = {}) {
   const { fetch, time: clock } = cluster;
   const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
-  const client = createClient({ endpoints: "http://memory", fetch, clock, retry, ...more });
+  return releases[version].createClient({ endpoints: "http://memory", fetch, clock, retry, ...more });
+}
+
+/** Starts a worker of a release for the workflow `job`. It needs no stop: its clock stands still after the test. */
+function deploy(version: Version, code: Code, more: Pick<WorkerOptions, "codec" | "warn"> = {}, options = {}) {
+  const { process, worker } = releases[version];
+  const client = clientOf(version, more.codec && { codec: more.codec });
   const processes = [process("job", { version: 1, ...options }, code)];
-  return worker({ processes, client, clock, cached: 0, grace: 0, warn: () => undefined, ...more });
+  return worker({ processes, client, clock: cluster.time, cached: 0, grace: 0, warn: () => undefined, ...more });
 }
 
 const start = (id: string, input: string | null = null) =>
@@ -107,4 +118,165 @@ test("a worker of 0.3.0 drops the names of inboxes, and continues a pass with na
     await client.tell(id, "a/b", 2);
     expect(await cluster.complete(client.result(id))).toEqual([1, 2]);
   }
+});
+
+// ------------------------------------------------------------------------------------------------------------ whole runs
+
+/** The time at which a test cluster begins. */
+const t = 1_893_456_000_000;
+const head = { process: "job", version: "1" };
+const running = { ...head, seed: "1f276d5f106de98f12d27f4c4a8e8c16", input: null, keepsDates: true };
+const started = { op: "start", is: "start", at: t, case: 0, t };
+
+/** The data and the journal of `job/1`, without stack frames, which have the line numbers of this file. */
+async function storedRun(): Promise<unknown> {
+  const { Data, Journal } = await cluster.client.getState("job/1");
+  return JSON.parse(
+    JSON.stringify({ Data, Journal }, (name, value: unknown) => (name === "frames" ? undefined : value)),
+  );
+}
+
+/** Unlike with {@link deploy}, the cluster knows when this worker is quiet. */
+function work(code: Code): void {
+  quietWorker({ processes: [releases.today.process("job", { version: 1 }, code)] });
+}
+
+/** Runs a worker of 0.3.0 until it warns. @returns the warning */
+async function warningOfOldWorker(code: Code): Promise<string> {
+  let warn!: (message: string) => void;
+  const warned = new Promise<string>((resolve) => (warn = resolve));
+  const worker = deploy("0.3.0", code, { warn });
+  const warning = await cluster.complete(warned);
+  await cluster.complete(worker.stop());
+  return warning;
+}
+
+describe("a run that has refused a signal", () => {
+  const validate = (value: unknown) => (typeof value === "number" ? { value } : { issues: [{ message: "no number" }] });
+  const number: StandardSchema<number> = { "~standard": { version: 1, vendor: "test", validate } };
+  const code: Code = async (p, input) => [await p.inbox(channel("n", number)), input?.length ?? 0];
+  const refusal = {
+    ...{ op: "1", is: "recv job/1/~in/n", at: t, case: 0, data: { t, value: "seven" }, t, ms: 0 },
+    refused: {
+      message: "a value of channel n: no number",
+      code: "invalid_value",
+      details: { Chan: "n", Issues: [{ Message: "no number", Path: [] }] },
+    },
+  };
+  const data = { ...running, minRelease: "0.4", turn: 2, waits: { [t]: ["1.0.1"] } };
+  const large = "x".repeat(5000);
+  const spill = { op: "spill", is: "spill", did: true, of: "input", whole: { input: large } };
+  const layout7 = { Data: { slct: 7, ...data, journal: [started, refusal] }, Journal: undefined };
+  const layout8 = { Data: { slct: 8, ...data, spilled: { input: 0 } }, Journal: [spill, started, refusal] };
+
+  describe.for([
+    { layout: 7, input: null, stored: layout7, endLayout: 1 },
+    { layout: 8, input: large, stored: layout8, endLayout: 6 },
+  ])("in layout $layout", ({ input, stored, endLayout }) => {
+    const result = [7, input?.length ?? 0];
+
+    /** Stores the fixture as `job/1`. */
+    async function put(): Promise<void> {
+      const waitFor = (ID: string, Chan: string) => ({ ID, Cases: [{ Op: 1 as const, Chan }] });
+      await cluster.client.putState("job/1", {
+        Data: stored.Data,
+        ...(stored.Journal && { Journal: { Add: stored.Journal } }),
+        Selects: [waitFor("cancel", "job/1/cancel"), waitFor("1.0.1", "job/1/~in/n")],
+        Own: ["job/1/cancel", "job/1/result"],
+      });
+    }
+
+    test("is written so, and ends in an older layout", async () => {
+      work(code);
+      await start("1", input);
+      await cluster.client.tell("job/1", "n", "seven");
+      await cluster.untilQuiescent();
+      expect(await storedRun()).toEqual(stored);
+      await cluster.client.tell("job/1", "n", 7);
+      expect(await cluster.complete(cluster.client.result("job/1"))).toEqual(result);
+      expect(await dataOf("job/1")).toMatchObject({ slct: 1, ran: { slct: endLayout, minRelease: "0.4" } });
+    });
+
+    test("gets a signal from a client of 0.3.0, which awaits its result, while a worker of 0.3.0 leaves it alone", async () => {
+      await put();
+      const old = clientOf("0.3.0");
+      const awaited = old.result("job/1");
+      await old.tell("job/1", "n", 7);
+      expect(await warningOfOldWorker(code)).toContain("unknown_process");
+      expect([await storedRun(), (await old.getState("job/1")).Status]).toEqual([stored, "pending"]);
+      work(code);
+      expect(await cluster.complete(awaited)).toEqual(result);
+      expect(await old.result("job/1")).toEqual(result);
+    });
+
+    test("is cancelled by a client of 0.3.0", async () => {
+      await put();
+      const old = clientOf("0.3.0");
+      expect(await old.cancel("job/1", "not needed")).toBe(true);
+      work(code);
+      const failure = await failureOf(cluster.complete(old.result("job/1")));
+      expect(failure).toMatchObject({ code: "cancelled", message: "not needed" });
+    });
+  });
+});
+
+describe("a run that has ended with a failed compensation", () => {
+  const saga =
+    (refund: () => null): Code =>
+    (p) => {
+      p.defer(() => p.step("refund", refund));
+      throw new Failure("no stock");
+    };
+  const error = { message: "bank is down", code: "failed" };
+  const journal = [
+    started,
+    { op: "failed", is: "failed", did: true, t },
+    { op: "undo", is: "undo", did: true, t },
+    { op: "1", is: "step refund", error, t, ms: 0 },
+    { op: "undo.1", is: "owed", did: error, causes: ["1"], counts: { "": 1 }, t },
+  ];
+  const result = { error: { message: "no stock; undoing it: bank is down", code: "failed" } };
+  const Data = {
+    ...{ slct: 1, ...head, result, failed: true },
+    ran: { slct: 1, ...running, turn: 1, journal },
+    owed: { error, op: "1", is: "step refund" },
+  };
+
+  async function put(): Promise<void> {
+    const Close = [{ Chan: "job/1/result", Value: result }];
+    const Own = ["job/1/cancel", "job/1/result"];
+    await cluster.client.putState("job/1", { Data, Labels: { slct: "owed" }, Failed: true, Close, Own });
+  }
+
+  test("is written so", async () => {
+    const refund = () => {
+      throw new Failure("bank is down");
+    };
+    work(saga(refund));
+    await start("1");
+    await cluster.untilQuiescent();
+    expect(await storedRun()).toEqual({ Data });
+    expect(await cluster.client.getState("job/1")).toMatchObject({ Status: "failed", Labels: { slct: "owed" } });
+  });
+
+  test("is read by a client of 0.3.0, which cannot start it again", async () => {
+    await put();
+    const old = clientOf("0.3.0");
+    expect(await failureOf(old.result("job/1"))).toMatchObject(result.error);
+    expect(await old.getRun("job/1")).toMatchObject({ Status: "failed", Problem: { Code: "owed" } });
+    expect((await failureOf(old.retry("job/1"))).message).toContain("has kept no journal");
+    expect(await storedRun()).toEqual({ Data });
+  });
+
+  test("is retried in layout 7, so a worker of 0.3.0 leaves its compensation to a new one", async () => {
+    await put();
+    let refunds = 0;
+    const code = saga(() => (refunds++, null));
+    expect(await cluster.client.retry("job/1")).toBe(true);
+    expect([await warningOfOldWorker(code), refunds]).toEqual([expect.stringContaining("unknown_process"), 0]);
+    expect(await dataOf("job/1")).toMatchObject({ slct: 7, minRelease: "0.4", retried: { isOwed: true } });
+    work(code);
+    const { message } = await failureOf(cluster.complete(cluster.client.result("job/1")));
+    expect([message, refunds]).toEqual(["no stock", 1]);
+  });
 });
