@@ -311,11 +311,13 @@ function cutValue(Output: Json | undefined): Pick<Draft, "Output" | "Cut"> {
   return text.length <= cutLength ? { Output } : { Output: shortened(text, cutLength), Cut: text.length };
 }
 
-function cutError({ Message, Code, Details, Cause }: ErrorOut): ErrorOut {
+/** A trace has its own limits. */
+function cutError({ Message, Code, Details, Cause, ...trace }: ErrorOut): ErrorOut {
   return {
     Message: shortened(Message, cutLength),
     ...(Code !== undefined && { Code }),
     ...(Details !== undefined && JSON.stringify(Details).length <= cutLength && { Details }),
     ...(Cause && { Cause: cutError(Cause) }),
+    ...trace,
   };
 }

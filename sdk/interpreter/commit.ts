@@ -195,8 +195,8 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | u
 }
 
 /** An object and its messages cannot. */
-function canBeRetried({ keeps, origin: { process } }: Run): boolean {
-  return keeps === "all" && (!isPlumbing(process) || process.task === true);
+function canBeRetried({ keeps, origin }: Run): boolean {
+  return keeps === "all" && (!isPlumbing(origin.process) || origin.process.task === true);
 }
 
 function owedOf(run: Run, result: Completion): Pick<DoneData, "owed"> | undefined {

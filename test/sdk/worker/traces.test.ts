@@ -5,7 +5,7 @@ import { Console } from "node:console";
 import { Writable } from "node:stream";
 import { pino } from "pino";
 import { describe, expect, test } from "vitest";
-import { withoutPlaces } from "../../../protocol/trace.js";
+import { traceOfRun, withoutPlaces } from "../../../protocol/trace.js";
 import { activity, encrypted, Failure, implement, ingress, object, process, service } from "../../../sdk/sdk.js";
 import type { Logger, ProcessContext } from "../../../sdk/sdk.js";
 import { readError } from "../../../sdk/values/errors.js";
@@ -67,6 +67,14 @@ describe("without a codec", () => {
     for (const one of seen) expect(one).toEqual([traceOf(error), error.stack]);
     expect(error.name).toBe("Failure");
     expect(JSON.stringify(error)).not.toMatch(/Declined|traces/);
+  });
+
+  test("a run that retries a step shows its trace, also in a timeline with short values", async () => {
+    const { id } = await start((p) => p.step("charge", charge, { retry: { first: "1h", max: "1h" } }), quiet);
+    await cluster.untilQuiescent();
+    const lines = traceOfRun(await cluster.client.getRun(id));
+    expect(lines.slice(0, 2)).toEqual(["Declined: no money", frameOf("at charge")]);
+    expect(JSON.stringify(await cluster.client.getTimeline(id))).toContain("askBank (test");
   });
 
   test("a Failure of the workflow has its line, also in the run", async () => {
