@@ -8,7 +8,7 @@
 import type { ResultOut } from "../../protocol/answers.js";
 import { lostEntry } from "../../protocol/attempts.js";
 import { dataOf } from "./data.js";
-import { noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
+import { isPlumbing, noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
 
 /**
  * A commit is full with so much. The service takes 1,024 items in each list, and a message to an object is two states. Proxies
@@ -30,6 +30,8 @@ export function isFull({ unstored: { load } }: Run): boolean {
 /** To be called before something is added to the changes of a run. Ends the portion if that is full. */
 export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
+  // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
+  if (isPlumbing(run.origin.process) && run.unstored.load.items < loadMax.items) return;
   run.portions.push(portionOf(run));
   run.unstored.load = noLoad();
 }

@@ -15,8 +15,9 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
   for (const id of ["1", "2", "3"])
     await until((await client().start(pay, null, { id })).id, (run) => has("retrying")(run) && isWaiting(run));
   await running.stop();
-  expect((await outputOf("why pay/1")).replace(/\d+ min/, "1 h")).toBe(`pay/1: waiting for T
+  expect((await outputOf("why pay/1")).replace(/\d+ min/, "1 h").replace(/:\d+:\d+/, "")).toBe(`pay/1: waiting for T
 Step charge has failed once: bank is busy. Next attempt in 1 h.
+ at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
 Next: slct run ls --type pay --status retrying
 `);
