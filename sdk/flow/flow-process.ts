@@ -47,7 +47,7 @@ export const flowRef: ProcessRef<FlowInput, FlowOutput> = { name: "flow", versio
 /** The longest wait for an event while steps are being stopped: the process of one may be paused, or have no worker. */
 const stoppingMax = "1m";
 
-export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
+const flowCode: ProcessDefinition<FlowInput, FlowOutput> = process(
   flowRef.name,
   { version: 2, migrate },
   async (p, { steps, request, timeoutMs, onFailure = "undo" }) => {
@@ -80,6 +80,8 @@ export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = process(
     return readAnswers(p, output).catch(() => readAnswers(p, output));
   },
 );
+
+export const flowProcess: ProcessDefinition<FlowInput, FlowOutput> = { ...flowCode, hasNoSteps: true };
 
 interface CommandInput {
   /** ID of the execution. */

@@ -205,6 +205,7 @@ export interface Definition {
   readonly task?: true;
   readonly mustEnd?: true;
   readonly eager?: true;
+  readonly hasNoSteps?: true;
 }
 
 /** What has happened since the last put-back. */

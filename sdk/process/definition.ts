@@ -41,6 +41,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */
   readonly eager?: true;
+  /** No version of it has steps, so a run can always move to this one. */
+  readonly hasNoSteps?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
   readonly limits?: LimitsOf | undefined;

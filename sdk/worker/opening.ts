@@ -52,7 +52,7 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
 /** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
 function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, process, data, mayHaveBegun } = origin;
-  const isOwn = isPlumbing(process) || id.startsWith("slct.");
+  const isOwn = isPlumbing(process) || process.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
 }
 
