@@ -33,6 +33,8 @@ export type Input =
   | { readonly kind: "journalMoved" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
+  /** The service has refused a portion, and may take all changes together. */
+  | { readonly kind: "joinPortions" }
   // ---- from the code
   /** A schema has accepted the input of the run, or the message that `op` has received. It may have changed it. */
   | { readonly kind: "accepted"; readonly op?: string | undefined; readonly input?: StoredInput | undefined }
@@ -84,6 +86,8 @@ export function step(run: Run, input: Input): void {
       return void (run.keeps = run.keeps === "all" ? "timeline" : run.keeps);
     case "keepNothing":
       return void (run.keeps = "nothing");
+    case "joinPortions":
+      return void run.portions.splice(0);
   }
 }
 

@@ -42,6 +42,15 @@ export function addLoad({ unstored: { load } }: Run, value: unknown, isItem = fa
   if (isItem) load.items += 1;
 }
 
+/**
+ * Whether the lists of all portions fit into one commit. That commit can be smaller than a portion: a loop that starts a child
+ * with its large carry has dropped the carry by then.
+ */
+export function canJoinPortions({ portions, unstored }: Run): boolean {
+  const items = portionLists.reduce((sum, list) => sum + unstored[list].size, 0);
+  return portions.length > 0 && items <= loadMax.items;
+}
+
 /** The service has stored the first portion. */
 export function dropPortion({ portions, unstored }: Run): void {
   const portion = portions.shift();

@@ -10,6 +10,7 @@ import { SlctError, writeError } from "../values/errors.js";
 import { isStranded } from "./agenda.js";
 import type { Commit } from "./commit.js";
 import { bytesOf, fullestPart, isAboutValues, tooMany } from "./payload.js";
+import { canJoinPortions } from "./portions.js";
 import type { Effect, Origin, Run } from "./run.js";
 import { isAtMostOnce } from "./open.js";
 import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
@@ -33,6 +34,8 @@ export type Remedy =
   | { readonly kind: "rewind"; readonly rewind: Rewind; readonly taken?: string }
   /** Store the end of the run without its input and journal. */
   | { readonly kind: "keepNothing" }
+  /** Store all changes in one commit. */
+  | { readonly kind: "joinPortions" }
   /** Send it again, and leave this select in the state. The next run drops its result. */
   | { readonly kind: "keepSelect"; readonly result: ResultOut }
   /** Send it again without making or closing this channel. */
@@ -53,6 +56,7 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
     case "lasting": {
       const { error, isTold } = refusal;
       if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
+      if (canJoinPortions(run)) return { kind: "joinPortions" };
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
       return commit.mustEnd && !isTold ? rewind(run, { error: writeError(error) }) : { kind: "pause", error };

@@ -348,6 +348,7 @@ class Activation {
       case "pause":
         throw remedy.error;
       case "keepNothing":
+      case "joinPortions":
         return void step(this.#runner.run, remedy);
       case "rewind":
         if (remedy.taken) this.#holder.send({ kind: "delivered", selects: [remedy.taken] });
