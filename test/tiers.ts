@@ -60,14 +60,14 @@ export const tiers: readonly Tier[] = [
         "takeover/everywhere",
         "testing/survival",
       ),
-      ...below("sdk/process", "endless", "selecting-crash", "threads-crash", "wide"),
+      ...below("sdk/process", "endless", "selecting-crash", "threads-crash"),
     ],
   },
   {
     name: "faults:isolated",
     runs: "isolated",
     paths: [
-      ...["e2e/crash-sites", "e2e/soak", "sdk/process/messages"],
+      ...["e2e/crash-sites", "e2e/soak", "sdk/process/messages", "sdk/process/wide"],
       ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
       ...below("cluster/members", "changes", "members"),
       ...below(

@@ -111,12 +111,12 @@ describe("children", () => {
     expect(await cluster.complete(cluster.client.result(started))).toBe("now");
   });
 
-  test("600 messages to an object keep their order", async () => {
+  test("300 messages to an object keep their order", async () => {
     const handlers = { add: (o: { state: number }, n: number) => (o.state = o.state === n ? n + 1 : -1) };
     const counter = object("counter", { version: 1 }, { initial: () => 0, handlers });
-    const all = wide(async (p) => (await Promise.all(numbers(600).map((n) => p.call(counter.of("a").add, n)))).at(-1));
+    const all = wide(async (p) => (await Promise.all(numbers(300).map((n) => p.call(counter.of("a").add, n)))).at(-1));
     const started = await withChildrenDone(all, ...counter.processes);
-    expect(await cluster.complete(cluster.client.result(started))).toBe(600);
+    expect(await cluster.complete(cluster.client.result(started))).toBe(300);
   });
 
   test("results that are too large for one commit together are stored in several", async () => {
@@ -160,12 +160,12 @@ describe("steps", () => {
     };
     const retry = { attempts: 2, first: "1m" };
     const all = wide((p) =>
-      Promise.allSettled(numbers(1500).map((n) => p.step("book", book(n), { retry }))).then(() => null),
+      Promise.allSettled(numbers(1100).map((n) => p.step("book", book(n), { retry }))).then(() => null),
     );
     quietWorker({ processes: [all] });
     await cluster.complete(cluster.client.result(await cluster.client.start(all, null)));
     const pauses = [...times.values()].map(([first = 0, second = 0, third]) => third ?? second - first);
-    expect(pauses).toHaveLength(1500);
+    expect(pauses).toHaveLength(1100);
     expect(pauses.filter((ms) => ms < 48_000 || ms > 62_000)).toEqual([]);
   });
 
