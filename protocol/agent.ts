@@ -2,6 +2,7 @@
  * The names that an agent (sdk/ai/) leaves in a journal, and what a timeline reads from them.
  */
 import type { Json } from "./answers.js";
+import { readAs } from "./format.js";
 import type { PastEntry } from "./run.js";
 import type { RecordOut, TimelineOut, TokensOut } from "./runs.js";
 
@@ -22,7 +23,7 @@ export const agentSteps = {
 
 /** Whether a step has only served an agent. A timeline leaves it out, unless it has failed. */
 export function isAgentsOwn(entry: PastEntry): boolean {
-  return "value" in entry && ownLabels.has(entry.is);
+  return ownLabels.has(entry.is) && readAs(entry, "step")?.result !== undefined;
 }
 
 const ownLabels: ReadonlySet<string> = new Set(
@@ -40,8 +41,9 @@ interface Answer {
 
 /** The members of the record of a model call. Other code may have a step of that name too, with any result. */
 export function modelCallOf(entry: PastEntry): { readonly Tokens: TokensOut; readonly Output: Json } | undefined {
-  if (entry.is !== `step ${agentSteps.model}` || !("value" in entry)) return undefined;
-  const { usage, content } = (entry.value ?? {}) as Answer;
+  const result = entry.is === `step ${agentSteps.model}` && readAs(entry, "step")?.result;
+  if (!result) return undefined;
+  const { usage, content } = (result.value ?? {}) as Answer;
   const { inputTokens: Input = NaN, outputTokens: Output = NaN } = usage ?? {};
   if (!Number.isInteger(Input) || !Number.isInteger(Output) || !(content instanceof Array)) return undefined;
   const partsOf = (type: string) => content.flatMap((part) => (part?.["type"] === type ? [part] : []));

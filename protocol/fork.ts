@@ -4,11 +4,12 @@
  * It is a retry under another ID. With the same seed a replay gives the same random numbers and the same IDs of children. A
  * random round gives later steps new idempotency keys, and later children new IDs.
  */
+import { factsOf, formatFor, readAs } from "./format.js";
 import { isMessage, isPrivateTo, inboxChannel, ownerOf, resultOwner, typeOf } from "./names.js";
 import { labelOf, labelOfBodies, namesChannel, parseLabel, type CaseShape } from "./operation.js";
 import { noSuchPoint } from "./retry.js";
 import { rollBack } from "./rollback.js";
-import { layouts, type JournalEntry, type RunningData } from "./run.js";
+import type { JournalEntry, RunningData } from "./run.js";
 import type { Seen } from "./summary.js";
 import { casesOf } from "./timeline.js";
 
@@ -27,20 +28,24 @@ export interface Fork {
 export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData | string {
   const { state, ownId, done } = seen;
   const { from, version = old.version, request, nowMs, random } = fork;
-  const all = [...old.journal, ...openEntries(seen, old)];
+  const placeholders = new Set(placeholdersOf(seen, old));
+  const all = [...old.journal, ...placeholders];
   if (isMessage(ownId) || ownId.startsWith("slct.") || all.some((entry) => names(entry, inboxChannel(ownId))))
     return `${state.ID} is part of an object, a limit or a schedule, and cannot be forked.`;
   const error = done && "error" in done.result ? done.result.error : { message: "" };
   const point = from === undefined ? { journal: [], loops: {} } : rollBack({ ...old, journal: all }, error, from);
   if (point === undefined) return noSuchPoint(state.ID, { ...old, journal: all }, from ?? "");
-  const kept = point.journal.filter((entry) => !("isOpen" in entry));
+  const kept = point.journal.filter((entry) => !placeholders.has(entry));
   const obstacle = obstacleIn(kept, all, ownId);
   if (obstacle !== undefined) return `${state.ID} cannot be forked at ${from}: ${obstacle}. Choose another step.`;
   const { seed, task, input, none, dates, raw, keepsDates, refusedValue, headers, timeoutMs } = old;
   const round = Number.parseInt(random.slice(0, 8), 16) + 1;
-  const isUnpinned = old.slct === layouts.unpinned && fork.version === undefined;
-  const isApart = old.slct === layouts.apart && kept.length > 0;
-  const layout = isUnpinned ? layouts.unpinned : isApart ? layouts.apart : layouts.extended;
+  const { isUnpinned = false, isApart = false } = factsOf(old);
+  const format = formatFor({
+    isExtended: true,
+    isUnpinned: isUnpinned && fork.version === undefined,
+    isApart: isApart && kept.length > 0,
+  });
   const optional = {
     task,
     none,
@@ -53,15 +58,13 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     timeoutMs,
   };
   return {
-    ...{
-      slct: layout,
-      process: old.process,
-      version,
-      request,
-      seed: kept.length === 0 ? random : seed,
-      input,
-      turn: 0,
-    },
+    ...format,
+    process: old.process,
+    version,
+    request,
+    seed: kept.length === 0 ? random : seed,
+    input,
+    turn: 0,
     ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as object),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId },
@@ -70,14 +73,14 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
   };
 }
 
-/** Stand for the steps and waits without an entry, so that they can be named too. */
-function openEntries(seen: Seen, { journal, retries = {}, begun = [], past }: RunningData): JournalEntry[] {
+/** Makes placeholder entries for open steps and waits, so that `from` can name them. */
+function placeholdersOf(seen: Seen, { journal, retries = {}, begun = [], past }: RunningData): JournalEntry[] {
   const recorded = new Set(journal.map(({ op }) => op));
   const waits = seen.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, seen)) }));
   const steps = [...begun, ...Object.entries(retries).map(([op, { is }]) => ({ op, is }))];
-  const left = seen.status === "terminated" ? (past?.entries ?? []).filter((entry) => "left" in entry) : [];
+  const left = seen.status === "terminated" ? (past?.entries ?? []).filter((entry) => readAs(entry, "left")) : [];
   const open = [...steps, ...waits, ...left].filter(({ op }) => /^[\d.@]+$/.test(op) && !recorded.has(op));
-  return open.map(({ op, is }) => ({ op, is, did: true, isOpen: true }));
+  return open.map(({ op, is }) => ({ op, is, did: true }));
 }
 
 function names({ is }: JournalEntry, chan: string): boolean {
@@ -90,9 +93,10 @@ function obstacleIn(kept: readonly JournalEntry[], all: readonly JournalEntry[],
   const awaited = (entries: readonly JournalEntry[]) =>
     new Set(entries.flatMap(({ is }) => casesIn(is).flatMap(({ Chan }) => resultOwner(Chan) ?? [])));
   const [ended, needed] = [new Set(kept.flatMap(childEndedBy)), awaited(all)];
-  const started = kept.flatMap(({ is, child }) =>
-    is.startsWith("spawn ") ? [{ type: is.slice("spawn ".length), child }] : [],
-  );
+  const started = kept.flatMap(({ is, child }) => {
+    const operation = parseLabel(is);
+    return operation?.kind === "spawn" ? [{ type: operation.name, child }] : [];
+  });
   for (const { type, child } of started) {
     // Workers up to 0.2 do not record the ID, so only the numbers can be compared.
     const isOpen = child
@@ -109,7 +113,8 @@ function obstacleIn(kept: readonly JournalEntry[], all: readonly JournalEntry[],
 }
 
 function childEndedBy(entry: JournalEntry): string | never[] {
-  return ("closed" in entry ? resultOwner(casesIn(entry.is)[entry.case]?.Chan) : undefined) ?? [];
+  const wait = readAs(entry, "wait");
+  return (wait?.isClosed ? resultOwner(casesIn(entry.is)[wait.case]?.Chan) : undefined) ?? [];
 }
 
 function casesIn(label: string): readonly CaseShape[] {

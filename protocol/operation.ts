@@ -55,6 +55,17 @@ export function parseLabel(label: string): Operation | undefined {
   return cases.every((one) => one !== undefined) ? { kind: "select", cases } : undefined;
 }
 
+/** The name of the step that has this label. Undefined for other operations. */
+export function stepNameIn(label: string): string | undefined {
+  return label.startsWith("step ") ? label.slice("step ".length) : undefined;
+}
+
+/** The name of the step, or of the workflow that was started. Undefined for other operations. */
+export function nameIn(label: string): string | undefined {
+  const operation = parseLabel(label);
+  return operation?.kind === "step" || operation?.kind === "spawn" ? operation.name : undefined;
+}
+
 function parseCase(label: string): CaseShape | undefined {
   const [verb, chan] = firstWord(label);
   if (verb === "recv" || verb === "send") return { Op: verb === "recv" ? 1 : 2, Chan: chan === "nil" ? null : chan };

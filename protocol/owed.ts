@@ -3,7 +3,8 @@
  *
  * This file decides what that retry changes in the journal. sdk/interpreter/compensation.ts says how a worker goes on from there.
  */
-import { closedChannel, errorOf, type Rollback } from "./rollback.js";
+import { errorOf, readAs, closedChannelOf } from "./format.js";
+import type { Rollback } from "./rollback.js";
 import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "./run.js";
 import type { RunningData, WrittenError } from "./run.js";
 
@@ -74,7 +75,7 @@ export function planCompensation(data: RunningData, done: DoneData): Rollback | 
   const isUnmarked = mayOweUnmarked(done) && undoingIn(journal, errorIn(done)) !== undefined;
   if (!done.owed && !isUnmarked) return undefined;
   const removed = isUnmarked ? unmarkedFailures(journal, errorIn(done)) : reopened(data).removed;
-  const awaited = removed.filter((entry) => "closed" in entry).map(closedChannel);
+  const awaited = removed.flatMap((entry) => closedChannelOf(entry) ?? []);
   return { journal, loops, at: journal.length, removed, awaited, calls: [] };
 }
 
@@ -87,13 +88,14 @@ export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" 
   const whatStays = (entry: JournalEntry): readonly JournalEntry[] => {
     if (isOwedMark(entry)) return [entry.again ? entry : ({ ...entry, again: true } as OwedMark)];
     if (!causes.has(entry.op) || !errorOf(entry)) return [entry];
-    if (!("last" in entry)) {
+    const iteration = readAs(entry, "loop")?.failedIteration;
+    if (iteration === undefined) {
       removed.push(entry);
       return [];
     }
     // A loop continues in the iteration in which it has failed.
-    const { frame, journal, causes: inner = journal.filter(errorOf).map(({ op }) => op) } = entry.last;
-    Object.assign(loops, { [entry.op]: frame }, entry.last.loops);
+    const { frame, journal, causes: inner = journal.filter(errorOf).map(({ op }) => op) } = iteration;
+    Object.assign(loops, { [entry.op]: frame }, iteration.loops);
     for (const op of inner) causes.add(op);
     return journal.flatMap(whatStays);
   };

@@ -2,7 +2,8 @@
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
 import { isAgentsOwn, modelCallOf } from "./agent.js";
-import { errorOf } from "./rollback.js";
+import { errorOf, readEntry } from "./format.js";
+import { stepNameIn } from "./operation.js";
 import type { Past, PastEntry } from "./run.js";
 import { shortError } from "./shorten.js";
 
@@ -19,7 +20,7 @@ export function withPast(past: Past | undefined, dropped: readonly PastEntry[]):
   const totals = { ...past?.totals };
   for (const entry of added) {
     const { is, ms = 0 } = entry;
-    if (!is.startsWith("step ")) continue;
+    if (stepNameIn(is) === undefined) continue;
     const [count, sum, input = 0, output = 0] = totals[is] ?? [0, 0];
     if (count === 0 && Object.keys(totals).length >= totalsMax) continue;
     const { Input = 0, Output = 0 } = modelCallOf(entry)?.Tokens ?? {};
@@ -41,19 +42,23 @@ export function storedPast({ entries, totals }: Past, isCheckpoint = false): Pas
 }
 
 function withoutValues(entry: PastEntry): PastEntry {
-  if ("left" in entry || "did" in entry) return entry;
   const { op, is, t = 0, ms = 0, n, due } = entry;
   const head = { op, is, ...(t > 0 && { t, ms }), ...(n && { n }), ...(due && { due }) };
   const found = errorOf(entry);
   const error = typeof found?.message === "string" && { error: shortError(found) };
-  if ("at" in entry) {
-    const refused = entry.refused && { refused: shortError(entry.refused) };
-    return Object.assign(
-      head,
-      { at: entry.at, case: entry.case },
-      refused,
-      error && { closed: true as const, data: error },
-    );
+  const read = readEntry(entry);
+  switch (read.kind) {
+    case "wait": {
+      const refused = read.refusal && { refused: shortError(read.refusal) };
+      const closed = error && { closed: true as const, data: error };
+      return Object.assign(head, { at: read.firedAt, case: read.case }, refused, closed);
+    }
+    case "step":
+    case "loop":
+      return Object.assign(head, error || { value: null });
+    case "effect":
+    case "mark":
+    case "left":
+      return entry;
   }
-  return Object.assign(head, error || { value: null });
 }

@@ -2,7 +2,7 @@
  * The reasons with which a run is paused. Workers write them, and nodes and clients of other releases read them.
  */
 import type { StateOut } from "./answers.js";
-import { isDoneData } from "./run.js";
+import { isDoneData } from "./format.js";
 
 /** A run has this reason for the moment in which it is terminated. */
 export const terminatingReason = "it is being terminated";

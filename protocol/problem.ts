@@ -3,10 +3,11 @@
  */
 import type { StateOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
+import { factsOf } from "./format.js";
 import { markLabel } from "./labels.js";
 import { typeOf } from "./names.js";
 import { owedBy } from "./owed.js";
-import { layouts, retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "./run.js";
+import { retrySelect, returnedIn, taskOf, type DoneData, type StoredData } from "./run.js";
 import { shortened } from "./shorten.js";
 import { bugReason, isOutOfAttempts, type PauseCode } from "./pauses.js";
 import type { RunProblemOut, WorkerOut } from "./runs.js";
@@ -101,7 +102,7 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   if (offers.length === 0)
     return Status === "pending" ? { Code: "no_worker", Message: `No worker polls for ${type}.`, Since } : undefined;
   if (run === undefined) return undefined;
-  if (run.slct === layouts.unpinned) {
+  if (factsOf(run).isUnpinned) {
     const Message = `The run has no version, and the workers of ${type} are too old to choose one.`;
     return offers.some(({ Serves }) => Serves) ? undefined : { Code: "no_version", Message, Since };
   }

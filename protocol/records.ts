@@ -6,14 +6,14 @@
  */
 import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
+import { errorOf, type WaitEntry, readEntry, readAs } from "./format.js";
 import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape } from "./operation.js";
 import { owedBy } from "./owed.js";
-import { errorOf } from "./rollback.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
 import { withTry } from "./attempts.js";
 import { shortError } from "./shorten.js";
-import type { JournalEntry, Letter, Notes, PastEntry, Stored, Try, WrittenError } from "./run.js";
+import type { Letter, Notes, PastEntry, Stored, Try, WrittenError } from "./run.js";
 import type { AttemptOut, RecordCaseOut, RecordOut } from "./runs.js";
 import { errorOut, type Seen } from "./summary.js";
 
@@ -28,9 +28,10 @@ export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
 export function recordsOf(entry: PastEntry, place: Place): Draft[] {
   const { op: Op, is, t, child, activity } = entry;
   const operation = parseLabel(is);
-  if (Op === cancelSelect && "at" in entry) {
-    const why = entry.case > 0 ? { Name: "timeout" } : { Output: entry.data ?? undefined };
-    return [{ Op, Kind: "cancel", Status: "completed", ...instant(entry.at), ...why }];
+  const cancellation = Op === cancelSelect && readAs(entry, "wait");
+  if (cancellation) {
+    const why = cancellation.case > 0 ? { Name: "timeout" } : { Output: cancellation.data ?? undefined };
+    return [{ Op, Kind: "cancel", Status: "completed", ...instant(cancellation.firedAt), ...why }];
   }
   if (Op === marks.undo) {
     const owed = place.done && owedBy(place.done);
@@ -44,7 +45,7 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     case "step":
       return isAgentsOwn(entry) ? [] : [stepRecord(entry, operation.name)];
     case "loop": {
-      const last = "last" in entry ? entry.last.journal : [];
+      const last = readAs(entry, "loop")?.failedIteration?.journal ?? [];
       return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...last.flatMap((one) => recordsOf(one, place))];
     }
     case "spawn": {
@@ -72,9 +73,19 @@ function spanOf({ t, ms = 0 }: Notes): Pick<Draft, "StartedAt" | "EndedAt"> {
 }
 
 function endOf(entry: PastEntry): Pick<Draft, "Status" | "Output" | "Error"> {
-  if ("left" in entry) return { Status: "cancelled" };
-  const error = "did" in entry && entry.did !== true ? entry.did : errorOf(entry);
-  return error ? failure(error) : { Status: "completed", Output: "value" in entry ? valueOf(entry) : undefined };
+  const read = readEntry(entry);
+  switch (read.kind) {
+    case "step":
+    case "loop":
+      return read.error ? failure(read.error) : { Status: "completed", Output: read.result && valueOf(read.result) };
+    case "effect":
+      return read.refusal ? failure(read.refusal) : { Status: "completed", Output: undefined };
+    case "left":
+      return { Status: "cancelled" };
+    case "wait":
+    case "mark":
+      return { Status: "completed" };
+  }
 }
 
 function failure(error: WrittenError): Pick<Draft, "Status" | "Error"> {
@@ -92,8 +103,8 @@ function valueOf({ value, none }: Stored): Json | undefined {
 
 function stepRecord(entry: PastEntry, Name: string): Draft {
   const end = endOf(entry);
-  const isFailed = end.Status === "failed" && "error" in entry;
-  const tries = isFailed ? withTry(entry.tries, { ...entry, error: shortError(entry.error) }) : entry.tries;
+  const error = end.Status === "failed" && errorOf(entry);
+  const tries = error ? withTry(entry.tries, { ...entry, error: shortError(error) }) : entry.tries;
   return {
     Op: entry.op,
     Kind: "step",
@@ -181,28 +192,27 @@ function channelPurpose(
 
 export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {
   const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
-  if (!("at" in entry)) return { ...open, Status: "cancelled" };
-  const { at, t, ms } = entry;
-  const won = cases[entry.case];
+  const wait = readAs(entry, "wait");
+  if (wait === undefined) return { ...open, Status: "cancelled" };
+  const { t, ms } = entry;
+  const won = cases[wait.case];
   // Clocks differ, and a value may have waited for the code.
-  const EndedAt = Math.max(at, t ?? at);
+  const EndedAt = Math.max(wait.firedAt, t ?? wait.firedAt);
   const QueuedMs = t === undefined || ms === undefined ? undefined : Math.max(0, t + ms - EndedAt);
-  const fired: Draft = { ...open, Status: "completed", Case: entry.case, EndedAt, QueuedMs };
+  const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
   if (open.Kind === "message" && open.Child !== undefined)
-    return entry.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
+    return wait.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
   if (won?.Op !== 1)
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
   const purpose = channelPurpose(won, place);
-  const refused = entry.refused && { Status: "refused" as const, Error: errorOut(entry.refused) };
-  return { ...fired, ...purpose, ...receivedBy(entry, purpose?.Kind), ...refused };
+  const refused = wait.refusal && { Status: "refused" as const, Error: errorOut(wait.refusal) };
+  return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused };
 }
 
-function receivedBy(entry: Extract<JournalEntry, { at: number }>, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
-  const { data, closed } = entry;
-  if (kind === "message" && !closed) return letterOut(letterOf(data));
-  const error = errorOf(entry);
+function receivedBy({ data, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
+  if (kind === "message" && !isClosed) return letterOut(letterOf(data));
   if (typeof error?.message === "string") return failure(error);
-  const isSettled = closed && typeof data === "object" && data !== null && "value" in data;
+  const isSettled = isClosed && typeof data === "object" && data !== null && "value" in data;
   return { Output: isSettled ? valueOf(data as unknown as Stored) : data };
 }
 

@@ -1,14 +1,15 @@
 /**
  * The retry of a failed run, without its requests. runs/retry.ts makes them.
  */
+import { errorOf, withFacts, readAs, closedChannelOf } from "./format.js";
 import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
 import { nearest } from "./near.js";
+import { stepNameIn, nameIn } from "./operation.js";
 import { planCompensation } from "./owed.js";
 import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
-import { endOp, errorOf, rollBack, type Rollback } from "./rollback.js";
+import { endOp, rollBack, type Rollback } from "./rollback.js";
 import {
-  layouts,
   marks,
   repairSelect,
   startSelect,
@@ -76,7 +77,7 @@ export function objectionTo(
   const repeatsNothing = calls.length === 0 && rollback.removed.every(({ op }) => op === marks.failed);
   const handled = from === undefined && !run.undone && repeatsNothing && rollback.journal.findLast(errorOf);
   if (!handled) return undefined;
-  const name = /^step (.*)$/s.exec(handled.is)?.[1];
+  const name = stepNameIn(handled.is);
   const what = name === undefined ? `operation ${handled.op}` : handled.is;
   return [
     `A retry of ${id} would repeat nothing: its code has caught the failure of ${what}, and has thrown another error.`,
@@ -87,10 +88,10 @@ export function objectionTo(
 
 /** A call is named by its start. */
 function isNamed(entry: JournalEntry, from: string, { journal }: RunningData): boolean {
-  const child = "chan" in entry ? resultOwner(entry.chan) : undefined;
+  const child = errorOf(entry) && resultOwner(closedChannelOf(entry));
   const start = child === undefined ? undefined : journal.find((one) => one.child === child);
   const names = [entry, start ?? entry].flatMap(({ op, is, activity }) => {
-    const name = is.replace(/^(step|spawn) /, "");
+    const name = nameIn(is) ?? is;
     return [op, name, `${name}.${activity}`];
   });
   return names.includes(from);
@@ -108,11 +109,10 @@ export function retriedData(
 ): RunningData {
   const { round = 0, keys = 0, forkOf } = old.retried ?? {};
   // The code may take another way now, so readers cannot count on new attempts of these.
-  const voided = removed.filter(({ op, is }) => /^(step|loop)\b/.test(is) && !(op in loops)).map(({ op }) => op);
+  const voided = removed.filter((entry) => readAs(entry, "step", "loop") && !(entry.op in loops)).map(({ op }) => op);
   const voids = withVoids(old.publishing?.voids, Object.keys(old.streams ?? {}), voided);
   return {
-    ...old,
-    ...(old.slct === layouts.whole && { slct: layouts.extended }),
+    ...withFacts(old, { isExtended: true }),
     ...(undone && from === undefined && { seed: newSeed() }),
     ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
     // Steps that ran beside the failure get all their attempts again too.
@@ -156,7 +156,7 @@ export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<
   };
   // What began before the first failure ended did not follow from it.
   const { t = -Infinity, ms = 0 } = removed[0] ?? {};
-  const later = journal.slice(at).filter((entry) => !("at" in entry) && (entry.t ?? Infinity) >= t + ms);
+  const later = journal.slice(at).filter((entry) => !readAs(entry, "wait") && (entry.t ?? Infinity) >= t + ms);
   return { again: listed(removed), maybe: listed(later) };
 }
 
@@ -165,7 +165,7 @@ const offeredMax = 20;
 
 /** The message for a `from` that the journal does not have. */
 export function noSuchPoint(id: string, { journal, past }: RunningData, from: string): string {
-  const nameOf = ({ is }: { readonly is: string }) => /^(?:step|spawn) (.*)$/s.exec(is)?.[1] ?? [];
+  const nameOf = ({ is }: { readonly is: string }) => nameIn(is) ?? [];
   const isPast =
     `step ${from}` in (past?.totals ?? {}) ||
     past?.entries.some((entry) => entry.op === from || nameOf(entry) === from);

@@ -3,8 +3,10 @@
  *
  * Only the code knows what followed from a failure. So a worker removes that afterwards: sdk/interpreter/gaps.ts.
  */
+import type { MarkEntry } from "./format.js";
+import { readAs, isOperation, closedChannelOf, errorOf } from "./format.js";
 import { typeOf } from "./names.js";
-import { labelOf, parseLabel } from "./operation.js";
+import { labelOf } from "./operation.js";
 import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
@@ -28,26 +30,27 @@ export function rollBack(
   from: string | true | undefined,
 ): Rollback | undefined {
   const loops: Record<string, LoopFrame> = { ...data.loops };
-  const { wentOn = [] } = (entryOf(data.journal, marks.undo) ?? {}) as { readonly wentOn?: readonly string[] };
+  const wentOn = markIn(data.journal, marks.undo)?.wentOn ?? [];
   let entries = before(data.journal, marks.undo);
   const isLate = before(entries, marks.failed).some(({ op }) => op === cancelSelect);
-  const calls = entries.flatMap((entry) => ("calls" in entry ? entry.calls : []));
+  const calls = entries.flatMap((entry) => readAs(entry, "mark")?.calls ?? []);
   /** If this entry is a loop that failed, puts its last iteration in its place. */
   const reenter = (at: number): boolean => {
     const entry = entries[at];
-    if (entry === undefined || !("last" in entry)) return false;
-    Object.assign(loops, { [entry.op]: entry.last.frame }, entry.last.loops);
-    calls.push(...(entry.last.calls ?? []));
-    entries = [...entries.slice(0, at), ...entry.last.journal, ...entries.slice(at + 1)];
+    const iteration = readAs(entry, "loop")?.failedIteration;
+    if (entry === undefined || iteration === undefined) return false;
+    Object.assign(loops, { [entry.op]: iteration.frame }, iteration.loops);
+    calls.push(...(iteration.calls ?? []));
+    entries = [...entries.slice(0, at), ...iteration.journal, ...entries.slice(at + 1)];
     return true;
   };
-  let causes = causesIn(entries, entryOf(entries, marks.failed), error);
+  let causes = causesIn(entries, markIn(entries, marks.failed)?.causes, error);
   /** The cause of a failed loop is in its last iteration. */
   const enterCause = (op: string) => {
     const at = entries.findIndex((entry) => entry.op === op);
-    const entry = entries[at];
-    if (from === true || entry === undefined || !("last" in entry) || !reenter(at)) return [op];
-    return causesIn(entry.last.journal, entry.last, error).flatMap((inner): string[] => enterCause(inner));
+    const iteration = readAs(entries[at], "loop")?.failedIteration;
+    if (from === true || iteration === undefined || !reenter(at)) return [op];
+    return causesIn(iteration.journal, iteration.causes, error).flatMap((inner): string[] => enterCause(inner));
   };
   causes = causes.flatMap(enterCause);
   const find = (isIt: (entry: JournalEntry) => boolean) => {
@@ -73,7 +76,7 @@ export function rollBack(
     loops: from === true ? {} : loops,
     at: from === true ? 0 : at,
     removed,
-    awaited: removed.filter((entry) => "closed" in entry).map(closedChannel),
+    awaited: removed.flatMap((entry) => closedChannelOf(entry) ?? []),
     calls: calls.filter((id) => entries.some(({ is }) => is === labelOf({ kind: "spawn", name: typeOf(id) }))),
   };
 }
@@ -89,28 +92,32 @@ function before(entries: readonly JournalEntry[], mark: string): readonly Journa
 function first(entries: readonly JournalEntry[], from: string | true): number {
   if (from === true)
     return Math.max(
-      entries.findIndex((entry) => !("at" in entry)),
+      entries.findIndex((entry) => !readAs(entry, "wait")),
       0,
     );
   const labels = [labelOf({ kind: "step", name: from }), labelOf({ kind: "spawn", name: from })];
   const isTask = ({ is, activity }: JournalEntry) => activity !== undefined && `${is}.${activity}` === labels[1];
   const named = entries.findIndex((entry) => labels.includes(entry.is) || isTask(entry));
-  // Operations begin with a digit. The marks, the start and the cancellation have words.
   if (named < 0 && from === endOp) return before(entries, marks.failed).length;
-  return named < 0 && /^\d/.test(from) ? entries.findIndex(({ op }) => op === from) : named;
+  return named < 0 && isOperation(from) ? entries.findIndex(({ op }) => op === from) : named;
 }
 
-function entryOf(entries: readonly JournalEntry[], op: string): object | undefined {
-  return entries.find((entry) => entry.op === op);
+function markIn(entries: readonly JournalEntry[], op: string): MarkEntry | undefined {
+  const found = entries.find((entry) => entry.op === op);
+  return readAs(found, "mark");
 }
 
 /** The causes that the worker has recorded. Without any, only a failure that is the last entry counts. */
-function causesIn(all: readonly JournalEntry[], record: object | undefined, error: WrittenError): readonly string[] {
-  const { causes = [] } = (record ?? {}) as { readonly causes?: readonly string[] };
+function causesIn(
+  all: readonly JournalEntry[],
+  causes: readonly string[] = [],
+  error: WrittenError,
+): readonly string[] {
   const last = before(all, marks.failed).at(-1);
   if (causes.length > 0 || last === undefined) return causes;
   const { Kind } = (error.details ?? {}) as { readonly Kind?: string };
-  const isTimeout = (Kind === "scope" || Kind === "call") && "at" in last && !("data" in last);
+  const wait = readAs(last, "wait");
+  const isTimeout = (Kind === "scope" || Kind === "call") && wait !== undefined && wait.data === undefined;
   return isTimeout || errorOf(last) ? [last.op] : [];
 }
 
@@ -122,19 +129,6 @@ function handledIn(entries: readonly JournalEntry[], wentOn: readonly string[]):
   const { length } = before(entries, marks.failed);
   const late = entries.findIndex(({ op }) => op === cancelSelect);
   const own = entries.filter(({ op }, n) => (n < length && (late < 0 || n < late)) || wentOn.includes(op));
-  const isWork = (entry: JournalEntry) => "value" in entry || "did" in entry;
+  const isWork = (entry: JournalEntry) => readAs(entry, "step", "loop")?.result ?? readAs(entry, "effect", "mark");
   return own.slice(0, Math.max(own.findLastIndex(isWork), 0)).filter(errorOf);
-}
-
-export function errorOf(entry: JournalEntry): WrittenError | undefined {
-  if ("closed" in entry) return (entry.data as { readonly error?: WrittenError } | null | undefined)?.error;
-  return "error" in entry ? entry.error : undefined;
-}
-
-/** Workers of 0.2.0 wrote only the label of the select. */
-export function closedChannel(entry: JournalEntry): string {
-  if (!("case" in entry)) return "";
-  const operation = parseLabel(entry.is);
-  const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;
-  return entry.chan ?? (fired?.Op === 1 ? String(fired.Chan) : "");
 }

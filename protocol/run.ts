@@ -1,6 +1,6 @@
 /**
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
- * workers of different versions read each other's.
+ * workers of different versions read each other's. format.ts reads it, and has the table of what each release wrote.
  */
 import type { Json, ResultOut } from "./answers.js";
 
@@ -9,32 +9,11 @@ import type { Json, ResultOut } from "./answers.js";
 /** `Data` of a process, before and after its end. */
 export type ProcessData = StoredData | DoneData;
 
-/**
- * Versions of the format. `apart`: the journal is not in `Data`, but in the journal of the state. `extended`: an entry
- * of the journal is `keyed`, or the process has a time limit, was retried, or waits for a limit with a priority. SDKs of
- * release 0.1.0 know only the first, and leave such a process to others. `unpinned`: the first worker chooses its `version`.
- * `queued`: it waits for a limit. `spilled`: as `apart`, and the journal has its large values too. SDKs up to 0.2 leave these three
- * to others. `reserved` and `reservedApart`: as `extended` and `spilled`, for a run with `minRelease`. SDKs up to 0.3 leave
- * these two to others.
- */
-export const layouts = {
-  whole: 1,
-  apart: 2,
-  extended: 3,
-  unpinned: 4,
-  queued: 5,
-  spilled: 6,
-  reserved: 7,
-  reservedApart: 8,
-} as const;
-
-/** Whether the journal is that of the state. */
-export function isApart({ slct }: Pick<RunningData, "slct">): boolean {
-  return slct === layouts.apart || slct === layouts.spilled || slct === layouts.reservedApart;
-}
+/** The version of the format. format.ts says what each one means. */
+export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
 
 export interface RunningData extends StoredInput, RunNotes {
-  readonly slct: (typeof layouts)[keyof typeof layouts];
+  readonly slct: Layout;
   readonly process: string;
   readonly version: string;
   /** Fingerprint of the request that started the process, if the client gave one. */
@@ -190,7 +169,7 @@ export type PastEntry = JournalEntry | ({ readonly op: string; readonly is: stri
 export type StoredData = Omit<RunningData, "journal"> & Partial<Pick<RunningData, "journal">>;
 
 export interface DoneData {
-  readonly slct: typeof layouts.whole;
+  readonly slct: 1;
   readonly process: string;
   readonly version: string;
   readonly request?: string;
@@ -219,36 +198,11 @@ export interface Owed {
   readonly isFinal?: true;
 }
 
-/** What `Data` has of a process that goes on. */
-export function storedData({ journal, ...rest }: RunningData): StoredData {
-  if (rest.minRelease) Object.assign(rest, { slct: isApart(rest) ? layouts.reservedApart : layouts.reserved });
-  return isApart(rest) ? rest : Object.assign(rest, { journal });
-}
-
 /** What has to be stored of a journal that is not in `Data`. */
 export interface JournalChange {
   /** This many of the first entries stay as they are stored. */
   readonly keep: number;
   readonly add: readonly JournalEntry[];
-}
-
-/** Undefined if the journal is part of `Data`. */
-export function journalChange(
-  { slct, journal }: RunningData,
-  before: readonly JournalEntry[],
-): JournalChange | undefined {
-  const changed = journal.findIndex((entry, at) => entry !== before[at]);
-  const keep = changed < 0 ? journal.length : changed;
-  return slct === layouts.apart ? { keep, add: journal.slice(keep) } : undefined;
-}
-
-export function isProcessData(data: unknown): data is ProcessData {
-  if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
-  return Object.values<unknown>(layouts).includes(data.slct);
-}
-
-export function isDoneData(data: unknown): data is DoneData {
-  return isProcessData(data) && "result" in data;
 }
 
 /** The run while it goes on, or what it has kept. */

@@ -5,15 +5,18 @@
  * change. To everything else they look like marks that the code never asks for, also to workers of 0.2.0.
  */
 import type { Json } from "./answers.js";
-import { layouts, type JournalEntry, type Path, type RunningData } from "./run.js";
+import type { JournalEntry, Path, RunningData } from "./run.js";
 
 /** The key of the input. The value of a loop has its operation as its key. */
 export const inputKey = "input";
 const op = "spill";
 
-export type SpillEntry = JournalEntry & { readonly of: string } & (
-    { readonly whole: Json } | { readonly changes: readonly Change[] }
-  );
+/** It has the whole value, or its changes. */
+export type SpillEntry = JournalEntry & {
+  readonly of: string;
+  readonly whole?: Json;
+  readonly changes?: readonly Change[];
+};
 
 export type Change =
   | readonly [path: Path, value: Json]
@@ -33,19 +36,18 @@ export function valueIn(entries: readonly JournalEntry[], key: string): object {
   let value: Json = null;
   for (const entry of entries)
     if (isSpillEntry(entry) && entry.of === key)
-      value = "whole" in entry ? entry.whole : entry.changes.reduce(changed, value);
+      value = entry.changes ? entry.changes.reduce(changed, value) : (entry.whole ?? null);
   return value as object;
 }
 
 /** The data with its values in their places. Their entries stay in the journal, so that positions stay the same. */
-export function joined(stored: RunningData): RunningData {
+export function withSpilledValues(stored: RunningData): RunningData {
   const { spilled, ...data } = stored;
-  if (spilled === undefined) return stored.slct === layouts.reservedApart ? { ...data, slct: layouts.apart } : stored;
+  if (spilled === undefined) return stored;
   const valueOf = (key: string) => (spilled[key] === undefined ? {} : valueIn(data.journal.slice(spilled[key]), key));
   const loops = Object.entries(data.loops ?? {}).map(([key, frame]) => [key, { ...frame, ...valueOf(key) }] as const);
   return {
     ...data,
-    slct: layouts.apart,
     ...valueOf(inputKey),
     ...(data.loops && { loops: Object.fromEntries(loops) }),
   };

@@ -3,9 +3,10 @@
  * and applies codecs to the data.
  */
 import type { Json } from "./answers.js";
+import { formatFor, withFacts } from "./format.js";
 import { cancelChannel, ownChannels } from "./names.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
-import { cancelSelect, layouts, startSelect } from "./run.js";
+import { cancelSelect, startSelect } from "./run.js";
 import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
 
 export interface NewRun {
@@ -25,7 +26,7 @@ export function firstData(
 ): RunningData {
   const { version, seed, task } = run;
   const head = {
-    slct: version === undefined ? layouts.unpinned : layouts.whole,
+    ...formatFor({ isUnpinned: version === undefined }),
     process: run.process,
     version: version ?? "",
     seed,
@@ -34,9 +35,9 @@ export function firstData(
   return { ...head, ...input, ...(raw && { raw }), turn: 0, journal: [] };
 }
 
-/** The members of the data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
-export function timeLimitOf({ slct }: RunningData, timeoutMs: number): Pick<RunningData, "slct" | "timeoutMs"> {
-  return { slct: slct === layouts.whole ? layouts.extended : slct, timeoutMs };
+/** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */
+export function withTimeLimit(data: RunningData, timeoutMs: number): RunningData {
+  return { ...withFacts(data, { isExtended: true }), timeoutMs };
 }
 
 /**

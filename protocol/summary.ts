@@ -2,9 +2,10 @@
  * Reads the state of a run as the routes for runs show it: status, input, output and problem. The seed never leaves.
  */
 import type { StateOut } from "./answers.js";
+import { isProcessData, factsOf } from "./format.js";
 import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
 import { owedOf, problemOf } from "./problem.js";
-import { isEnvelope, isProcessData, layouts, runOf, taskOf } from "./run.js";
+import { isEnvelope, runOf, taskOf } from "./run.js";
 import { shortError } from "./shorten.js";
 import { traceIn } from "./trace.js";
 import { markLabel, withoutMark } from "./labels.js";
@@ -76,7 +77,7 @@ export function isOwing({ state, done, status }: Seen): boolean {
 export function summaryOf(seen: Seen, workers: readonly WorkerOut[] | undefined): RunSummaryOut {
   const { state, space, run, done, codec, status } = seen;
   const { ID, Priority, CreatedAt, UpdatedAt, Version, PausedReason } = state;
-  const CodeVersion = run?.slct === layouts.unpinned ? undefined : (run ?? done)?.version;
+  const CodeVersion = run && factsOf(run).isUnpinned ? undefined : (run ?? done)?.version;
   const Activity = run && taskOf(run)?.activity;
   const Labels = withoutMark(state.Labels);
   const Problem = isEnd(status) ? owedOf(state, done) : problemOf({ state, run, workers });

@@ -7,9 +7,10 @@
 import type { Json, ResultOut, StateOut } from "./answers.js";
 import { attemptsMade, died, hasAttemptLeft, lostEntry, pauseMs, withTry, type Backoff } from "./attempts.js";
 import { parseDuration } from "./duration.js";
+import { factsOf, withFacts, endedFormat, readAs } from "./format.js";
 import { labelOf } from "./operation.js";
 import type { SelectBody } from "./requests.js";
-import { cancelSelect, layouts, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
+import { cancelSelect, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
 import { shortError } from "./shorten.js";
 import type {
   Completion,
@@ -65,13 +66,14 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
   const { journal = [], ended = [] } = stored;
   const isBeyondStart =
     (state.JournalLength ?? 0) > 1 || journal.some(({ op }) => op !== startSelect && op !== cancelSelect);
-  if (isBeyondStart || ended.some((entry) => "value" in entry && !isValue(entry.value))) return undefined;
-  const at = resultOf(state, startSelect)?.At ?? (stored.slct === layouts.apart ? state.CreatedAt : undefined);
+  if (isBeyondStart || ended.some(isPending)) return undefined;
+  const { isApart } = factsOf(stored);
+  const at = resultOf(state, startSelect)?.At ?? (isApart ? state.CreatedAt : undefined);
   const start =
     journal.find(({ op }) => op === startSelect) ??
     (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
-  const slct = stored.slct === layouts.apart ? layouts.extended : stored.slct;
-  const data = { ...without(stored, "gaps", "begun"), slct, keepsDates: true as const, journal: start ? [start] : [] };
+  const whole = isApart ? withFacts(stored, { isApart: false, isSpilled: false, isExtended: true }) : stored;
+  const data = { ...without(whole, "gaps", "begun"), keepsDates: true as const, journal: start ? [start] : [] };
   return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
 }
 
@@ -102,10 +104,11 @@ export function begin(task: Task, worker: string | undefined, nowMs: number): Be
   const earlier = (state.Attempt ?? 1) > 1 ? attemptOf(task, state.LastDetails) : undefined;
   const excess = earlier && excessOf(task, earlier, (state.LastErrorAt ?? nowMs) + slackMs, state.LastDetails);
   const interruption = interruptionOf(task);
-  if (known && "value" in known) return endedWith(task, known, completionOf(known.value));
+  const { result, error } = readAs(known, "step") ?? {};
+  if (result) return endedWith(task, known, completionOf(result.value));
   if (interruption) return endedWith(task, undefined, { error: interruption });
   if (earlier && excess) return fail(task, earlier, { error: excess }, state.LastErrorAt ?? nowMs);
-  if (known && "error" in known) return endedWith(task, known, { error: known.error });
+  if (error) return endedWith(task, known, { error });
   if (earlier && isAtMostOnce(task)) return release(task, earlier, true);
   const isSleeping = state.Selects.some(({ ID, Result }) => Result === undefined && readRetrySelect(ID));
   if (isSleeping || data.journal.length === 0) return { data: next(data), add: [] };
@@ -228,7 +231,7 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
   const run = { ...without(next(data), "retries"), journal };
   const kept = isFailed ? { failed: true as const, run } : input.keep !== "result" && { ran: run };
   const head = {
-    slct: layouts.whole,
+    ...endedFormat,
     process: data.process,
     version: data.version,
     ...(data.request && { request: data.request }),
@@ -264,8 +267,10 @@ function mark(op: string, cause?: JournalEntry): JournalEntry {
   return { op, is: op, did: true, ...(cause && { causes: [cause.op] }) };
 }
 
-function isValue(value: Json): boolean {
-  return typeof value === "object" && value !== null && !("pending" in value);
+/** Whether the step has returned `pending()`, or something else that only the SDK's worker can read. */
+function isPending(entry: JournalEntry): boolean {
+  const { value = {} } = readAs(entry, "step")?.result ?? {};
+  return typeof value !== "object" || value === null || "pending" in value;
 }
 
 function completionOf(value: Json): Completion {

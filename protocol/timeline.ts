@@ -4,8 +4,9 @@
 import type { Json, SelectOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
+import { readAs } from "./format.js";
 import { isInboxOf } from "./names.js";
-import { labelOfBodies, type CaseShape } from "./operation.js";
+import { labelOfBodies, type CaseShape, stepNameIn } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
 import { letterOf, marks, readRetrySelect, retrySelect, sinceOf, startSelect, taskOf, taskOp } from "./run.js";
 import { shortened } from "./shorten.js";
@@ -68,21 +69,22 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
   const Totals = totals.map(([is, [Count, Ms, Input, Output = 0]]) => {
-    return { Name: is.replace(/^step /, ""), Count, Ms, ...(Input !== undefined && { Tokens: { Input, Output } }) };
+    return { Name: stepNameIn(is) ?? is, Count, Ms, ...(Input !== undefined && { Tokens: { Input, Output } }) };
   });
-  // The client writes the first entries of a message to an object.
-  const isUntimed = entries.some(
-    (entry) =>
-      entry.t === undefined &&
-      (entry.op === startSelect ? "at" in entry && entry.at > 0 : entry.is.startsWith("step ") && !("error" in entry)),
-  );
-  const Missing = run === undefined ? (["steps"] as const) : isUntimed && (["times"] as const);
+  const Missing = run === undefined ? (["steps"] as const) : entries.some(lacksTime) && (["times"] as const);
   return {
     ...{ ID: state.ID, Records: drafts.map((draft) => finished(draft, seen, page)) },
     ...(Totals.length > 0 && { Totals }),
     ...(Missing && { Missing }),
     Version: state.Version,
   };
+}
+
+/** The client writes the start of a message to an object. That has no time at all, and does not count. */
+function lacksTime(entry: JournalEntry): boolean {
+  if (entry.t !== undefined) return false;
+  if (entry.op === startSelect) return (readAs(entry, "wait")?.firedAt ?? 0) > 0;
+  return readAs(entry, "step")?.result !== undefined;
 }
 
 /** The open steps and waits of a run. It needs no page of the journal. */
@@ -126,9 +128,10 @@ function startOf(seen: Seen, entries: readonly JournalEntry[]): Draft {
   const start: Draft = { Op: startSelect, Kind: "start", Status: "completed", Output: run && inputOf(run) };
   const entry = entries.find(({ op }) => op === startSelect);
   const select = state.Selects.find(({ ID }) => ID === startSelect);
-  if (entry && "at" in entry) {
+  const fired = readAs(entry, "wait");
+  if (entry && fired) {
     // A message has no time of its own there, and a fork has those of its original.
-    const EndedAt = entry.at || state.CreatedAt;
+    const EndedAt = fired.firedAt || state.CreatedAt;
     const QueuedMs = entry.t === undefined ? undefined : Math.max(0, entry.t + (entry.ms ?? 0) - EndedAt);
     return { ...start, StartedAt: Math.min(state.CreatedAt, EndedAt), EndedAt, QueuedMs };
   }
@@ -147,7 +150,7 @@ function endOf(seen: Seen): Draft[] {
 
 /** The waits that a failure has interrupted, and that a retry may have asked for again. */
 export function interruptedOps({ run }: Seen): string[] {
-  return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => ("left" in entry ? entry.op : [])) : [];
+  return run?.retried ? (run.past?.entries ?? []).flatMap((entry) => (readAs(entry, "left") ? entry.op : [])) : [];
 }
 
 /** @param presentOps these have a later record */
@@ -155,7 +158,9 @@ function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
   const latest = new Map(seen.run?.past?.entries.map((entry) => [entry.op, entry]));
   for (const op of presentOps) latest.delete(op);
   return [...latest.values()].flatMap((entry) =>
-    recordsOf(entry, seen).map((one): Draft => ("left" in entry ? one : { ...one, Output: undefined, Past: true })),
+    recordsOf(entry, seen).map((one): Draft =>
+      readAs(entry, "left") ? one : { ...one, Output: undefined, Past: true },
+    ),
   );
 }
 
@@ -198,12 +203,12 @@ function stepsOf({ state }: Seen, run: StoredData, holder: Holder | undefined): 
   const details = (holder?.details ?? {}) as LeaseDetails;
   const begun = begunOf(run, details);
   // The error of a step that runs at most once is stored before it begins.
-  const ended = (run.ended ?? []).filter((entry) => "value" in entry || !begun.has(entry.op));
+  const ended = (run.ended ?? []).filter((entry) => readAs(entry, "step")?.result ?? !begun.has(entry.op));
   const ops = new Set([...Object.keys(run.retries ?? {}), ...begun.keys()]);
   for (const { op } of ended) ops.delete(op);
   const steps = [...ops].map((Op): Draft => {
     const [retry, attempt] = [run.retries?.[Op], begun.get(Op)];
-    const step = { Op, Kind: "step" as const, Name: (attempt ?? retry)?.is.replace(/^step /, "") };
+    const step = { Op, Kind: "step" as const, Name: stepNameIn((attempt ?? retry)?.is ?? "") };
     const tries = retry && (retry.tries ?? [{ n: attemptsMade(retry), error: retry.error }]);
     const attempts = attemptsOf({ ...(attempt ?? tries?.at(-1)), ...(tries && { tries }) });
     if (attempt && (holder || state.Status === "running"))

@@ -2,9 +2,10 @@
  * Ends a run: a cancellation asks its code to stop, a termination needs no code and no worker.
  */
 import type { Json, StateOut } from "../protocol/answers.js";
+import { endedFormat, readAs } from "../protocol/format.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { cancelSelect, layouts, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { cancelSelect, type DoneData, type JournalEntry } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
@@ -87,7 +88,7 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
     error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
   };
   const head = { process: typeOf(ownId), version: run?.version ?? "", ...(run?.request && { request: run.request }) };
-  const data: DoneData = { slct: layouts.whole, ...head, result, end: "terminated" };
+  const data: DoneData = { ...endedFormat, ...head, result, end: "terminated" };
   const ran = run ? terminatedRun(seen, run, service.nowMs()) : state.Data;
   const open = [{ Chan: resultChannel(id), Value: result }, ...(await dependents(service, seen, result))];
   // What the token may not write goes on.
@@ -147,7 +148,10 @@ async function repliesOf(service: Service, { state, run, ownId }: Seen): Promise
       replies.add(typeof reply === "string" && reply.length <= replyLengthMax ? reply : undefined);
   };
   const addAll = (entries: readonly JournalEntry[]) => {
-    for (const entry of entries) if ("data" in entry && entry.is === `recv ${inboxChannel(ownId)}`) add(entry.data);
+    for (const entry of entries) {
+      const message = entry.is === `recv ${inboxChannel(ownId)}` ? readAs(entry, "wait")?.data : undefined;
+      if (message !== undefined) add(message);
+    }
   };
   for (const { Chan, Data } of state.Results) if (Chan === inboxChannel(state.ID)) add(Data);
   if (!run?.loops) return replies;

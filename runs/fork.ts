@@ -3,8 +3,9 @@
  */
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { planFork, renamed } from "../protocol/fork.js";
+import { factsOf, endedFormat, writeRun } from "../protocol/format.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
-import { layouts, storedData, type DoneData, type JournalEntry, type RunningData } from "../protocol/run.js";
+import type { DoneData, JournalEntry, RunningData } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
 import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
@@ -68,11 +69,11 @@ export function fork(
       labels: Object.keys(labels).length > 0 ? labels : undefined,
       priority: state.Priority,
     };
-    const { ID, Selects = [], ...content } = firstState(own, await encode(service, storedData(data)), state.Callback);
-    if (data.slct !== layouts.apart) {
+    const { ID, Selects = [], ...content } = firstState(own, await encode(service, writeRun(data)), state.Callback);
+    if (!factsOf(data).isApart) {
       if (!(await create(service, ID, { ...content, Selects }))) throw taken(service, ID, "is not this fork");
     } else {
-      const head = { slct: layouts.whole, process: data.process, version: data.version, request };
+      const head = { ...endedFormat, process: data.process, version: data.version, request };
       if (!known) await create(service, ID, { Data: { ...head, ...unfinished } satisfies DoneData, Failed: true });
       const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, given.id));
       await patchState(service, ID, { ...content, Lock, Add: Selects });

@@ -6,11 +6,11 @@
  * A retry or a fork keeps or drops a stretch as a whole.
  */
 import type { StateOut } from "../protocol/answers.js";
+import { errorOf, factsOf, readRun, readAs, isOperation } from "../protocol/format.js";
 import { labelOf } from "../protocol/operation.js";
-import { errorOf } from "../protocol/rollback.js";
-import { isApart, marks, type JournalEntry, type RunningData, type StoredData } from "../protocol/run.js";
+import { marks, type JournalEntry, type RunningData, type StoredData } from "../protocol/run.js";
 import { shortError } from "../protocol/shorten.js";
-import { isSpillEntry, joined } from "../protocol/spill.js";
+import { isSpillEntry } from "../protocol/spill.js";
 import type { Service } from "./service.js";
 import { journalPages, storedEntries } from "./states.js";
 
@@ -54,7 +54,7 @@ export async function readOutline(
 ): Promise<RunningData> {
   const dataBytes = service.reserve ? 2 * JSON.stringify(data).length : 0;
   await service.reserve?.(state.ID, dataBytes);
-  if (!isApart(data)) return { journal: [], ...data };
+  if (!factsOf(data).isApart) return readRun(data);
   const outline = new Outline(data, focus);
   for await (const entries of journalPages(service, state)) {
     for (const entry of entries) outline.add(entry);
@@ -123,7 +123,8 @@ class Outline {
       this.#separateLast();
       this.#hasMark = true;
     }
-    const isWhole = this.#hasMark || this.bytes < 2 * wholeLengthMax || "last" in entry || this.#holdsValue(entry);
+    const isFailedLoop = readAs(entry, "loop")?.failedIteration !== undefined;
+    const isWhole = this.#hasMark || this.bytes < 2 * wholeLengthMax || isFailedLoop || this.#holdsValue(entry);
     const last = this.#entries.at(-1);
     if (!isWhole && last?.stretch && this.#mayJoin(entry, last)) {
       last.stretch.count += 1;
@@ -135,14 +136,14 @@ class Outline {
 
   hiddenCauses(): ReadonlySet<string> {
     const mark = this.#entries.find(({ op }) => op === marks.failed);
-    const causes = new Set(mark && "causes" in mark && this.#position > this.#entries.length ? mark.causes : []);
+    const causes = new Set(this.#position > this.#entries.length ? readAs(mark, "mark")?.causes : []);
     for (const { op } of this.#entries) causes.delete(op);
     return causes;
   }
 
   finished(): RunningData {
     this.#separateLast();
-    return joined({ ...this.#data, ...(this.#data.spilled && { spilled: this.#spilled }), journal: this.#entries });
+    return readRun({ ...this.#data, ...(this.#data.spilled && { spilled: this.#spilled }) }, this.#entries);
   }
 
   #push(entry: Outlined): void {
@@ -179,12 +180,12 @@ class Outline {
 }
 
 function isStepResult(entry: JournalEntry): boolean {
-  return "value" in entry && entry.is.startsWith("step ");
+  return readAs(entry, "step")?.result !== undefined;
 }
 
-/** Operations of the code begin with a digit. A closed channel has the result of a run or of a promise. */
+/** A closed channel has the result of a run or of a promise. */
 function isSelectResult(entry: JournalEntry): boolean {
-  return "at" in entry && !entry.closed && /^\d/.test(entry.op);
+  return readAs(entry, "wait")?.isClosed === false && isOperation(entry.op);
 }
 
 /** What a plan reads of an entry, besides its error and whether it has a value. */
@@ -195,9 +196,9 @@ function withoutValues(entry: JournalEntry, position: number): Outlined {
   const found = errorOf(entry);
   // Anybody can close a channel with any value.
   const error = typeof found?.message === "string" ? shortError(found) : found;
-  if ("value" in entry) members.push(["value", null]);
-  if ("error" in entry) members.push(["error", error]);
-  if ("data" in entry) members.push(["data", error ? { error } : null]);
+  const work = readAs(entry, "step", "loop");
+  if (work) members.push(work.result ? ["value", null] : ["error", error]);
+  if (readAs(entry, "wait")?.data !== undefined) members.push(["data", error ? { error } : null]);
   members.push(["stretch", { from: position, count: 1, hidesStep: false } satisfies Stretch]);
   return Object.fromEntries(members) as Outlined;
 }

@@ -1,9 +1,9 @@
 /**
  * Keeps a retry from starting a child again while the old child, or a run below it, still owes a compensation.
  */
+import { errorOf, readAs, closedChannelOf } from "../protocol/format.js";
 import { resultOwner } from "../protocol/names.js";
 import { owedBy, planCompensation, retriedRun } from "../protocol/owed.js";
-import { closedChannel, errorOf } from "../protocol/rollback.js";
 import type { JournalEntry } from "../protocol/run.js";
 import type { Seen } from "../protocol/summary.js";
 import { dropOutline, readOutline } from "./outline.js";
@@ -16,13 +16,13 @@ const parallelMax = 16;
 /** The children that these entries have started, without those that have given a result. */
 export function unfinishedIn(entries: readonly JournalEntry[]): string[] {
   const all = entries.flatMap(withLastIteration);
-  const results = all.filter((entry) => "closed" in entry && !errorOf(entry)).map(closedChannel);
+  const results = all.filter((entry) => !errorOf(entry)).map(closedChannelOf);
   const finished = new Set(results.map(resultOwner));
   return all.flatMap(({ child }) => (child === undefined || finished.has(child) ? [] : child));
 }
 
 function withLastIteration(entry: JournalEntry): readonly JournalEntry[] {
-  return "last" in entry ? entry.last.journal.flatMap(withLastIteration) : [entry];
+  return readAs(entry, "loop")?.failedIteration?.journal.flatMap(withLastIteration) ?? [entry];
 }
 
 /**

@@ -3,12 +3,13 @@
  */
 import type { StateOut } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
+import { journalChange, writeRun } from "../protocol/format.js";
 import { ownChannels, resultChannel } from "../protocol/names.js";
 import { owedBy, retriedRun } from "../protocol/owed.js";
 import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
 import { repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
 import type { FailedRun, RetryPlan } from "../protocol/retry.js";
-import { journalChange, storedData, type DoneData, type RunningData, type StoredData } from "../protocol/run.js";
+import type { DoneData, RunningData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import type { PatchBody } from "../protocol/requests.js";
@@ -154,7 +155,7 @@ async function planOf(
 /** Both have the outline of their journal, and the patch has the stored entries and their positions. */
 async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
   const change = journalChange(data, old.journal);
-  if (change === undefined) return { Data: await encode(service, storedData(data)) };
+  if (change === undefined) return { Data: await encode(service, writeRun(data)) };
   const Add: object[] = [];
   let length = 0;
   for await (const entry of originals(service, state, change.add)) {
@@ -165,7 +166,7 @@ async function patchOf(service: Service, state: StateOut, data: RunningData, old
   const positionOf = (at: number) => at + storedLength(data.journal.slice(0, at)) - Math.min(at, data.journal.length);
   const gaps = data.gaps && { gaps: { ...data.gaps, at: positionOf(data.gaps.at) } };
   return {
-    Data: await encode(service, storedData({ ...data, ...gaps })),
+    Data: await encode(service, writeRun({ ...data, ...gaps })),
     Journal: { Keep: positionOf(change.keep), Add },
   };
 }

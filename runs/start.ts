@@ -6,7 +6,7 @@ import { fingerprint } from "../protocol/fingerprint.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
-import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type NewRun } from "../protocol/start.js";
+import { firstData, firstState, headersLengthMax, headersOf, withTimeLimit, type NewRun } from "../protocol/start.js";
 import { inputOf } from "../protocol/summary.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
@@ -88,7 +88,7 @@ function dataOf(
     Activity === undefined ? plain : { input: { activity: Activity, ...(Input !== undefined && { input: Input }) } };
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
   const data = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
-  return { ...data, ...(Timeout !== undefined && timeLimitOf(data, Timeout)), ...headers };
+  return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout)), ...headers };
 }
 
 /** The order of members does not count. */

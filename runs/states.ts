@@ -3,8 +3,9 @@
  */
 import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
+import { isDoneData } from "../protocol/format.js";
 import type { PatchBody } from "../protocol/requests.js";
-import { isDoneData, isEnvelope, type JournalEntry } from "../protocol/run.js";
+import { isEnvelope, type JournalEntry } from "../protocol/run.js";
 import type { WorkerOut } from "../protocol/runs.js";
 import { inputKey, valueIn } from "../protocol/spill.js";
 import { see, type Seen } from "../protocol/summary.js";
@@ -28,7 +29,7 @@ export function apart<T>(service: Service, work: (service: Service) => Promise<T
   return service.apart?.(work) ?? work(service);
 }
 
-export function get<T>(service: Service, path: string, query: Request["query"] = {}): Promise<T> {
+export function get<T>(service: Pick<Service, "request">, path: string, query: Request["query"] = {}): Promise<T> {
   return service.request<T>({ method: "GET", path, query });
 }
 
@@ -77,7 +78,7 @@ export function encode(service: Service, value: object): Promise<object> {
   return service.codec?.encode(value) ?? Promise.resolve(value);
 }
 
-export function decode(service: Service, value: Json | undefined): Promise<Json | undefined> {
+export function decode(service: Pick<Service, "codec">, value: Json | undefined): Promise<Json | undefined> {
   return service.codec?.decode(value) ?? Promise.resolve(value);
 }
 
@@ -117,11 +118,16 @@ export function checkReadable(service: Service, { state, codec }: Seen): void {
   throw service.error("encoded", `The codec ${codec} hides the data of ${state.ID}. Use a client that has this codec.`);
 }
 
+/** What the readers of a journal need. Without a codec they give the entries as they are stored. */
+export type JournalService = Pick<Service, "request" | "error" | "codec">;
+type JournalHead = Pick<StateOut, "ID" | "JournalID" | "JournalLength">;
+
+/** Every journal is loaded through this function. */
 export async function journalPage(
-  service: Service,
+  service: JournalService,
   id: string,
   range: { readonly from: number; readonly limit: number },
-) {
+): Promise<JournalOut & { readonly entries: readonly JournalEntry[] }> {
   const page = await get<JournalOut>(service, statePath(id, "/journal"), range);
   const entries = await Promise.all(page.Entries.map((entry) => decode(service, entry)));
   return { ...page, entries: entries as unknown as readonly JournalEntry[] };
@@ -131,7 +137,11 @@ export async function journalPage(
  * A page of the journal as it was when the state was read.
  * @throws `version_mismatch` if entries were dropped since
  */
-export async function storedEntries(service: Service, state: StateOut, from: number): Promise<readonly JournalEntry[]> {
+export async function storedEntries(
+  service: JournalService,
+  state: JournalHead,
+  from: number,
+): Promise<readonly JournalEntry[]> {
   const { ID, JournalID, JournalLength = 0 } = state;
   const page = await journalPage(service, ID, { from, limit: Math.min(pageMax, JournalLength - from) });
   if (page.JournalID !== JournalID) throw service.error("version_mismatch", `The journal of ${ID} has changed.`);
@@ -139,7 +149,10 @@ export async function storedEntries(service: Service, state: StateOut, from: num
 }
 
 /** The journal of a state, page by page. @throws as {@link storedEntries} */
-export async function* journalPages(service: Service, state: StateOut): AsyncGenerator<readonly JournalEntry[]> {
+export async function* journalPages(
+  service: JournalService,
+  state: JournalHead,
+): AsyncGenerator<readonly JournalEntry[]> {
   for (let from = 0; from < (state.JournalLength ?? 0);) {
     const entries = await storedEntries(service, state, from);
     from += entries.length;

@@ -4,9 +4,10 @@
 import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import { idempotencyKey } from "../protocol/attempts.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
+import { writeRun } from "../protocol/format.js";
 import { ownChannels, prefixOf, resultChannel } from "../protocol/names.js";
 import type { PatchBody } from "../protocol/requests.js";
-import { storedData, taskOp, type DoneData, type Holder } from "../protocol/run.js";
+import { taskOp, type DoneData, type Holder } from "../protocol/run.js";
 import { withMark } from "../protocol/labels.js";
 import type { HeartbeatOut, TaskEndOut, TaskOut } from "../protocol/runs.js";
 import { limited, writeServes } from "../protocol/serves.js";
@@ -275,5 +276,5 @@ async function store(
 
 /** A task whose journal the SDK's worker has moved out of its data gets it back. */
 function dataOf({ state }: Task, data: Change["data"]): PatchBody {
-  return { Data: "result" in data ? data : storedData(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
+  return { Data: "result" in data ? data : writeRun(data), ...(state.JournalLength && { Journal: { Keep: 0 } }) };
 }

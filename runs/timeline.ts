@@ -2,9 +2,10 @@
  * Reads a page of the timeline of a run: its journal, its inboxes, and the senders that only its history knows.
  */
 import type { ChannelsOut, Json } from "../protocol/answers.js";
+import { factsOf } from "../protocol/format.js";
 import type { HistoryOut, ValuesOut } from "../protocol/inspection.js";
 import { inboxPrefix } from "../protocol/names.js";
-import { isApart, letterOf } from "../protocol/run.js";
+import { letterOf } from "../protocol/run.js";
 import type { RecordOut, TimelineOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
@@ -53,7 +54,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
 
 /** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
 async function entriesOf(service: Service, { state, run }: Seen, { cursor, limit = pageMax, order }: TimelineQuery) {
-  const own = run && isApart(run) ? undefined : (run?.journal ?? []);
+  const own = run && factsOf(run).isApart ? undefined : (run?.journal ?? []);
   const length = own?.length ?? state.JournalLength ?? 0;
   const at = Math.min(length, cursor ? Number(cursor) : order === "newest" ? length : 0);
   for (let count = Math.min(limit, order === "newest" ? at : length - at); ;) {

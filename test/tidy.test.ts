@@ -146,6 +146,29 @@ test("code asks for a feature by its name, and compares no cluster version with 
   check(rule, { path: "cluster/x.ts", text: `if (versionIn(store) > 1 || (await node.cluster()).version === 2) f();` });
 });
 
+test("only protocol/format.ts knows the layouts of a run, and tells the kind of an entry from its members", () => {
+  const ownMembers = /^"(at|did|left|last|closed|keyed|kept|told|given|refused|wentOn)"$/;
+  const rule = ({ path, tree }: Source) => {
+    if (!/^(api|console|protocol|runs|sdk|src|testkit)\//.test(path) || path === "protocol/format.ts") return [];
+    const isMemberTest = (node: ts.Node) =>
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind === ts.SyntaxKind.InKeyword &&
+      (ownMembers.test(node.left.getText(tree)) || /entry$/i.test(node.right.getText(tree)));
+    const usesMember = (node: ts.Node) =>
+      (ts.isPropertyAccessExpression(node) && /^(slct|did)$/.test(node.name.text)) ||
+      (ts.isBindingElement(node) && node.name.getText(tree) === "slct");
+    const writesLayout = (node: ts.Node) =>
+      ts.isPropertyAssignment(node) && node.name.getText(tree) === "slct" && ts.isNumericLiteral(node.initializer);
+    return [...nodesOf(tree)]
+      .filter((node) => isMemberTest(node) || usesMember(node) || writesLayout(node))
+      .map((node) => `${path}:${lineOf(tree, node)} ${node.getText(tree)}`);
+  };
+  check(rule, { path: "runs/x.ts", text: `const isStep = "value" in entry;` });
+  check(rule, { path: "runs/x.ts", text: `const isWait = "at" in one;` });
+  check(rule, { path: "sdk/x.ts", text: `const isApart = data.slct === 2;` });
+  check(rule, { path: "sdk/x.ts", text: `const data = { slct: 1 };` });
+});
+
 describe("docs/api/errors.md", () => {
   const rows = [...readText("docs/api/errors.md").matchAll(/^\| `(\w+)` \| (\d{3}) \| (.+) \| (.+) \|$/gm)];
 

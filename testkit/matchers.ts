@@ -4,9 +4,10 @@
  * They take a state or a promise of one: `await expect(cluster.client.getState(id)).toBeBlockedOn({ recv: "paid" })`.
  */
 import type { Json, StateOut } from "../protocol/answers.js";
+import { isDoneData } from "../protocol/format.js";
 import { labelOfBodies } from "../protocol/operation.js";
 import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
-import { cancelSelect, isDoneData, type WrittenError } from "../protocol/run.js";
+import { cancelSelect, type WrittenError } from "../protocol/run.js";
 
 /** Cases of a select in which a process waits. */
 export interface Blocked {

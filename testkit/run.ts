@@ -1,7 +1,7 @@
 /**
  * One run of an exploration: applies the faults of its plan, and keeps what happened.
  */
-import { isDoneData, isProcessData } from "../protocol/run.js";
+import { isDoneData, isProcessData } from "../protocol/format.js";
 import type { ProcessContext, StepContext } from "../sdk/process/context.js";
 import { extended } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";

@@ -1,8 +1,8 @@
 /** The page of one run. */
 import { useEffect, useState } from "preact/hooks";
+import { isProcessData } from "../../protocol/format.js";
 import { runPath, statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/answers.js";
-import { isProcessData } from "../../protocol/run.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl, stateUrl } from "../data/route.js";

@@ -1,7 +1,8 @@
 /** One state as the node stores it: why it waits, its selects, its history and its values. */
+import { isProcessData } from "../../protocol/format.js";
 import { statePath } from "../../protocol/paths.js";
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
-import { cancelSelect, isProcessData } from "../../protocol/run.js";
+import { cancelSelect } from "../../protocol/run.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";

@@ -1,8 +1,9 @@
 /** Why a state does not go on, and what helps. */
 import type { StateOut } from "../../protocol/answers.js";
+import { isProcessData } from "../../protocol/format.js";
 import { gaveUp, isOutOfAttempts } from "../../protocol/pauses.js";
 import type { FindingOut, PartnerOut, WaitOut, WhyOut } from "../../protocol/inspection.js";
-import { isProcessData, runOf } from "../../protocol/run.js";
+import { runOf } from "../../protocol/run.js";
 import { awaitedText, isOfLimit } from "../../protocol/waiting.js";
 import { processUrl } from "../data/route.js";
 import { mayWrite } from "../data/session.js";

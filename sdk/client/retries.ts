@@ -1,8 +1,8 @@
 /**
  * `client.retry`: continues failed runs, one or all that pass a filter.
  */
+import { isDoneData } from "../../protocol/format.js";
 import { retriedRun } from "../../protocol/owed.js";
-import { isDoneData } from "../../protocol/run.js";
 import { retry as retryRun } from "../../runs/retry.js";
 import { decode } from "../values/codec.js";
 import { unless } from "../values/errors.js";

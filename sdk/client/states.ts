@@ -3,12 +3,13 @@
  *
  * Bodies and answers are those of the API (docs/api/reference.md). Options have the SDK's durations instead of seconds.
  */
+import { journalPages, type JournalService } from "../../runs/states.js";
 import type { CallbackBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { LeaseOut, PutAnswerOut, ResumedOut, StateAnswerOut } from "../../protocol/answers.js";
-import type { CountsOut, JournalOut, Json, StateOut, StatesOut, Status } from "../../protocol/answers.js";
+import type { CountsOut, Json, StateOut, StatesOut, Status } from "../../protocol/answers.js";
 import { writeServes } from "../../protocol/serves.js";
 import type { Duration } from "../values/duration.js";
-import { unless } from "../values/errors.js";
+import { unless, SlctError } from "../values/errors.js";
 import { inspectionCalls } from "./inspection.js";
 import { inLegs, legOf, pages, seconds } from "./request.js";
 import { pageMax, statePath } from "../../protocol/paths.js";
@@ -189,19 +190,23 @@ function isReached({ Status, Version }: StateOut, { until = Status, after = -1 }
   return isWanted && Version > after;
 }
 
+/** The entries as they are stored. Undefined if some were dropped since the state was read. */
 export async function readJournal(
   requester: Requester,
-  { ID, JournalLength = 0, JournalID }: JournalHead,
+  state: JournalHead,
   options: CallOptions,
 ): Promise<readonly Json[] | undefined> {
-  const entries: Json[] = [];
-  while (entries.length < JournalLength) {
-    const query = { from: entries.length, limit: pageMax };
-    const page = await requester.call<JournalOut>("GET", `${statePath(ID)}/journal`, options, { query });
-    if (page.JournalID !== JournalID) return undefined;
-    entries.push(...page.Entries);
+  const service: JournalService = {
+    request: ({ method, path, query = {} }) => requester.call(method, path, options, { query }),
+    error: (code, message) => new SlctError(code, message),
+  };
+  const entries: unknown[] = [];
+  try {
+    for await (const page of journalPages(service, state)) entries.push(...page);
+  } catch (error) {
+    return unless("version_mismatch")(error);
   }
-  return entries.slice(0, JournalLength);
+  return entries as readonly Json[];
 }
 
 /** The query of a list of states or runs. */

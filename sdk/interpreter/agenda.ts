@@ -4,6 +4,8 @@
  * When the code has thrown, its other threads stop, and the steps that run are aborted and awaited. Then undoing begins.
  */
 import type { Json, ResultOut } from "../../protocol/answers.js";
+import type { WaitEntry } from "../../protocol/format.js";
+import { readAs } from "../../protocol/format.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { isOwedMark } from "../../protocol/owed.js";
 import {
@@ -20,7 +22,6 @@ import { readError, writeError } from "../values/errors.js";
 import { unaskedStep } from "./begun.js";
 import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
-import { tellsLater } from "./earlier.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { addLoad, makeRoom } from "./portions.js";
@@ -129,7 +130,7 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   run.agenda.unshift({ kind: "replay", at: at + 1 });
   if (entry.op === marks.undo) return beginUndo(run);
   // A compensation that is put off waits for its mark.
-  return "did" in entry && !run.open.has(entry.op) ? undefined : give(run, entry);
+  return readAs(entry, "effect", "mark") && !run.open.has(entry.op) ? undefined : give(run, entry);
 }
 
 /** New code must not go on where the run has begun to undo its work, and must not end without a compensation that it owes. */
@@ -210,8 +211,9 @@ function endStep(run: Run, entry: JournalEntry): Turn | undefined {
 /** The turn for an entry. It is the same for a new entry and in a replay. */
 function give(run: Run, entry: JournalEntry): Turn | undefined {
   const { op, is } = entry;
-  if ("at" in entry) run.nowMs = Math.max(run.nowMs, entry.at);
-  if (op === cancelSelect) return cancel(run, entry);
+  const wait = readAs(entry, "wait");
+  if (wait) run.nowMs = Math.max(run.nowMs, wait.firedAt);
+  if (op === cancelSelect) return wait && cancel(run, wait);
   if (op === startSelect) {
     run.phase = { is: "running" };
     return { kind: "start" };
@@ -223,10 +225,10 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   return run.probe ? void run.probe.unasked.add(op) : { kind: "misfit", misfit: { op, recorded: is } };
 }
 
-function cancel(run: Run, entry: JournalEntry): Turn | undefined {
-  if (!("at" in entry) || (tellsLater(entry) && thrownBy(run))) return undefined;
-  const error = readError(interruptionError(run.data, entry.case, entry.data));
-  const aborted = run.main.thread.cancellation.begin(error, tellsLater(entry));
+function cancel(run: Run, wait: WaitEntry): Turn | undefined {
+  if (wait.isToldLater && thrownBy(run)) return undefined;
+  const error = readError(interruptionError(run.data, wait.case, wait.data));
+  const aborted = run.main.thread.cancellation.begin(error, wait.isToldLater);
   if (run.phase.is === "new") run.phase = { is: "ended", outcome: { error: writeError(error) }, causes: undefined };
   return { kind: "cancel", error, aborted };
 }

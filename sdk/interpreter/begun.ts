@@ -12,6 +12,7 @@
  * | first in its run                      | perhaps none. After a crash such a run does not move to a new version  |
  */
 import { fingerprint } from "../../protocol/fingerprint.js";
+import { stepNameIn } from "../../protocol/operation.js";
 import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../protocol/run.js";
 import { begunOf } from "./notes.js";
 import type { Named, OpenStep } from "./open.js";
@@ -68,7 +69,7 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
   }
   // Only what follows from the results that the dead worker had. The handlers of an object share their places.
   const isOpenQuestion = next.length > 0 && !run.isReplay && run.turns === run.origin.data.turn;
-  if (!isOpenQuestion || (run.origin.process.eager && !is.startsWith("step "))) return undefined;
+  if (!isOpenQuestion || (run.origin.process.eager && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${placeOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
   return labels.includes(is) ? undefined : labels[0];

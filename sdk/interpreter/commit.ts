@@ -1,9 +1,9 @@
 /**
  * The changes of a process that the worker stores when it puts the state back.
  */
+import { sharedLength, factsOf, formatFor, endedFormat, writeEndedRun } from "../../protocol/format.js";
 import type { SelectBody, PatchBody } from "../../protocol/requests.js";
 import {
-  layouts,
   marks,
   type Batch,
   type Completion,
@@ -12,12 +12,11 @@ import {
   type RunningData,
 } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
-import { isApart, runOf, storedData, type JournalChange } from "../../protocol/run.js";
+import { runOf, type JournalChange } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
 import type { Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
-import { sharedLength } from "./journal.js";
 import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
 import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Portion, type Run, type Vars } from "./run.js";
 import { beside, hasLargeValue, noSpill, spilled, type Spilled } from "./spill.js";
@@ -125,7 +124,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
     return {
       mark: run.owed ? "owed" : isCancelled ? "cancelled" : undefined,
       ...common,
-      data: { slct: layouts.whole, ...headOf(run), result, ...how, ...kept, ...owedOf(run, result) },
+      data: { ...endedFormat, ...headOf(run), result, ...how, ...kept, ...owedOf(run, result) },
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
@@ -152,8 +151,8 @@ function nextOf({ origin, journal }: Run): Pick<RunningData, "next"> | undefined
 function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Commit {
   const before = run.stored.data;
   const { journal } = portion.data;
-  const keep = isApart(before) ? sharedLength(before.journal, journal) : 0;
-  const layout = run.journal.isApart && { slct: layouts.apart };
+  const keep = factsOf(before).isApart ? sharedLength(before.journal, journal) : 0;
+  const layout = run.journal.isApart && formatFor({ isApart: true });
   const effects = portion.effects.map((op) => run.unstored.effects.get(op) as Effect);
   return {
     data: withStreams({ ...portion.data, ...layout, turn: run.turns + 1 }, outgoing),
@@ -188,8 +187,7 @@ function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | u
   const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
   if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
-  // No worker replays a run that has ended, and older clients can read this layout.
-  const stored = { ...storedData(last), slct: last.slct, ...(data.raw && { raw: data.raw }) };
+  const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
   const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
   return mayRetry && !run.owed ? { run: { ...stored, ...undone } } : { ran: stored };
 }

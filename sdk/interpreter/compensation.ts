@@ -5,8 +5,8 @@
  * puts that compensation off at its mark, where it waits for what had failed, and the later ones get their recorded results
  * under their old operations. At the end it has another slot, in which it continues. So nothing that has finished runs again.
  */
+import { errorOf } from "../../protocol/format.js";
 import { owedMark, type OwedMark } from "../../protocol/owed.js";
-import { errorOf } from "../../protocol/rollback.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { shortError } from "../../protocol/shorten.js";
 import { nowNotes } from "./notes.js";

@@ -2,8 +2,9 @@
  * The data of a run that goes on, as its next commit stores it.
  */
 import { packRetries } from "../../protocol/failed-steps.js";
+import { formatFor, readAs } from "../../protocol/format.js";
 import type { SelectBody } from "../../protocol/requests.js";
-import { layouts, retrySelect, type RunningData, type StepRetry } from "../../protocol/run.js";
+import { retrySelect, type RunningData, type StepRetry } from "../../protocol/run.js";
 import { storedHeaders } from "../values/start.js";
 import { keepsDates } from "./earlier.js";
 import { runNotes } from "./notes.js";
@@ -18,11 +19,12 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { journal, loops, ended } = run;
   const { received } = run.takeover;
   const { seed, task, callers, input, none, dates, timeoutMs, retried, admission } = run.data;
-  const isExtended = () => (timeoutMs ?? retried) !== undefined || journal.entries.some((entry) => "keyed" in entry);
+  const { isApart } = journal;
+  const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
   const isBeyondOld = run.needsNewWorker || run.isWide || retries?.moreRetries !== undefined;
   return {
-    slct: journal.isApart ? layouts.apart : isExtended() ? layouts.extended : layouts.whole,
+    ...formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined }),
     ...headOf(run),
     seed,
     ...(task && { task }),

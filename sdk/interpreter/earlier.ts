@@ -1,19 +1,14 @@
 /**
  * What earlier releases did differently. A replay must repeat it, or the code would take another way than it did.
  *
- * No version is stored. Each difference shows in what those workers have not written.
+ * Each difference shows in what those workers have not written: see the table in protocol/format.ts.
  */
-import { marks, type JournalEntry } from "../../protocol/run.js";
+import { marks } from "../../protocol/run.js";
 import { isRecorded, type Run } from "./run.js";
 
 /** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */
 export function undoesBeside(run: Run): boolean {
   return isRecorded(run) && run.journal.get(marks.failed) === undefined;
-}
-
-/** 0.1.0 told a cancellation only to the threads that waited at that moment, also while the run was undone. */
-export function tellsLater(cancellation: JournalEntry): boolean {
-  return "kept" in cancellation;
 }
 
 /** 0.1.0 stored what JSON makes of a value that is refused now. */

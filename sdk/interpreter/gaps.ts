@@ -4,6 +4,7 @@
  * The code runs as a probe: without effects, and with no answer where it had failed. What it still asks for did not depend
  * on the failure, and stays. So finished work of other threads is not done again.
  */
+import { readAs } from "../../protocol/format.js";
 import { resultChannel } from "../../protocol/names.js";
 import { namesChannel, parseLabel } from "../../protocol/operation.js";
 import { isOwedMark, reopened } from "../../protocol/owed.js";
@@ -21,7 +22,7 @@ export function withGapsOfCompensations(
   const broken = replayed && brokenBy(replayed);
   if (broken) throw broken;
   const { journal, loops, at, removed } = reopened({ ...given, journal: replayed?.journal.entries ?? given.journal });
-  const steps = new Map(removed.filter(({ is }) => is.startsWith("step ")).map(({ op, is }) => [op, { op, is }]));
+  const steps = new Map(removed.filter((entry) => readAs(entry, "step")).map(({ op, is }) => [op, { op, is }]));
   const data = { ...given, journal, loops, gaps: { at, children: given.gaps?.children ?? {} } };
   return { data, mayHaveBegun: { steps, next: [] } };
 }

@@ -6,6 +6,7 @@
  * operations.ts and loops.ts directly. Invariants I1–I6: README.md.
  */
 import type { Json } from "../../protocol/answers.js";
+import { readAs } from "../../protocol/format.js";
 import { marks, type Completion, type StoredInput, type WrittenError } from "../../protocol/run.js";
 import { Failure, type SlctError } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
@@ -163,11 +164,12 @@ function accepted(run: Run, op: string | undefined, input: StoredInput | undefin
     return;
   }
   const entry = run.journal.get(op);
-  if (entry === undefined || !("data" in entry)) return;
-  const Data = replaced<Json>(entry.data ?? null);
+  const received = readAs(entry, "wait")?.data;
+  if (entry === undefined || received === undefined) return;
+  const Data = replaced<Json>(received);
   const { results } = run.unstored;
   run.journal.replace({ ...entry, data: Data });
-  for (const [at, result] of results.entries()) if (result.Data === entry.data) results[at] = { ...result, Data };
+  for (const [at, result] of results.entries()) if (result.Data === received) results[at] = { ...result, Data };
 }
 
 function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {

@@ -3,6 +3,7 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
+import { sharedLength, readAs } from "../../protocol/format.js";
 import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 
 /** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
@@ -120,12 +121,6 @@ export class Journal {
   }
 }
 
-/** How many of their first entries two forms of a journal share. */
-export function sharedLength(one: readonly JournalEntry[], other: readonly JournalEntry[]): number {
-  const changed = one.findIndex((entry, at) => entry !== other[at]);
-  return changed < 0 ? one.length : changed;
-}
-
 /** The journal entry of a result. */
 export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut, is: string): JournalEntry {
   return {
@@ -142,16 +137,16 @@ export function entryOf({ Select, Case, At, Ok, Closed, Data, Chan }: ResultOut,
 
 /** The result of a journal entry. @throws SlctError `bad_answer` */
 export function resultOf(entry: JournalEntry): ResultOut {
-  if (!("at" in entry)) throw new SlctError("bad_answer", `operation ${entry.op} is no select`);
-  const { op, at, case: Case, data, ok = true, closed } = entry;
+  const wait = readAs(entry, "wait");
+  if (wait === undefined) throw new SlctError("bad_answer", `operation ${entry.op} is no select`);
   return {
-    Select: op,
-    Case,
+    Select: entry.op,
+    Case: wait.case,
     Op: 1,
-    Ok: ok,
-    At: at,
+    Ok: wait.isOk,
+    At: wait.firedAt,
     Index: 0,
-    ...(data !== undefined && { Data: data }),
-    ...(closed && { Closed: true }),
+    ...(wait.data !== undefined && { Data: wait.data }),
+    ...(wait.isClosed && { Closed: true }),
   };
 }

@@ -4,6 +4,7 @@
  * An operation is new, open at the service, or recorded in the journal. If it is recorded, the code must ask for the
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
+import { readAs } from "../../protocol/format.js";
 import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
 import { retrySelect, type JournalEntry } from "../../protocol/run.js";
@@ -67,7 +68,7 @@ export function misfitOf(run: Run, named: Named, given?: string): Misfit | undef
   const loop = run.loops.has(op) ? labelOf({ kind: "loop" }) : undefined;
   const recorded = entry?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is ?? loop ?? is;
   if (recorded !== is && !(entry && isSameInFork(run, recorded, is))) return { op, recorded, asked: is };
-  const known = entry && "given" in entry ? entry.given : undefined;
+  const known = readAs(entry, "effect")?.inputFingerprint;
   if (known === undefined || given === undefined || known === given) return undefined;
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
 }
@@ -108,9 +109,10 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
   const known = run.journal.get(op) as Did | undefined;
   if (known !== undefined) return known;
   makeRoom(run);
-  const entry = { op, is, did: run.origin.refused?.get(op) ?? (true as const), ...notes, ...nowNotes(run) };
+  const refusal = run.origin.refused?.get(op);
+  const entry = { op, is, did: refusal ?? (true as const), ...notes, ...nowNotes(run) };
   run.journal.push(entry);
-  if (entry.did !== true) {
+  if (refusal) {
     // No step may run ahead of a refusal: after a crash the service could accept the effect.
     run.unstored.hasOther = true;
     return entry;
@@ -166,8 +168,8 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
   run.stopped.delete(entry.op);
   run.registered.delete(entry.op);
   // The cancellation has ended the step, or was told in the loop.
-  if ((open.kind === "step" && open.aborted && "error" in entry) || ("told" in entry && entry.told))
-    open.thread.knowsOfEnd = true;
+  const work = readAs(entry, "step", "loop");
+  if ((open.kind === "step" && open.aborted && work?.error) || work?.isTold) open.thread.knowsOfEnd = true;
   return open;
 }
 
@@ -182,9 +184,10 @@ export function refusalOf(
   error = run.origin.refused?.get(op),
 ): { readonly sinceMs: number } | undefined {
   const entry = run.journal.get(op);
-  if (entry === undefined || !("at" in entry) || (entry.refused ?? error) === undefined) return undefined;
+  const wait = readAs(entry, "wait");
+  if (entry === undefined || wait === undefined || (wait.refusal ?? error) === undefined) return undefined;
   const sinceMs = entry.t ?? run.since.get(op) ?? run.clockMs;
-  if (entry.refused === undefined && error) {
+  if (wait.refusal === undefined && error) {
     run.journal.replace({ ...entry, t: sinceMs, refused: error });
     run.unstored.hasOther = run.needsNewWorker = true;
   }

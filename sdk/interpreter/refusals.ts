@@ -4,6 +4,7 @@
  * Most remedies run the code again from what is stored, with one thing changed. Steps that have ended do not run again.
  */
 import type { ResultOut } from "../../protocol/answers.js";
+import { errorOf } from "../../protocol/format.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";
 import { SlctError, writeError } from "../values/errors.js";
@@ -106,7 +107,7 @@ function withoutFullest(run: Run, commit: Commit): Remedy | undefined {
     one.kind === "spawn" && effect?.kind === "spawn" ? one.spawn.id === effect.spawn.id : one === effect;
   if (effect) return blame(run, isSame, error);
   const entry = op === undefined ? undefined : run.unstored.ended.get(op);
-  if (entry === undefined || "error" in entry) return undefined;
+  if (entry === undefined || errorOf(entry)) return undefined;
   const failed = { op: entry.op, is: entry.is, error: { ...error, maybeDone: true as const } };
   return rewind(run, { ended: [...run.unstored.ended.values(), failed] });
 }

@@ -5,9 +5,10 @@
  */
 import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
 import { unpackRetries } from "../../protocol/failed-steps.js";
+import { factsOf } from "../../protocol/format.js";
 import type { Operation } from "../../protocol/operation.js";
 import type { CloseItem, MakeBody } from "../../protocol/requests.js";
-import { layouts, sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
+import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
 import type {
   Begun,
   LeaseStep,
@@ -287,7 +288,7 @@ export function newRun(origin: Origin): Run {
     data,
     vars: {},
     headers: { ...data.headers },
-    journal: new Journal(data.journal, data.slct === layouts.apart),
+    journal: new Journal(data.journal, factsOf(data).isApart ?? false),
     loops: new Map(Object.entries(data.loops ?? {})),
     retries: unpackRetries(data),
     timers: new Map(),

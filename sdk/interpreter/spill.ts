@@ -5,13 +5,8 @@
  * of an iteration, which cuts the journal, leaves them in place.
  */
 import type { Json } from "../../protocol/answers.js";
-import {
-  layouts,
-  type JournalChange,
-  type JournalEntry,
-  type RunningData,
-  type StoredData,
-} from "../../protocol/run.js";
+import { withFacts } from "../../protocol/format.js";
+import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
 import { changesOf, inputKey, isSpillEntry, spillEntry, valueIn, type SpillEntry } from "../../protocol/spill.js";
 import { lengthOf } from "./journal.js";
 
@@ -155,7 +150,8 @@ function without<Data extends StoredData>(data: Data, spilled: NonNullable<Store
     ([op, frame]) => [op, op in spilled ? { ...frame, ...empty } : frame] as const,
   );
   return {
-    ...{ ...data, slct: layouts.spilled, spilled },
+    ...withFacts(data, { isApart: true, isSpilled: true }),
+    spilled,
     ...(inputKey in spilled && { input: null, dates: undefined }),
     ...(data.loops && { loops: Object.fromEntries(loops) }),
   };

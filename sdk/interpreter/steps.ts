@@ -8,6 +8,7 @@
  * ```
  */
 import type { Json } from "../../protocol/answers.js";
+import { readAs, errorOf } from "../../protocol/format.js";
 import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
@@ -59,8 +60,7 @@ export function isUnfinished(run: Run, { op }: OpenStep): boolean {
 /** Before a step with one attempt begins, its worker stores that it has died in it. This one has left for another reason. */
 export function explainLosses({ ended }: Run, why: string): void {
   for (const entry of ended.values())
-    if ("error" in entry && entry.error.message === died(entry.is, 1).message)
-      ended.set(entry.op, lostEntry(entry, why));
+    if (errorOf(entry)?.message === died(entry.is, 1).message) ended.set(entry.op, lostEntry(entry, why));
 }
 
 /** Takes the steps that may begin. They count as running from now on. */
@@ -76,8 +76,9 @@ export function takeDue(run: Run): readonly DueStep[] {
 }
 
 function resultIn(entry: JournalEntry): StepResult {
-  if (!("value" in entry)) return { thrown: readError("error" in entry ? entry.error : undefined) };
-  const { value, none, dates, lost } = entry;
+  const { result, error } = readAs(entry, "step") ?? {};
+  if (result === undefined) return { thrown: readError(error) };
+  const { value, none, dates, lost } = result;
   return { value, ...(none && { none }), ...(dates && { dates }), ...(lost !== undefined && { lost }) };
 }
 

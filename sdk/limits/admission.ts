@@ -6,6 +6,7 @@
  * each other.
  */
 import type { CaseOut, ResultOut, StateOut } from "../../protocol/answers.js";
+import { withFacts } from "../../protocol/format.js";
 import {
   answerChannel,
   gateChannel,
@@ -17,7 +18,7 @@ import {
 import type { Answer, LimitName, Rule, Ticket } from "../../protocol/limits.js";
 import { cancelChannel, permitChannel, writtenPart } from "../../protocol/names.js";
 import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../../protocol/requests.js";
-import { cancelSelect, layouts, prioritySelect, readRetrySelect, startSelect, taskOp } from "../../protocol/run.js";
+import { cancelSelect, prioritySelect, readRetrySelect, startSelect, taskOp } from "../../protocol/run.js";
 import type { Admission, Pass, StoredData } from "../../protocol/run.js";
 import type { Demand } from "../process/limits.js";
 import { newGate, passOf } from "./gate.js";
@@ -189,8 +190,7 @@ function queue({ state, data, demands, ruleOf }: Arrival, wake: ResultOut, { lat
 
 /** With the same data and the same select, a worker would take the next hand-out for this one. */
 function putBack(data: StoredData, admission: Admission, patch: PatchBody): Decision {
-  const slct = data.slct === layouts.whole || data.slct === layouts.extended ? layouts.queued : data.slct;
-  return { patch, data: { ...data, slct, admission, turn: data.turn + 1 } };
+  return { patch, data: { ...withFacts(data, { isQueued: true }), admission, turn: data.turn + 1 } };
 }
 
 function start(arrival: Arrival, wake: ResultOut, admission: Admission, returned: readonly CloseItem[]): Decision {
@@ -225,5 +225,5 @@ function goOn({ state, data }: Arrival): Decision {
 
 function admitted(data: StoredData, admission: Admission | undefined): StoredData {
   if (data.admission === undefined) return data;
-  return { ...data, slct: data.slct === layouts.queued ? layouts.extended : data.slct, admission };
+  return { ...withFacts(data, { isQueued: false }), admission };
 }

@@ -62,8 +62,8 @@ function begin<Input, Output>(
   };
   const given = `input ${fingerprint(JSON.stringify(own ?? null))}`;
   const notes = { given, ...(prefix && { keyed: true as const }), ...(retried && { round: retried.round }) };
-  const { op, keyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
-  const id = idOf(op, keyed && prefix, round);
+  const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
+  const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, { id, chans: ownChannels(id) });
   return {
     id,

@@ -5,6 +5,7 @@
  * answer and the code must stay as it is.
  */
 import type { Json } from "../../protocol/answers.js";
+import { readAs, readEntry, type EffectEntry } from "../../protocol/format.js";
 import { labelOf, type Operation } from "../../protocol/operation.js";
 import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../protocol/run.js";
 import type { Cancellation } from "../interpreter/cancellation.js";
@@ -148,10 +149,16 @@ export class Instance {
    * @throws SlctError if the service refuses the effect. That shows when the run is put back; then the code runs again up
    * to here
    */
-  effect(scope: Scope, operation: Operation, make: (op: string) => Effect, notes: Partial<Did> = {}): Did {
+  effect(
+    scope: Scope,
+    operation: Operation,
+    make: (op: string) => Effect,
+    notes: Partial<Did> = {},
+  ): EffectEntry & { readonly op: string } {
     const entry = addEffect(this.run, this.name(scope, operation, notes), make, notes);
-    if (entry.did !== true) throw refusal(entry.did);
-    return entry;
+    const effect = readEntry(entry) as EffectEntry;
+    if (effect.refusal) throw refusal(effect.refusal);
+    return { ...effect, op: entry.op };
   }
 
   wait(open: Open, code?: StepCode): Promise<JournalEntry> {
@@ -166,8 +173,10 @@ export class Instance {
   /** Must be called in a turn. */
   answer(answer: Answer): void {
     const waiter = this.#waiters.get(answer.open);
-    if ("error" in answer) waiter?.reject(answer.error);
-    else waiter?.resolve("value" in answer.entry ? this.values.visible(answer.entry) : answer.entry);
+    if ("error" in answer) return waiter?.reject(answer.error);
+    const { entry } = answer;
+    const result = readAs(entry, "step", "loop")?.result;
+    waiter?.resolve(result ? { ...entry, ...this.values.visible(result) } : entry);
   }
 
   /** Applies a schema between two turns. @param op the receive of the message; undefined for the input of the run */

@@ -1,6 +1,7 @@
 /**
  * Makes the `p` of a scope: of the main function, a thread, or an iteration of a loop.
  */
+import { readAs } from "../../protocol/format.js";
 import { labelOf } from "../../protocol/operation.js";
 import { startSelect } from "../../protocol/run.js";
 import { notice, type Cancellation } from "../interpreter/cancellation.js";
@@ -134,7 +135,7 @@ function infoOf(instance: Instance): ProcessInfo {
     process: { name, version },
   } = instance.settings;
   const start = instance.run.journal.get(startSelect);
-  const startedAt = start && "at" in start ? start.at : 0;
+  const startedAt = readAs(start, "wait")?.firedAt ?? 0;
   const info = { id, name, key: id.slice(name.length + 1), version, startedAt };
   return withGetter(info, "attempt", () => instance.attempt);
 }

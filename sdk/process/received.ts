@@ -5,6 +5,7 @@
  * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
  * and from then on the select refuses such values by itself.
  */
+import { readAs } from "../../protocol/format.js";
 import { refusalOf } from "../interpreter/operations.js";
 import { progressOf } from "../interpreter/run.js";
 import type { Scope } from "../interpreter/scope.js";
@@ -88,9 +89,9 @@ export async function screened<T>(
 }
 
 function warnOfRefusal({ run, settings: { id, process, warn } }: Instance, op: string): void {
-  const entry = run.journal.get(op);
-  if (run.isReplay || entry === undefined || !("refused" in entry)) return;
-  const { message } = entry.refused;
+  const refusal = readAs(run.journal.get(op), "wait")?.refusal;
+  if (run.isReplay || refusal === undefined) return;
+  const { message } = refusal;
   unwatched(() =>
     warn(`run ${id} has refused a value, and waits for the next one: ${message}`, `${process.name} ${message}`),
   );

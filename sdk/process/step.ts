@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { codeOf, SlctError } from "../values/errors.js";
 import { restore } from "../values/json.js";
+import { readAs } from "../../protocol/format.js";
 import type { JournalEntry } from "../../protocol/run.js";
 import { readLoopError, causedBy } from "./thrown.js";
 import type { StepContext, StepOptions } from "./context.js";
@@ -22,9 +23,10 @@ export function isNeverRetried({ options }: StepCode, error: unknown): boolean {
 
 /** What the code gets when a step or a loop has ended. @throws Failure */
 export function valueOf(entry: JournalEntry): Json | undefined {
-  if ("error" in entry) throw causedBy(readLoopError(entry.error), entry.op);
-  if ("lost" in entry && entry.lost !== undefined) return unusable(entry.lost);
-  return "value" in entry ? (restore(entry) as Json | undefined) : null;
+  const { result, error } = readAs(entry, "step", "loop") ?? {};
+  if (error) throw causedBy(readLoopError(error), entry.op);
+  if (result?.lost !== undefined) return unusable(result.lost);
+  return result ? (restore(result) as Json | undefined) : null;
 }
 
 /** Stands for a value that was lost. To await it is fine, to use it is an error. */

@@ -1,6 +1,7 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
+import { readAs } from "../../protocol/format.js";
 import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
 import { isCall, type Open } from "../interpreter/open.js";
@@ -120,7 +121,7 @@ export async function selectIn<C extends Cases>(
       one.then((value) => end(() => ({ ok: true, value })), failed);
     }
   });
-  if ("at" in entry) first = undefined;
+  if (readAs(entry, "wait")) first = undefined;
   const abortLosers = () => {
     for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
   };

@@ -8,7 +8,14 @@ import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { storedInput } from "./json.js";
 import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
-import { firstData, firstState, headersLengthMax, headersOf, timeLimitOf, type NewRun } from "../../protocol/start.js";
+import {
+  firstData,
+  firstState,
+  headersLengthMax,
+  headersOf,
+  type NewRun,
+  withTimeLimit,
+} from "../../protocol/start.js";
 import type { ProcessRef } from "./reference.js";
 import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
@@ -93,9 +100,9 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const limit = isLimit(timeout) && timeLimitOf(data, durationMs(timeout));
+  const limited = isLimit(timeout) ? withTimeLimit(data, durationMs(timeout)) : data;
   const time = startAt !== undefined && { startAt: instant(startAt) };
-  return { id, data: { ...data, ...limit, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
+  return { id, data: { ...limited, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
 }
 
 /** @throws SlctError `too_large` */

@@ -2,18 +2,11 @@
  * Reads and writes the data of a process, whose journal is in `Data` or in the journal of its state.
  */
 import type { Json } from "../../protocol/answers.js";
+import { journalChange, factsOf, readRun, writeRun } from "../../protocol/format.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import { joined } from "../../protocol/spill.js";
 import { decode, encode, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
-import {
-  isApart,
-  journalChange,
-  storedData,
-  type JournalEntry,
-  type RunningData,
-  type StoredData,
-} from "../../protocol/run.js";
+import type { JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
 
 /**
  * The data of a process with its journal, wherever that is.
@@ -24,13 +17,13 @@ export async function withJournal(
   codecs: Codecs,
   read: (() => Promise<readonly Json[]>) | undefined,
 ): Promise<RunningData> {
-  if (!isApart(data)) return { journal: [], ...data };
+  if (!factsOf(data).isApart) return readRun(data);
   if (read === undefined) {
     const message = "its journal is not part of its state: `serve` needs endpoints to read it";
     throw new SlctError("unknown_process", message);
   }
   const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
-  return joined({ ...data, journal: entries as unknown as readonly JournalEntry[] });
+  return readRun(data, entries as unknown as readonly JournalEntry[]);
 }
 
 /** Stores a process whose journal was `before`. */
@@ -39,7 +32,7 @@ export async function rewritten(
   before: readonly JournalEntry[],
   codecs: Codecs,
 ): Promise<PatchBody> {
-  const Data = await encode(codecs, storedData(data));
+  const Data = await encode(codecs, writeRun(data));
   const change = journalChange(data, before);
   if (change === undefined) return { Data };
   return {

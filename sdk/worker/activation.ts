@@ -5,10 +5,11 @@
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import { isProcessData, writeRun } from "../../protocol/format.js";
 import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
-import { isProcessData, returnedIn, storedData } from "../../protocol/run.js";
+import { returnedIn } from "../../protocol/run.js";
 import { withMark, type Labels } from "../../protocol/labels.js";
 import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
 import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
@@ -155,7 +156,7 @@ class Activation {
       ...rescued(this.#runner.run, { begun: [...this.#begun.values()], why, isTooMuch: this.#isTooMuch }),
       ...(isWhole && streams && { streams, lastAttempt, publishing }),
     };
-    return { Data: await encode(codecs, storedData(data)), ...(isWhole && batches) };
+    return { Data: await encode(codecs, writeRun(data)), ...(isWhole && batches) };
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */

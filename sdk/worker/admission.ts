@@ -2,8 +2,9 @@
  * Stores what sdk/limits/ decides: for a run before its code begins, for a gate, and for a permit.
  */
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import { isProcessData } from "../../protocol/format.js";
 import { isGate, permitPrefix, readGateId } from "../../protocol/limits.js";
-import { isProcessData, type StoredData } from "../../protocol/run.js";
+import type { StoredData } from "../../protocol/run.js";
 import { admit, wakeOf, type Decision } from "../limits/admission.js";
 import { firstTurn } from "../limits/earlier.js";
 import { gateTurn } from "../limits/gate.js";

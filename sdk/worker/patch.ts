@@ -4,9 +4,9 @@
  */
 import type { StateOut } from "../../protocol/answers.js";
 import { encode, sealed, type Codecs } from "../values/codec.js";
+import { writeRun } from "../../protocol/format.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import { newStates } from "../values/start.js";
-import { storedData } from "../../protocol/run.js";
 import { ownership, type Commit } from "../interpreter/commit.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { bytesOf, describeExcess, describeSize, fullestPart, isAboutValues } from "../interpreter/payload.js";
@@ -43,7 +43,7 @@ export async function patchOf(commit: Commit, { ID, Callback }: StateOut, codecs
   const ended =
     "result" in data || commit.begun.length === 0 ? {} : { ended: [...(data.ended ?? []), ...commit.begun] };
   return {
-    Data: await encode(codecs, "result" in data ? data : storedData({ ...data, ...ended })),
+    Data: await encode(codecs, "result" in data ? data : writeRun({ ...data, ...ended })),
     ...("failed" in data && { Failed: true }),
     ...(journal && { Journal: { Keep: journal.keep, Add: entries } }),
     ...(vars && { Vars: vars }),

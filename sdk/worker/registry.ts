@@ -4,7 +4,8 @@
 import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
-import { layouts, type StoredInput, type Stored, type RunningData, type StoredData } from "../../protocol/run.js";
+import { factsOf, withFacts } from "../../protocol/format.js";
+import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
 import type { Activity } from "../library/activity.js";
 import { isLimited } from "../process/limits.js";
@@ -64,7 +65,7 @@ export class Registry {
   find(data: RunningData): Found {
     const isTask = this.#isTask(data);
     const versions = this.#versionsOf(data.process, isTask);
-    if (data.slct === layouts.unpinned) return this.#pinned(data, versions);
+    if (factsOf(data).isUnpinned) return this.#pinned(data, versions);
     const exact = versions.find(({ version }) => version === data.version);
     const successor = versions.findLast(
       ({ migrate, version }) => migrate !== undefined && !isOlder(version, data.version),
@@ -84,7 +85,7 @@ export class Registry {
   #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
     if (first === undefined) throw new SlctError("unknown_process", `${data.process}: this worker has no such process`);
     const process = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
-    return { process, data: { ...data, slct: layouts.extended, version: process.version }, isPinned: true };
+    return { process, data: { ...withFacts(data, { isUnpinned: false }), version: process.version }, isPinned: true };
   }
 
   /**

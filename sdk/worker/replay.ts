@@ -7,9 +7,10 @@
 import type { Json } from "../../protocol/answers.js";
 import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
+import { isProcessData } from "../../protocol/format.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { WholeState } from "../client/states.js";
-import { isProcessData, runOf, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { runOf, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { Runner } from "../process/runner.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { entryOf } from "../interpreter/journal.js";

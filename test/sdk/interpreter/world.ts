@@ -2,9 +2,10 @@
  * One run with the least of a service and a worker around it. The test decides when anything happens.
  */
 import type { Json, ResultOut } from "../../../protocol/answers.js";
+import { formatFor } from "../../../protocol/format.js";
 import { labelOfBodies } from "../../../protocol/operation.js";
 import type { CaseBody } from "../../../protocol/requests.js";
-import { layouts, type ProcessData, type RunningData } from "../../../protocol/run.js";
+import type { ProcessData, RunningData } from "../../../protocol/run.js";
 import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
 import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";
@@ -13,7 +14,7 @@ import type { DueStep, StepResult } from "../../../sdk/interpreter/steps.js";
 import { Script, type Threads } from "./script.js";
 
 const head = { id: "order/1", process: { name: "order", version: "1" } };
-const first = { slct: layouts.whole, process: "order", version: "1", seed: "0".repeat(32), input: null };
+const first = { ...formatFor({}), process: "order", version: "1", seed: "0".repeat(32), input: null };
 
 export type Happening =
   | { readonly kind: "started"; readonly due: DueStep }

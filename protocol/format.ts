@@ -1,0 +1,248 @@
+/**
+ * Reads and writes the stored form of a run. No other file knows the numbers of the layouts, or tells the kind of a journal entry
+ * from its members. run.ts has the stored types, and README.md says how to add to them.
+ *
+ * No release stores its own number. A reader knows an earlier one by what it has not written:
+ *
+ * | release | layouts | new in the data                                  | new in the journal                             |
+ * | ------- | ------- | ------------------------------------------------ | ---------------------------------------------- |
+ * | 0.1.0   | 1       |                                                  |                                                |
+ * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
+ * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
+ * | 0.4.0   | 1 to 8  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
+ *
+ * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
+ */
+import type { Json } from "./answers.js";
+import { parseLabel, stepNameIn } from "./operation.js";
+import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
+import type { ProcessData, RunningData, Stored, StoredData, WrittenError } from "./run.js";
+import { withSpilledValues } from "./spill.js";
+
+// ------------------------------------------------------------------------------------------------------------- layouts
+
+/** What the layout of a run says about it. */
+export interface Facts {
+  /** It has a time limit, was retried, or has an entry that is `keyed`. */
+  readonly isExtended?: boolean;
+  /** It waits for a limit. */
+  readonly isQueued?: boolean;
+  /** Its first worker chooses its version. */
+  readonly isUnpinned?: boolean;
+  /** Its journal is that of the state, and not part of `Data`. */
+  readonly isApart?: boolean;
+  /** That journal has its large values too. */
+  readonly isSpilled?: boolean;
+  /** It has `minRelease`. */
+  readonly isReserved?: boolean;
+}
+
+const layouts: Readonly<Record<Layout, Facts>> = {
+  1: {},
+  2: { isApart: true },
+  3: { isExtended: true },
+  4: { isExtended: true, isUnpinned: true },
+  5: { isExtended: true, isQueued: true },
+  6: { isApart: true, isSpilled: true },
+  7: { isExtended: true, isReserved: true },
+  8: { isApart: true, isSpilled: true, isReserved: true },
+};
+
+/** The member of the data that has the layout. */
+export type Format = Pick<RunningData, "slct">;
+
+export function factsOf({ slct }: Format): Facts {
+  return layouts[slct] ?? {};
+}
+
+/** The layout for these facts. One number cannot say all of them, so the first one here wins. */
+export function formatFor(facts: Facts): Format {
+  if (facts.isReserved) return { slct: facts.isApart ? 8 : 7 };
+  if (facts.isSpilled) return { slct: 6 };
+  if (facts.isApart) return { slct: 2 };
+  if (facts.isUnpinned) return { slct: 4 };
+  if (facts.isQueued) return { slct: 5 };
+  return { slct: facts.isExtended ? 3 : 1 };
+}
+
+/** The same data, with the layout for these changed facts. */
+export function withFacts<Data extends Format>(data: Data, changed: Facts): Data {
+  return { ...data, ...formatFor({ ...factsOf(data), ...changed }) };
+}
+
+/** Every release can read the result of a run that has ended. */
+export const endedFormat: Pick<DoneData, "slct"> = { slct: 1 };
+
+export function isProcessData(data: unknown): data is ProcessData {
+  if (typeof data !== "object" || data === null || !("slct" in data) || !("process" in data)) return false;
+  return typeof data.slct === "number" && data.slct in layouts;
+}
+
+export function isDoneData(data: unknown): data is DoneData {
+  return isProcessData(data) && "result" in data;
+}
+
+// ---------------------------------------------------------------------------------------------------------------- runs
+
+/**
+ * A run with its journal and its large values in their places.
+ * @param stateJournal the decoded journal of the state. It is needed only if the run has its journal there
+ */
+export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[] = []): RunningData {
+  if (!factsOf(stored).isApart) return { journal: [], ...stored };
+  const data = withSpilledValues({ ...stored, journal: stateJournal });
+  return withFacts(data, { isSpilled: false, isReserved: false });
+}
+
+/** What `Data` has of a run that goes on. */
+export function writeRun({ journal, ...data }: RunningData): StoredData {
+  const stored = data.minRelease ? withFacts(data, { isReserved: true }) : data;
+  return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
+}
+
+/** What the end of a run keeps of it. No worker replays that, so it has a layout that older clients read too. */
+export function writeEndedRun(data: RunningData): StoredData {
+  return Object.assign(writeRun(data), { slct: data.slct });
+}
+
+/** What the journal of the state needs, if it has had the entries `before`. Undefined if the journal is part of `Data`. */
+export function journalChange(data: RunningData, before: readonly JournalEntry[]): JournalChange | undefined {
+  if (!factsOf(data).isApart) return undefined;
+  const keep = sharedLength(data.journal, before);
+  return { keep, add: data.journal.slice(keep) };
+}
+
+/** How many of their first entries two forms of a journal share. */
+export function sharedLength(one: readonly JournalEntry[], other: readonly JournalEntry[]): number {
+  const changed = one.findIndex((entry, at) => entry !== other[at]);
+  return changed < 0 ? one.length : changed;
+}
+
+// ------------------------------------------------------------------------------------------------------------- entries
+
+/** How an operation has ended. The operation, its label and its notes are the same members of every stored entry. */
+export type Entry = WaitEntry | WorkEntry | EffectEntry | MarkEntry | LeftEntry;
+
+/** A select has fired. The start and the cancellation of a run are selects too. */
+export interface WaitEntry {
+  readonly kind: "wait";
+  /** Time of the log, unix ms. */
+  readonly firedAt: number;
+  readonly case: number;
+  /** What a receive has got. */
+  readonly data: Json | undefined;
+  readonly isOk: boolean;
+  /** The channel was closed, as the result of a run or of a promise is. */
+  readonly isClosed: boolean;
+  /** The error with which it was closed. Anybody can close a channel, so this may be any value. */
+  readonly error: WrittenError | undefined;
+  /** Why the schema has refused `data`. */
+  readonly refusal: WrittenError | undefined;
+  /** Of a cancellation: the code is told even if it does not wait at that moment, and compensations are not interrupted. */
+  readonly isToldLater: boolean;
+}
+
+/** A step or a loop has ended, with a result or with an error. */
+export interface WorkEntry {
+  readonly kind: "step" | "loop";
+  /** `lost` says why its value is not what the step has returned. */
+  readonly result: (Stored & { readonly lost?: string }) | undefined;
+  readonly error: WrittenError | undefined;
+  /** The body of the loop knew of a cancellation. */
+  readonly isTold: boolean;
+  readonly failedIteration: FailedIteration | undefined;
+}
+
+/** The code has made or closed a channel, or has started a run. */
+export interface EffectEntry {
+  readonly kind: "effect";
+  /** Why the service has refused it. */
+  readonly refusal: WrittenError | undefined;
+  /** Of the run that was started. */
+  readonly inputFingerprint: string | undefined;
+  /** That run is a message whose ID has the key of the object and the handler. */
+  readonly isKeyed: boolean;
+  /** That run was started after so many retries of this one. */
+  readonly round: number | undefined;
+}
+
+/** An entry that the code has not asked for: see `marks` in run.ts, owed.ts and spill.ts. */
+export interface MarkEntry {
+  readonly kind: "mark";
+  /** The runs whose results the code still waited for when it failed. */
+  readonly calls: readonly string[];
+  /** The operations whose errors have ended the run or the compensation. */
+  readonly causes: readonly string[];
+  /** The operations that ended after the failure, in code that went on. */
+  readonly wentOn: readonly string[];
+}
+
+/** The code has given up a wait. Only `Past` has such entries. */
+export interface LeftEntry {
+  readonly kind: "left";
+}
+
+export function readEntry(entry: PastEntry): Entry {
+  if ("left" in entry) return { kind: "left" };
+  if ("at" in entry) {
+    const closedWith = entry.closed && (entry.data as { readonly error?: WrittenError } | null | undefined);
+    return {
+      kind: "wait",
+      firedAt: entry.at,
+      case: entry.case,
+      data: entry.data,
+      isOk: entry.ok ?? true,
+      isClosed: entry.closed ?? false,
+      error: closedWith?.error,
+      refusal: entry.refused,
+      isToldLater: entry.kept ?? false,
+    };
+  }
+  if (!("did" in entry)) {
+    return {
+      kind: stepNameIn(entry.is) === undefined ? "loop" : "step",
+      result: "value" in entry ? entry : undefined,
+      error: "error" in entry ? entry.error : undefined,
+      isTold: entry.told ?? false,
+      failedIteration: "last" in entry ? entry.last : undefined,
+    };
+  }
+  if (!isOperation(entry.op)) {
+    const { calls = [], causes = [], wentOn = [] } = entry;
+    return { kind: "mark", calls, causes, wentOn };
+  }
+  return {
+    kind: "effect",
+    refusal: entry.did === true ? undefined : entry.did,
+    inputFingerprint: entry.given,
+    isKeyed: entry.keyed ?? false,
+    round: entry.round,
+  };
+}
+
+/** The entry if it is there and of one of these kinds: `readAs(entry, "wait")?.firedAt`. */
+export function readAs<Kind extends Entry["kind"]>(
+  entry: PastEntry | undefined,
+  ...kinds: readonly Kind[]
+): (Entry & { readonly kind: Kind }) | undefined {
+  const read = entry && readEntry(entry);
+  return read && kinds.includes(read.kind as Kind) ? (read as Entry & { readonly kind: Kind }) : undefined;
+}
+
+/** Operations of the code begin with a digit. The marks, the start and the cancellation have words. */
+export function isOperation(op: string): boolean {
+  return /^\d/.test(op);
+}
+
+/** The error of a step or a loop, or of the run or promise that a wait has expected. */
+export function errorOf(entry: PastEntry): WrittenError | undefined {
+  return readAs(entry, "wait", "step", "loop")?.error;
+}
+
+/** The channel on which a wait has got the result of a run or of a promise. Workers of 0.2.0 wrote only the label of the select. */
+export function closedChannelOf(entry: JournalEntry): string | undefined {
+  if (!("closed" in entry)) return undefined;
+  const operation = parseLabel(entry.is);
+  const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;
+  return entry.chan ?? (fired?.Op === 1 ? String(fired.Chan) : "");
+}
