@@ -1,5 +1,8 @@
 import { OptionDefaults } from "typedoc";
 
+/** They are for /openapi.json: scripts/answer-schemas.ts. */
+const schemaTags = ["@format", "@jsonType", "@jsonAnyOf"];
+
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
   name: "slct",
@@ -17,7 +20,8 @@ export default {
   excludeInternal: true,
   skipErrorChecking: true,
   treatValidationWarningsAsErrors: true,
-  blockTags: [...OptionDefaults.blockTags, "@ts-ignore"],
+  blockTags: [...OptionDefaults.blockTags, "@ts-ignore", ...schemaTags],
+  excludeTags: [...OptionDefaults.excludeTags, ...schemaTags],
   intentionallyNotExported: [
     "cluster/environment.ts:Cancel",
     "sdk/values/web.ts:Request",

@@ -1,5 +1,5 @@
 /**
- * JSON schemas that know the type of their values, for bodies.ts and contract.ts.
+ * JSON schemas that know the type of their values, for bodies.ts.
  */
 
 /** A JSON schema. `T` is the type of the values that it allows. */
@@ -53,20 +53,12 @@ export function isUnknown(schema: Schema): boolean {
 
 export const Type = {
   String: (keywords?: Keywords) => trusted<string>({ type: "string", ...keywords }),
-  Integer: (keywords?: Keywords) => trusted<number>({ type: "integer", ...keywords }),
-  Number: (keywords?: Keywords) => trusted<number>({ type: "number", ...keywords }),
   Boolean: (keywords?: Keywords) => trusted<boolean>({ type: "boolean", ...keywords }),
   Null: (keywords?: Keywords) => trusted<null>({ type: "null", ...keywords }),
   Unknown: trusted<unknown>,
   Unsafe: trusted,
   Optional: optionally,
   Object: object,
-  Partial: <M extends Members>({ properties }: ObjectSchema<M>) =>
-    object(
-      Object.fromEntries(Object.entries(properties).map(([name, schema]) => [name, optionally(schema)])) as {
-        [Name in keyof M]: OptionalSchema<Static<M[Name]>>;
-      },
-    ),
   Enum: <const V extends string | number>(values: readonly V[], keywords?: Keywords) =>
     trusted<V>({ enum: values, ...keywords }),
   Union: <S extends Schema>(schemas: readonly S[], keywords?: Keywords) =>

@@ -1,7 +1,7 @@
 /**
- * Answers, as types. api/contract.ts has their schemas, and test/api/types.test.ts checks that both say the same.
+ * Answers, as types. Their schemas are generated from these types: api/contract.ts.
  *
- * They are written out because users of the SDK read them, and compile them. Times are unix milliseconds.
+ * Users of the SDK and readers of /openapi.json see the comments. Times are unix milliseconds.
  */
 import type { ErrorCode } from "./errors.js";
 import type { CallbackBody } from "./requests.js";
@@ -9,7 +9,10 @@ import type { CallbackBody } from "./requests.js";
 /** Any JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** What happens to a state now. The transitions: docs/api/reference.md. */
+/**
+ * What happens to a state now. The transitions: docs/api/reference.md.
+ * @jsonType string
+ */
 export type Status = "waiting" | "pending" | "running" | "done" | "failed" | "paused";
 
 // --------------------------------------------------------------------------------------------------------- states
@@ -21,6 +24,7 @@ export interface ResultOut {
   /** The position of the case that was chosen. */
   readonly Case: number;
   readonly Op: 1 | 2 | 3 | 4;
+  /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
   /** Only of a receive. */
   readonly Data?: Json;
@@ -37,6 +41,7 @@ export interface ResultOut {
 /** One case of a select. Absolute times replace `After`. */
 export interface CaseOut {
   readonly Op: 1 | 2 | 3 | 4;
+  /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
   readonly Data?: Json;
   readonly At?: number;
@@ -71,6 +76,7 @@ export interface StateOut extends Partial<LeaseOut> {
   /** In the order in which the selects were decided, without those that are processed. */
   readonly Results: readonly ResultOut[];
   readonly Callback?: CallbackBody;
+  /** @jsonType object */
   readonly Vars?: { readonly [key: string]: Json };
   readonly Labels?: { readonly [name: string]: string };
   /** Absent: 0. */
@@ -168,6 +174,7 @@ export interface ChannelOut {
   readonly Closed: boolean;
   /** From cluster version 2 on. */
   readonly ClosedAt?: number;
+  /** Since when the oldest sender or receiver waits. */
   readonly OldestWaiter: number | null;
   /** IDs of states. The channel goes with the last of them. */
   readonly Owners?: readonly string[];
@@ -191,6 +198,7 @@ export interface ChannelsOut {
 export interface EventOut {
   readonly Index: number;
   readonly At: number;
+  /** @jsonType string */
   readonly Type:
     | "state.created"
     | "state.resolved"
@@ -230,7 +238,10 @@ export interface NodeOut {
   readonly Address: string;
   /** Where the other members reach it. */
   readonly Peer: string;
-  /** `learner`: it catches up and does not vote yet. */
+  /**
+   * `learner`: it catches up and does not vote yet.
+   * @jsonType string
+   */
   readonly Role: "leader" | "follower" | "candidate" | "preCandidate" | "learner";
   readonly Voter: boolean;
   /** Random name of its data directory; empty if the node has never been heard of. */
@@ -241,8 +252,10 @@ export interface NodeOut {
   readonly CommitIndex: number;
   readonly AppliedIndex: number;
   readonly FlushedIndex: number;
+  /** @jsonType number */
   readonly LagMs: number;
   readonly DBBytes: number;
+  /** @jsonType number */
   readonly ClockSkewMs: number;
   readonly Reachable: boolean;
   readonly At: number;
@@ -265,11 +278,16 @@ export interface ClusterOut {
   readonly Changing: boolean;
 }
 
-/** An error as in RFC 9457. Some codes add members: `reason`, `Version`, `LockUntil`, `Selects`, `Result`. */
+/**
+ * An error as in RFC 9457. Some codes add members: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.
+ * @jsonType object
+ */
 export interface ProblemOut {
+  /** @format uri-reference */
   readonly type: string;
   readonly title: string;
   readonly status: number;
+  /** @jsonType string */
   readonly code: ErrorCode;
   readonly detail?: string;
   readonly instance?: string;

@@ -1,7 +1,7 @@
 /**
  * The answers of docs/api/inspection.md, spelled as on the wire. Times are unix milliseconds.
  *
- * The schemas: api/openapi/inspection.ts.
+ * Their schemas are generated from these types: api/contract.ts.
  */
 import type { Status } from "./answers.js";
 import type { RunProblemOut } from "./runs.js";
@@ -27,7 +27,10 @@ export interface WaitOut {
   readonly Select: string;
   readonly Case: number;
   readonly Op: "recv" | "send" | "time";
-  /** Null: the nil channel. Absent: a time case, or the token may not read the channel. */
+  /**
+   * Null: the nil channel. Absent: a time case, or the token may not read the channel.
+   * @jsonAnyOf
+   */
   readonly Chan?: string | null;
   /** The deadline, or a `NotBefore` that has not come. */
   readonly At?: number;
@@ -64,7 +67,10 @@ export interface FindingOut {
   /** The first timer that may end a circle. */
   readonly Until?: number;
   readonly Error?: string;
-  /** The code of the problem that these runs have. */
+  /**
+   * The code of the problem that these runs have.
+   * @jsonType string
+   */
   readonly Problem?: RunProblemOut["Code"];
 }
 
@@ -151,7 +157,7 @@ export interface ValuesOut {
 export interface FindingsOut {
   readonly Findings: readonly FindingOut[];
   readonly KnownSince: number;
-  /** As in {@link WhyOut}, for this page. */
+  /** False: a limit or the rights of the token ended the search for this page. */
   readonly Complete: boolean;
   readonly Cursor: string | null;
 }
@@ -192,7 +198,10 @@ export interface TimersOut {
 
 /** The name and the rights of the token that asks. */
 export interface TokenOut {
-  /** Null: the node needs no tokens. */
+  /**
+   * Null: the node needs no tokens.
+   * @jsonAnyOf
+   */
   readonly Name: string | null;
   /** Prefixes. The empty one stands for all names. */
   readonly Read: readonly string[];

@@ -1,6 +1,6 @@
 /**
  * The bodies and answers of docs/api/runs.md, spelled as on the wire. Times are unix milliseconds, and names have their
- * namespace. The schemas: api/openapi/runs.ts.
+ * namespace. The schemas of the answers are generated from these types: api/contract.ts.
  */
 import type { Json } from "./answers.js";
 import type { LimitKind } from "./limits.js";
@@ -17,7 +17,10 @@ export const runStatuses = [
   "terminated",
 ] as const;
 
-/** `pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel. */
+/**
+ * `pending`: it waits for a worker. `running`: a worker has it. `waiting`: for a timer, a message, a child or a channel.
+ * @jsonType string
+ */
 export type RunStatus = (typeof runStatuses)[number];
 
 /**
@@ -55,6 +58,7 @@ export const problemCodes = [
 
 /** Why a run does not go on. A run that has ended can only have the problem `owed`. */
 export interface RunProblemOut {
+  /** @jsonType string */
   readonly Code: (typeof problemCodes)[number];
   /** One or two sentences for people. */
   readonly Message: string;
@@ -69,13 +73,15 @@ export interface RunProblemOut {
 export interface LimitWaitOut {
   /** The workflow, `queue:activity`, or the name of a shared limit. */
   readonly Name: string;
+  /** @jsonType string */
   readonly Kind: LimitKind;
   /** A fingerprint if the run has not kept its key, or a codec hides it. `setLimit` takes both. */
   readonly Key?: string;
   /** One sentence for people. */
   readonly Message: string;
-  /** The value that applies, such as `5` or `100/15m`, and that of the definition. Workers of 0.2.0 declare none. */
+  /** The value that applies, such as `5` or `100/15m`. */
   readonly Value?: string;
+  /** The value of the definition. Workers of 0.2.0 declare none. */
   readonly Declared?: string;
   /** Of a concurrency: the weight of the runs that hold it. */
   readonly InUse?: number;
@@ -141,9 +147,7 @@ export interface RunsOut {
   readonly Runs: readonly RunSummaryOut[];
   readonly Cursor: string | null;
   /** Only with `counts`. The retrying and owed runs also count for their status. `owed` is absent if it is 0. */
-  readonly Counts?: {
-    readonly [S in keyof (Record<RunStatus | "retrying", number> & { owed?: number })]: number;
-  };
+  readonly Counts?: Readonly<Record<RunStatus | "retrying", number> & { owed?: number }>;
   /** False: a limit ended the count, and there may be more. */
   readonly Complete?: boolean;
 }
@@ -167,8 +171,15 @@ export const recordKinds = [
 ] as const;
 
 export const recordStatuses = [
-  ...(["running", "retrying", "waiting", "unread"] as const),
-  ...(["completed", "failed", "cancelled", "terminated", "refused"] as const),
+  "running",
+  "retrying",
+  "waiting",
+  "unread",
+  "completed",
+  "failed",
+  "cancelled",
+  "terminated",
+  "refused",
 ] as const;
 
 /** One thing that a run has done, or does now. */
@@ -178,9 +189,11 @@ export interface RecordOut {
    * iteration 17 of the loop `4`. Records that are no operations of the code have a word.
    */
   readonly Op: string;
+  /** @jsonType string */
   readonly Kind: (typeof recordKinds)[number];
   /** The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select. */
   readonly Name?: string;
+  /** @jsonType string */
   readonly Status: (typeof recordStatuses)[number];
   /** Of a step: when its first attempt began. Of a wait: when the code reached it. */
   readonly StartedAt?: number;
@@ -216,7 +229,10 @@ export interface RecordOut {
   readonly Past?: true;
   /** Of a loop that runs: the number of its iteration, from 0. */
   readonly Iteration?: number;
-  /** The problem of the run is here. */
+  /**
+   * The problem of the run is here.
+   * @jsonType string
+   */
   readonly Problem?: RunProblemOut["Code"];
   /** Of the start, or of the next attempt of a task, while it waits for a limit. */
   readonly Limit?: LimitWaitOut;
@@ -240,7 +256,10 @@ export interface AttemptOut {
 /** A case of a wait. */
 export interface RecordCaseOut {
   readonly Op: "recv" | "send" | "time" | "default";
-  /** Null: the nil channel. */
+  /**
+   * Null: the nil channel.
+   * @jsonAnyOf
+   */
   readonly Chan?: string | null;
   /** The name of the inbox, if `Chan` has only its fingerprint. */
   readonly Inbox?: string;
@@ -259,7 +278,7 @@ export interface TimelineOut {
   }[];
   /** What the run has not kept. */
   readonly Missing?: readonly ("times" | "steps")[];
-  /** Of the run, as in {@link RunSummaryOut}. */
+  /** The `Version` of the run. */
   readonly Version: number;
   readonly Cursor: string | null;
 }
@@ -385,8 +404,12 @@ export interface TaskOut {
   readonly LockUntil: number;
   /** How long the lease lasts from now, for a worker whose clock differs. */
   readonly LeaseMs: number;
-  /** The time for this attempt, and the longest time between two of its heartbeats. */
+  /**
+   * The time for this attempt, and the longest time between two of its heartbeats.
+   * @jsonType number
+   */
   readonly TimeoutMs?: number;
+  /** @jsonType number */
   readonly HeartbeatMs?: number;
 }
 

@@ -11,11 +11,15 @@ import { isEnvelope, type Batch, type Envelope, type Path, type Publisher } from
 export interface StreamValueOut {
   readonly Offset: number;
   readonly Value: Json;
-  /** The texts in `Value` that were dates. */
+  /**
+   * The texts in `Value` that were dates.
+   * @jsonAnyOf
+   */
   readonly Dates?: readonly Path[];
   /** The operation and the name of its step. Empty if a worker of release 0.2.0 has published it. */
   readonly Step: string;
   readonly StepName: string;
+  /** The values of earlier attempts of this step are void. */
   readonly Attempt: number;
   /** Tells this run from others that had or will have its ID. */
   readonly Run: string;
@@ -23,7 +27,7 @@ export interface StreamValueOut {
   readonly Voids?: readonly string[];
 }
 
-/** Values that a codec hides, in the form of a {@link Batch}. */
+/** A batch of values that a codec hides. */
 export interface StreamBatchOut {
   /** Of the first value. */
   readonly Offset: number;
@@ -32,6 +36,7 @@ export interface StreamBatchOut {
 
 /** A page of a stream. It has values or batches, never both. */
 export interface StreamOut {
+  /** Tells this run from others with its ID. Pass it as `run`. */
   readonly Run: string;
   readonly Values: readonly StreamValueOut[];
   readonly Batches?: readonly StreamBatchOut[];

@@ -24,7 +24,7 @@ export const tiers: readonly Tier[] = [
     name: "check",
     runs: "background",
     paths: [
-      ...["tidy", "tiers", "links", "scenarios/catalogue", "e2e/compatibility/interface"],
+      ...["tidy", "tiers", "links", "scenarios/catalogue", "api/answer-schemas", "e2e/compatibility/interface"],
       ...below("sdk", "types", "examples/reference"),
     ],
   },

@@ -1,15 +1,13 @@
 /**
- * Builds /openapi.json (OpenAPI 3.1) from the schemas of bodies.ts and contract.ts and the table of routes.
+ * Builds /openapi.json (OpenAPI 3.1) from the schemas of bodies.ts and answer-schemas.ts and the table of routes.
  */
 import type { ErrorCode } from "../../protocol/errors.js";
+import { answerSchemas } from "./answer-schemas.js";
 import { examples } from "./examples.js";
-import { inspectionSchemas } from "./inspection.js";
-import { runSchemas } from "./runs.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
 import { problems } from "../problem.js";
 import { bodySchemas } from "../bodies.js";
-import { answerSchemas } from "../contract.js";
 import { parameters, index } from "./parameters.js";
 
 /** By the beginning of the path. */
@@ -50,7 +48,9 @@ export function openapiDocument(): object {
     info: {
       title: "slct",
       version: "1",
-      description: "Go's select as a replicated service. Any node answers any request.",
+      description:
+        "Go's select as a replicated service. Any node answers any request. Times in responses are unix milliseconds. " +
+        "To get the next page of a list, pass its Cursor as cursor. It is null on the last page.",
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/", description: "The node that serves this document. Any other node does as well." }],
@@ -58,7 +58,7 @@ export function openapiDocument(): object {
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
     paths,
-    components: { schemas: { ...bodySchemas, ...answerSchemas, ...inspectionSchemas, ...runSchemas }, parameters },
+    components: { schemas: { ...bodySchemas, ...answerSchemas }, parameters },
   };
 }
 

@@ -3,12 +3,8 @@
  */
 import type { ErrorCode } from "../../protocol/errors.js";
 import type { BodyName } from "../bodies.js";
-import type { answerSchemas } from "../contract.js";
-import type { inspectionSchemas } from "./inspection.js";
+import type { AnswerName } from "../contract.js";
 import type { parameters } from "./parameters.js";
-import type { runSchemas } from "./runs.js";
-
-type AnswerName = keyof typeof answerSchemas | keyof typeof inspectionSchemas | keyof typeof runSchemas;
 
 export interface RouteDoc {
   readonly summary: string;

@@ -6,7 +6,8 @@
  * other name is ignored and reported, unless the schema allows no others.
  */
 import { bodySchemas, type BodyName } from "../bodies.js";
-import { answerSchemas } from "../contract.js";
+import type { AnswerName } from "../contract.js";
+import { answerSchemas } from "../openapi/answer-schemas.js";
 import { isUnknown, type Schema } from "../schema.js";
 import { nearest } from "../../protocol/near.js";
 import { refuse } from "./values.js";
@@ -30,8 +31,6 @@ export interface Fields {
   /** No name is ignored. */
   readonly isStrict: boolean;
 }
-
-type AnswerName = keyof typeof answerSchemas;
 
 /** Answers that clients send back at the place of a body. */
 const echoes: Readonly<Partial<Record<BodyName, readonly AnswerName[]>>> = {

@@ -5,8 +5,8 @@ import { Ajv } from "ajv";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { TokenList } from "../../api/access/token-list.js";
 import { hashOf, parseTokens } from "../../api/access/tokens.js";
-import { inspectionSchemas as schemas } from "../../api/openapi/inspection.js";
-import type { Static } from "../../api/schema.js";
+import type { AnswerName, Answers } from "../../api/contract.js";
+import { answerSchemas } from "../../api/openapi/answer-schemas.js";
 import { Client, ready, recv, select, send, statePath } from "./behaviour/client.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
 
@@ -15,10 +15,10 @@ let server: LocalServer;
 let tokens: TokenList;
 const http = new Client(() => ({ url: server.url, attemptsMax: 3 }));
 
-async function read<Name extends keyof typeof schemas>(name: Name, path: string) {
+async function read<Name extends AnswerName>(name: Name, path: string): Promise<Answers[Name]> {
   const { body, text } = await http.get(path, { headers: { authorization: "Bearer shop" } });
-  expect(ajv.validate(schemas[name], body), text).toBe(true);
-  return body as Static<(typeof schemas)[Name]>;
+  expect(ajv.validate(answerSchemas[name], body), text).toBe(true);
+  return body as Answers[Name];
 }
 const why = (id: string) => read("Why", `${statePath(id)}/why`);
 const findings = async (query = "") => (await read("Findings", `/findings${query}`)).Findings;
@@ -126,10 +126,7 @@ describe("inspection", () => {
     for (const id of ["up-1", "up-2"]) await start(id, send("box", 1));
     const found: string[] = [];
     for (let cursor: string | null = ""; cursor !== null;) {
-      const page: Static<typeof schemas.Findings> = await read(
-        "Findings",
-        `/findings?older=0&limit=1&cursor=${cursor}`,
-      );
+      const page: Answers["Findings"] = await read("Findings", `/findings?older=0&limit=1&cursor=${cursor}`);
       found.push(...page.Findings.map(({ Kind, Members }) => `${Kind} ${Members.join()}`));
       cursor = page.Cursor;
     }

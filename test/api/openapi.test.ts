@@ -7,7 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { openapiDocument } from "../../api/openapi/document.js";
 import { routes } from "../../api/routes.js";
 import { bodySchemas } from "../../api/bodies.js";
-import { answerSchemas } from "../../api/contract.js";
+import type { AnswerName } from "../../api/contract.js";
+import { answerSchemas } from "../../api/openapi/answer-schemas.js";
 import { Client, parked, ready, recv, select, send, statePath, unique } from "./behaviour/client.js";
 import { startLocalServer } from "./local-server.js";
 import type { LocalServer } from "./local-server.js";
@@ -115,7 +116,7 @@ describe("real answers have the shape that is documented", () => {
     );
   }
 
-  function expectShape(name: keyof typeof answerSchemas, value: unknown): void {
+  function expectShape(name: AnswerName, value: unknown): void {
     const validate = ajv.compile({ $ref: `slct#/components/schemas/${name}` });
     expect({ valid: validate(value), errors: validate.errors }).toEqual({ valid: true, errors: null });
   }
