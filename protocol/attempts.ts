@@ -1,9 +1,11 @@
 /**
  * The rules for the attempts of a step. A worker of the SDK and a node that serves a task over HTTP take turns at the same
- * step, so both must come to the same key and the same pauses.
+ * step, so both come here for its key, its pauses, and what follows the end of an attempt.
  */
+import type { Json } from "./answers.js";
 import { inRound, keySeed, Random } from "./random.js";
-import type { JournalEntry, RunningData, StepRetry, WrittenError } from "./run.js";
+import type { JournalEntry, RunningData, StepRetry, Try, WrittenError } from "./run.js";
+import { shortError } from "./shorten.js";
 
 /** How often a step is tried, and with which pauses. */
 export interface Backoff {
@@ -34,12 +36,72 @@ export function hasAttemptLeft(failures: number, { attempts = defaults.attempts 
   return failures < attempts;
 }
 
+/** An attempt that has failed. */
+export interface FailedAttempt {
+  readonly error: WrittenError;
+  /** Its code says that it has done nothing, and that another attempt is of no use. */
+  readonly isRefusal: boolean;
+  /** The policy never retries this error. */
+  readonly isNeverRetried: boolean;
+  /** Its run was cancelled, or its time is over. */
+  readonly isInterrupted: boolean;
+  /** Its last heartbeat. */
+  readonly details?: Json | undefined;
+  /** For the timeline. Undefined if the run keeps none. */
+  readonly notes?: TryNotes | undefined;
+}
+
+/** When and where an attempt ran. */
+export type TryNotes = Omit<Try, "error">;
+
+export type AfterAttempt =
+  | { readonly kind: "failed"; readonly error: WrittenError }
+  | { readonly kind: "retry"; readonly retry: StepRetry; readonly pauseMs: number };
+
+/** @param before the record of its earlier attempts */
+export function afterAttempt(
+  step: { readonly seed: string; readonly op: string; readonly is: string; readonly backoff: Backoff },
+  before: StepRetry | undefined,
+  { error, isRefusal, isNeverRetried, isInterrupted, details, notes }: FailedAttempt,
+): AfterAttempt {
+  const failures = (before?.attempts ?? 0) + 1;
+  if (isRefusal || isNeverRetried || isInterrupted || !hasAttemptLeft(failures, step.backoff)) {
+    // A refusal speaks only for its own attempt.
+    const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
+    return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
+  }
+  const retry: StepRetry = {
+    is: step.is,
+    attempts: failures,
+    error,
+    ...(before?.lost !== undefined && { lost: before.lost }),
+    ...(details !== undefined && { details }),
+    ...(notes && { tries: withTry(before?.tries, { ...notes, error: shortError(error) }) }),
+  };
+  return { kind: "retry", retry, pauseMs: pauseMs(step, failures, step.backoff) };
+}
+
+/** The record of a step whose attempts up to this one have begun. A lost attempt uses up none of the policy's. */
+export function afterLostAttempt(
+  is: string,
+  before: StepRetry | undefined,
+  lost: { readonly attempt: number; readonly why?: string | undefined; readonly notes?: TryNotes | undefined },
+): StepRetry {
+  const { attempt, why, notes } = lost;
+  const attempts = before?.attempts ?? 0;
+  const error = lostAttempt(is, attempt, why);
+  return {
+    ...before,
+    is,
+    attempts,
+    lost: attempt - attempts,
+    error,
+    ...(notes && { tries: withTry(before?.tries, { ...notes, n: attempt, error }) }),
+  };
+}
+
 /** The pause after so many failures. A replay gets the same one. */
-export function pauseMs(
-  step: { readonly seed: string; readonly op: string },
-  failures: number,
-  backoff: Backoff,
-): number {
+function pauseMs(step: { readonly seed: string; readonly op: string }, failures: number, backoff: Backoff): number {
   const { firstMs = defaults.firstMs, maxMs = defaults.maxMs, factor = defaults.factor } = backoff;
   const chance = new Random(step.seed, `retry ${step.op} ${failures}`).next();
   return Math.round(Math.min(firstMs * factor ** (failures - 1), maxMs, pauseMaxMs) * (1 - jitter * chance));
@@ -50,7 +112,7 @@ export function died(is: string, attempt: number): WrittenError {
 }
 
 /** @param why undefined if nobody knows more than that the lease has run out */
-export function lostAttempt(is: string, attempt: number, why: string | undefined): WrittenError {
+function lostAttempt(is: string, attempt: number, why: string | undefined): WrittenError {
   if (why === undefined) return died(is, attempt);
   return { message: `attempt ${attempt} of ${is} was lost: ${why}`, code: "attempt_lost" };
 }

@@ -1,6 +1,6 @@
 /**
  * Reads and writes the stored form of a run. No other file knows the numbers of the layouts, or tells the kind of a journal entry
- * from its members. run.ts has the stored types, and README.md says how to add to them.
+ * from its members. run.ts has the stored types, and sdk/interpreter/README.md says how to add a kind.
  *
  * No release stores its own number. A reader knows an earlier one by what it has not written:
  *
@@ -14,7 +14,7 @@
  * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
  */
 import type { Json } from "./answers.js";
-import { parseLabel, stepNameIn } from "./operation.js";
+import { parseLabel, stepNameIn, caseOps } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
 import type { ProcessData, RunningData, Stored, StoredData, WrittenError } from "./run.js";
 import { withSpilledValues } from "./spill.js";
@@ -244,5 +244,5 @@ export function closedChannelOf(entry: JournalEntry): string | undefined {
   if (!("closed" in entry)) return undefined;
   const operation = parseLabel(entry.is);
   const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;
-  return entry.chan ?? (fired?.Op === 1 ? String(fired.Chan) : "");
+  return entry.chan ?? (fired?.Op === caseOps.recv ? String(fired.Chan) : "");
 }

@@ -15,6 +15,8 @@ export type Operation =
   | { readonly kind: "make" | "close"; readonly chan: string }
   | { readonly kind: "loop" | "go" | "scope" | "promise" | "chan" };
 
+/** The `Op` of each kind of case. */
+export const caseOps = { recv: 1, send: 2, time: 3, default: 4 } as const;
 const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const;
 
 export function labelOf(operation: Operation): string {
@@ -68,8 +70,8 @@ export function nameIn(label: string): string | undefined {
 
 function parseCase(label: string): CaseShape | undefined {
   const [verb, chan] = firstWord(label);
-  if (verb === "recv" || verb === "send") return { Op: verb === "recv" ? 1 : 2, Chan: chan === "nil" ? null : chan };
-  return label === "time" ? { Op: 3 } : label === "default" ? { Op: 4 } : undefined;
+  if (verb === "recv" || verb === "send") return { Op: caseOps[verb], Chan: chan === "nil" ? null : chan };
+  return label === "time" ? { Op: caseOps.time } : label === "default" ? { Op: caseOps.default } : undefined;
 }
 
 function firstWord(text: string): readonly [word: string, rest: string] {
@@ -80,7 +82,7 @@ function firstWord(text: string): readonly [word: string, rest: string] {
 /** The channel of an operation that does nothing but receive from it. */
 export function onlyReceive(operation: Operation): CaseShape["Chan"] {
   const [only, other] = operation.kind === "select" ? operation.cases : [];
-  return only?.Op === 1 && other === undefined ? only.Chan : undefined;
+  return only?.Op === caseOps.recv && other === undefined ? only.Chan : undefined;
 }
 
 export function namesChannel(operation: Operation, chan: string): boolean {

@@ -8,7 +8,7 @@ import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
 import { errorOf, type WaitEntry, readEntry, readAs } from "./format.js";
 import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
-import { labelOfCase, parseLabel, verbOf, type CaseShape } from "./operation.js";
+import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
 import { withTry } from "./attempts.js";
@@ -155,9 +155,14 @@ export function openWait(Op: string, cases: readonly CaseShape[], place: Place):
 /** With one channel among timers, a select is a wait for that channel. */
 function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind" | "Name" | "Child"> {
   const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
-  if (first === undefined && cases.some(({ Op }) => Op === 3)) return { Kind: "sleep" };
-  const receiver = first?.Op === 1 ? resultOwner(first.Chan) : undefined;
-  if (receiver !== undefined && second?.Op === 2 && third === undefined && isInboxOf(receiver, String(second.Chan)))
+  if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
+  const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
+  if (
+    receiver !== undefined &&
+    second?.Op === caseOps.send &&
+    third === undefined &&
+    isInboxOf(receiver, String(second.Chan))
+  )
     return {
       Kind: "message",
       Name: inboxName(receiver, String(second.Chan), place.run?.names),
@@ -183,7 +188,7 @@ function channelPurpose(
   one: CaseShape,
   { space, ownId, run }: Place,
 ): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
-  if (one.Op !== 1) return undefined;
+  if (one.Op !== caseOps.recv) return undefined;
   if (isInboxOf(ownId, String(one.Chan)))
     return { Kind: "message", Name: inboxName(ownId, String(one.Chan), run?.names) };
   const child = resultOwner(one.Chan);
@@ -202,7 +207,7 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
   if (open.Kind === "message" && open.Child !== undefined)
     return wait.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
-  if (won?.Op !== 1)
+  if (won?.Op !== caseOps.recv)
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
   const purpose = channelPurpose(won, place);
   const refused = wait.refusal && { Status: "refused" as const, Error: errorOut(wait.refusal) };

@@ -4,7 +4,7 @@
 import { errorOf, withFacts, readAs, closedChannelOf } from "./format.js";
 import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
 import { nearest } from "./near.js";
-import { stepNameIn, nameIn } from "./operation.js";
+import { stepNameIn, nameIn, caseOps } from "./operation.js";
 import { planCompensation } from "./owed.js";
 import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
@@ -114,7 +114,7 @@ export function retriedData(
   return {
     ...withFacts(old, { isExtended: true }),
     ...(undone && from === undefined && { seed: newSeed() }),
-    ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === 1) }),
+    ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === caseOps.recv) }),
     // Steps that ran beside the failure get all their attempts again too.
     ...(isOwed && { minRelease: "0.4", retries: {}, moreRetries: undefined }),
     // The schema has refused the input, and a replay would not check it again.
@@ -185,5 +185,5 @@ export function retriedSelects(id: string, data: RunningData): SelectBody[] {
 
 /** If the caller dies while it holds an ended run, this timer fires, and a worker closes the result again. */
 export function repairTimer(stateVersion: number, afterMs: number): SelectBody & { readonly ID: string } {
-  return { ID: `${repairSelect} ${stateVersion}`, Cases: [{ Op: 3, After: afterMs }] };
+  return { ID: `${repairSelect} ${stateVersion}`, Cases: [{ Op: caseOps.time, After: afterMs }] };
 }

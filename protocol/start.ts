@@ -5,6 +5,7 @@
 import type { Json } from "./answers.js";
 import { formatFor, withFacts } from "./format.js";
 import { cancelChannel, ownChannels } from "./names.js";
+import { caseOps } from "./operation.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
 import { cancelSelect, startSelect } from "./run.js";
 import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
@@ -45,7 +46,10 @@ export function withTimeLimit(data: RunningData, timeoutMs: number): RunningData
  * the channel. It has no time, because `p.now()` must not follow the clock of a sender.
  */
 export function withMessage(data: RunningData, Chan: string, letter: Json): RunningData {
-  return { ...data, received: [{ Select: "first", Case: 0, Op: 1, Chan, Data: letter, Ok: true, At: 0, Index: 0 }] };
+  return {
+    ...data,
+    received: [{ Select: "first", Case: 0, Op: caseOps.recv, Chan, Data: letter, Ok: true, At: 0, Index: 0 }],
+  };
 }
 
 /** Characters of the headers of a run or a message, as JSON. */
@@ -75,18 +79,18 @@ export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | 
   };
 }
 
-export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: 4 }] };
+export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.default }] };
 
 function start({ startAt }: NewRun): SelectBody {
-  return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: 3, At: startAt }] };
+  return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
 }
 
 /** The select that interrupts a run: by its cancellation, or at the end of its time. */
 export function interruption({ id, data: { timeoutMs }, startAt }: NewRun): SelectBody {
-  const Cases: CaseBody[] = [{ Op: 1, Chan: cancelChannel(id) }];
+  const Cases: CaseBody[] = [{ Op: caseOps.recv, Chan: cancelChannel(id) }];
   if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
   const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
-  return { ID: cancelSelect, Cases: [...Cases, { Op: 3, ...end }] };
+  return { ID: cancelSelect, Cases: [...Cases, { Op: caseOps.time, ...end }] };
 }
 
 /** The error of a run when this case of its {@link interruption} has fired. */

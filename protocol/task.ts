@@ -5,13 +5,21 @@
  * worker in another language, and it stores what the interpreter would: either kind of worker can go on with the task.
  */
 import type { Json, ResultOut, StateOut } from "./answers.js";
-import { attemptsMade, died, hasAttemptLeft, lostEntry, pauseMs, withTry, type Backoff } from "./attempts.js";
+import {
+  attemptsMade,
+  died,
+  lostEntry,
+  type Backoff,
+  afterAttempt,
+  afterLostAttempt,
+  type TryNotes,
+} from "./attempts.js";
 import { parseDuration } from "./duration.js";
-import { factsOf, withFacts, endedFormat, readAs } from "./format.js";
-import { labelOf } from "./operation.js";
+import { endOf, endStatusOf } from "./end.js";
+import { factsOf, withFacts, readAs } from "./format.js";
+import { labelOf, caseOps } from "./operation.js";
 import type { SelectBody } from "./requests.js";
 import { cancelSelect, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
-import { shortError } from "./shorten.js";
 import type {
   Completion,
   DoneData,
@@ -19,7 +27,6 @@ import type {
   LeaseDetails,
   Notes,
   RunningData,
-  StepRetry,
   StoredData,
   TaskInput,
   WrittenError,
@@ -73,13 +80,20 @@ export function taskIn(state: StateOut, stored: StoredData, nowMs: number): Task
     journal.find(({ op }) => op === startSelect) ??
     (at && { op: startSelect, is: startSelect, at, case: 0, ...notesOf(input, { t: nowMs }) });
   const whole = isApart ? withFacts(stored, { isApart: false, isSpilled: false, isExtended: true }) : stored;
-  const data = { ...without(whole, "gaps", "begun"), keepsDates: true as const, journal: start ? [start] : [] };
+  const data: RunningData = {
+    ...without(whole, "gaps", "begun"),
+    ...(input.keep === "result" && { keep: input.keep }),
+    keepsDates: true,
+    journal: start ? [start] : [],
+  };
   return { state, data, input, is: labelOf({ kind: "step", name: input.activity }) };
 }
 
 /** Whether the task has a concurrency or rate limit, by its caller's word or because it has waited at one. */
 export function isLimited({ input, state, data }: Task): boolean {
-  const hasWaited = state.Selects.some(({ ID, Cases }) => ID === startSelect && (Cases[0]?.Op ?? 4) < 3);
+  const hasWaited = state.Selects.some(
+    ({ ID, Cases }) => ID === startSelect && (Cases[0]?.Op === caseOps.recv || Cases[0]?.Op === caseOps.send),
+  );
   return input.limited === true || data.admission !== undefined || hasWaited;
 }
 
@@ -180,25 +194,26 @@ export function complete(task: Task, attempt: Attempt, output: Json | undefined,
 /** Applies the policy of the caller. */
 export function fail(task: Task, attempt: Attempt, { error, isFinal, retryAfterMs }: Failed, nowMs: number): Change {
   const { data, input, is } = task;
-  const before = data.retries?.[taskOp];
-  const failures = (before?.attempts ?? 0) + 1;
   const interruption = interruptionOf(task);
-  const isNever = error.code !== undefined && input.retry?.never?.includes(error.code);
-  if (interruption || isFinal || isNever || !hasAttemptLeft(failures, backoffOf(task))) {
-    // Only a final error says that nothing was done, and only for its own attempt.
-    const isRefusal = isFinal && !interruption && attempt.n === 1;
-    const last = { ...(interruption ?? error), ...(!isRefusal && { maybeDone: true as const }) };
-    return endedWith(task, { op: taskOp, is, error: last, ...stepNotes(task, attempt, nowMs) }, { error: last });
+  const step = { seed: data.seed, op: taskOp, is, backoff: backoffOf(task) };
+  const after = afterAttempt(step, data.retries?.[taskOp], {
+    error: interruption ?? error,
+    isRefusal: isFinal ?? false,
+    isNeverRetried: error.code !== undefined && (input.retry?.never ?? []).includes(error.code),
+    isInterrupted: interruption !== undefined,
+    details: attempt.details,
+    notes: input.keep === "result" ? undefined : tryNotes(attempt, nowMs),
+  });
+  if (after.kind === "failed") {
+    const entry = { op: taskOp, is, error: after.error, ...stepNotes(task, attempt, nowMs) };
+    return endedWith(task, entry, { error: after.error });
   }
-  const { tries, ...notes } = stepNotes(task, attempt, nowMs);
-  const retry: StepRetry = {
-    ...{ is, attempts: failures, error, ...(before?.lost !== undefined && { lost: before.lost }) },
-    ...(attempt.details !== undefined && { details: attempt.details }),
-    ...notesOf(input, { tries: withTry(tries, { ...notes, error: shortError(error) }) }),
+  const { retry, pauseMs } = after;
+  const timer = {
+    ID: retrySelect(taskOp, retry.attempts),
+    Cases: [{ Op: caseOps.time, After: retryAfterMs ?? pauseMs }],
   };
-  const After = retryAfterMs ?? pauseMs({ seed: data.seed, op: taskOp }, failures, backoffOf(task));
-  const add = [{ ID: retrySelect(taskOp, failures), Cases: [{ Op: 3 as const, After }] }];
-  return { data: { ...next(data), retries: { [taskOp]: retry } }, add };
+  return { data: { ...next(data), retries: { [taskOp]: retry } }, add: [timer] };
 }
 
 /** The worker gives the task back. An attempt that has begun is lost, which uses up none of the policy's unless that has only one. */
@@ -210,17 +225,15 @@ export function release(task: Task, attempt: Attempt, hasBegun: boolean): Change
 }
 
 function withLost({ data, input, is }: Task, { n, w, details }: Attempt): RunningData {
-  const before = data.retries?.[taskOp];
-  const [attempts, error] = [before?.attempts ?? 0, died(is, n)];
-  const tries = notesOf(input, { tries: withTry(before?.tries, { n, ...(w !== undefined && { w }), error }) });
-  const retry = { is, attempts, lost: n - attempts, error, ...(details !== undefined && { details }), ...tries };
-  return { ...data, retries: { [taskOp]: retry } };
+  const notes = input.keep === "result" ? undefined : { n, ...(w !== undefined && { w }) };
+  const retry = afterLostAttempt(is, data.retries?.[taskOp], { attempt: n, notes });
+  return { ...data, retries: { [taskOp]: details === undefined ? retry : { ...retry, details } } };
 }
 
 function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completion): Change {
   const { state, data, input } = task;
   const cancellation = resultOf(state, cancelSelect);
-  const isFailed = "error" in outcome && cancellation?.Case !== 0;
+  const status = endStatusOf(outcome, cancellation?.Case === 0);
   const result = "error" in outcome ? { error: { code: "failed", ...outcome.error } } : outcome;
   const journal = [
     ...data.journal,
@@ -229,14 +242,8 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
     ...("error" in outcome ? [mark(marks.failed, step), mark(marks.undo)] : []),
   ];
   const run = { ...without(next(data), "retries"), journal };
-  const kept = isFailed ? { failed: true as const, run } : input.keep !== "result" && { ran: run };
-  const head = {
-    ...endedFormat,
-    process: data.process,
-    version: data.version,
-    ...(data.request && { request: data.request }),
-  };
-  return { data: { ...head, result, ...("error" in outcome && !isFailed && { end: "cancelled" as const }), ...kept } };
+  const kept = status === "failed" ? { forRetry: run } : input.keep !== "result" && { forTimeline: run };
+  return { data: endOf(data, { status, result, ...kept }) };
 }
 
 // ---------------------------------------------------------------------------------------------------------------- parts
@@ -282,15 +289,18 @@ function notesOf<N extends Notes>({ keep }: TaskInput, notes: N): N | Record<str
   return keep === "result" ? {} : notes;
 }
 
-function stepNotes({ data, input }: Task, { n, t, w }: Attempt, nowMs: number): Notes {
-  const tries = data.retries?.[taskOp]?.tries;
-  return notesOf(input, {
+function tryNotes({ n, t, w }: Attempt, nowMs: number): TryNotes {
+  return {
     t,
     ms: Math.max(0, nowMs - t),
     ...(w !== undefined && { w }),
     ...(n > 1 && { n }),
-    ...(tries && { tries }),
-  });
+  };
+}
+
+function stepNotes({ data, input }: Task, attempt: Attempt, nowMs: number): Notes {
+  const tries = data.retries?.[taskOp]?.tries;
+  return notesOf(input, { ...tryNotes(attempt, nowMs), ...(tries && { tries }) });
 }
 
 function isAtMostOnce({ input }: Task): boolean {

@@ -2,10 +2,11 @@
  * Ends a run: a cancellation asks its code to stop, a termination needs no code and no worker.
  */
 import type { Json, StateOut } from "../protocol/answers.js";
-import { endedFormat, readAs } from "../protocol/format.js";
+import { endOf } from "../protocol/end.js";
+import { readAs } from "../protocol/format.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { cancelSelect, type DoneData, type JournalEntry } from "../protocol/run.js";
+import { cancelSelect, type JournalEntry, type StoredData } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
@@ -87,9 +88,9 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
   const result = {
     error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
   };
-  const head = { process: typeOf(ownId), version: run?.version ?? "", ...(run?.request && { request: run.request }) };
-  const data: DoneData = { ...endedFormat, ...head, result, end: "terminated" };
-  const ran = run ? terminatedRun(seen, run, service.nowMs()) : state.Data;
+  const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
+  const end = { status: "terminated", result } as const;
+  const ran = run ? terminatedRun(seen, run, service.nowMs()) : (state.Data as StoredData | undefined);
   const open = [{ Chan: resultChannel(id), Value: result }, ...(await dependents(service, seen, result))];
   // What the token may not write goes on.
   const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
@@ -100,11 +101,11 @@ async function storeEnd(service: Service, seen: Seen, Lock: string, reason: stri
     Cancel: openSelects(Selects),
     Close: open.filter((_, at) => mayClose[at]),
   };
-  const bare = { ...patch, Data: data, Journal: { Keep: 0 } };
+  const bare = { ...patch, Data: endOf(head, end), Journal: { Keep: 0 } };
   try {
     const isKept =
       ran &&
-      (await patchState(service, id, { ...patch, Data: { ...data, ran } }).catch(
+      (await patchState(service, id, { ...patch, Data: endOf(head, { ...end, forTimeline: ran }) }).catch(
         unless("too_large", "too_many", "too_deep"),
       ));
     if (!isKept) await patchState(service, id, bare);

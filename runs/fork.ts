@@ -1,11 +1,12 @@
 /**
  * Makes a new run that has the beginning of another one's journal. protocol/fork.ts decides what it gets.
  */
+import { endOf } from "../protocol/end.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { planFork, renamed } from "../protocol/fork.js";
-import { factsOf, endedFormat, writeRun } from "../protocol/format.js";
+import { factsOf, writeRun } from "../protocol/format.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
-import type { DoneData, JournalEntry, RunningData } from "../protocol/run.js";
+import type { JournalEntry, RunningData } from "../protocol/run.js";
 import { withoutMark } from "../protocol/labels.js";
 import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
@@ -73,8 +74,7 @@ export function fork(
     if (!factsOf(data).isApart) {
       if (!(await create(service, ID, { ...content, Selects }))) throw taken(service, ID, "is not this fork");
     } else {
-      const head = { ...endedFormat, process: data.process, version: data.version, request };
-      if (!known) await create(service, ID, { Data: { ...head, ...unfinished } satisfies DoneData, Failed: true });
+      if (!known) await create(service, ID, { Data: endOf(data, unfinished), Failed: true });
       const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, given.id));
       await patchState(service, ID, { ...content, Lock, Add: Selects });
     }
@@ -85,7 +85,7 @@ export function fork(
 /** A long journal takes several requests. Until the last one the new run counts as failed, so that no worker takes it. */
 const unfinished = {
   result: { error: { message: "the fork is not complete: repeat the request", code: "unfinished_fork" } },
-  failed: true,
+  status: "failed",
 } as const;
 
 function isUnfinished({ done }: Seen): boolean {

@@ -4,6 +4,7 @@
  * A process outlives its workers, and an open span does not. So the span of a process marks its start, and is the parent of all
  * that follows. Another one marks its end.
  */
+import { brokenBy } from "./interpreter/for-code.js";
 import {
   context,
   createContextKey,
@@ -21,7 +22,6 @@ import { isOutcome } from "./process/thrown.js";
 import { unwatched } from "./process/guard.js";
 import type { OwnContext } from "./process/instance.js";
 import type { Interceptor, StepCall } from "./process/interceptor.js";
-import { brokenBy } from "./interpreter/run.js";
 
 /** The SDK of OpenTelemetry records no span in this context. `suppressTracing` of `@opentelemetry/core` sets the same key. */
 const untraced = ROOT_CONTEXT.setValue(createContextKey("OpenTelemetry SDK Context Key SUPPRESS_TRACING"), true);

@@ -29,6 +29,8 @@ describe("imports", () => {
     check(violations, { path: "cluster/x.ts", text: `import { a } from "../src/config.js";` });
     check(violations, { path: "protocol/x.ts", text: `import { a } from "ajv";` });
     check(violations, { path: "sdk/session/x.ts", text: `import type { a } from "../client/clock.js";` });
+    check(violations, { path: "sdk/worker/x.ts", text: `import { a } from "../interpreter/commit.js";` });
+    check(violations, { path: "sdk/process/x.ts", text: `import { a } from "../interpreter/for-worker.js";` });
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
   });
 

@@ -29,6 +29,7 @@ import {
   type MessageRef,
   type RunOptions,
   type Started,
+  encodedState,
 } from "../values/start.js";
 import type { StateCalls } from "./states.js";
 import type { Clock } from "./clock.js";
@@ -129,7 +130,8 @@ function starts(access: Access) {
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
     const limits = signal === undefined ? {} : { signal };
     const create = async (mayRestart: boolean): Promise<Started<Output>> => {
-      const [state, ...others] = await newStates(newSpawn(process, id, data, { ...options, headers }), codecs, called);
+      const plain = newStates(newSpawn(process, id, data, { ...options, headers }), called);
+      const [state, ...others] = await Promise.all(plain.map((one) => encodedState(one, codecs)));
       try {
         await states.putState(id, { ...state, Spawn: others }, limits);
         return { id, created: true };

@@ -5,7 +5,7 @@
  */
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import type { WaitEntry } from "../../protocol/format.js";
-import { readAs } from "../../protocol/format.js";
+import { readAs, readEntry } from "../../protocol/format.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { isOwedMark } from "../../protocol/owed.js";
 import {
@@ -26,7 +26,7 @@ import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { newSelects } from "./selects.js";
-import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Misfit } from "./operations.js";
+import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Mismatch } from "./operations.js";
 import { brokenBy, interruptionOf, isCancelled, isOver, isRecorded, thrownBy, type Run, type Task } from "./run.js";
 import { explainLosses, isUnfinished, loseAttempt, wakeStep } from "./steps.js";
 import { nowNotes, waitNotes } from "./notes.js";
@@ -40,7 +40,7 @@ export type Turn =
   /** Call the functions of `p.defer`. */
   | { readonly kind: "undo" }
   /** Break the run, with a message that says where its code is. */
-  | { readonly kind: "misfit"; readonly misfit: Misfit };
+  | { readonly kind: "mismatch"; readonly mismatch: Mismatch };
 
 /** The next turn. To be called when the last one is over; undefined if the code has got all that there is. */
 export function takeTurn(run: Run): Turn | undefined {
@@ -88,8 +88,8 @@ function perform(run: Run, task: Task): Turn | undefined {
       return isOver(run) ? undefined : unaskedSelect(run);
     }
     case "delivered": {
-      const misfit = unaskedStep(run);
-      return misfit && { kind: "misfit", misfit };
+      const mismatch = unaskedStep(run);
+      return mismatch && { kind: "mismatch", mismatch };
     }
     case "result":
       return takeResult(run, task.result);
@@ -120,8 +120,8 @@ function perform(run: Run, task: Task): Turn | undefined {
 
 function replayEntry(run: Run, at: number): Turn | undefined {
   const entry = run.origin.data.journal[at];
-  const misfit = entry && skippedUndo(run, at);
-  if (misfit) return { kind: "misfit", misfit };
+  const mismatch = entry && skippedUndo(run, at);
+  if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
     run.agenda.unshift({ kind: "replayed" });
@@ -129,12 +129,26 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   }
   run.agenda.unshift({ kind: "replay", at: at + 1 });
   if (entry.op === marks.undo) return beginUndo(run);
-  // A compensation that is put off waits for its mark.
-  return readAs(entry, "effect", "mark") && !run.open.has(entry.op) ? undefined : give(run, entry);
+  return isAnswer(run, entry) ? give(run, entry) : undefined;
+}
+
+/** Whether the code waits for such an entry. It gets the others at once, when it asks for their operations. */
+function isAnswer(run: Run, entry: JournalEntry): boolean {
+  switch (readEntry(entry).kind) {
+    case "wait":
+    case "step":
+    case "loop":
+      return true;
+    case "effect":
+    case "mark":
+    case "left":
+      // A compensation that is put off waits for its mark.
+      return run.open.has(entry.op);
+  }
 }
 
 /** New code must not go on where the run has begun to undo its work, and must not end without a compensation that it owes. */
-function skippedUndo(run: Run, at: number): Misfit | undefined {
+function skippedUndo(run: Run, at: number): Mismatch | undefined {
   if (brokenBy(run)) return undefined;
   const { journal } = run.origin.data;
   for (const entry of journal.slice(at, isOver(run) ? undefined : at + 1)) {
@@ -152,7 +166,7 @@ function unaskedSelect({ registered, open, journal, loops }: Run): Turn | undefi
     // A select can be in the journal and in the state: the journal was stored while the lock was kept.
     if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
     if (![startSelect, cancelSelect, prioritySelect].includes(id) && !journal.isPast(id, loops))
-      return { kind: "misfit", misfit: { op: id, recorded } };
+      return { kind: "mismatch", mismatch: { op: id, recorded } };
   }
   return undefined;
 }
@@ -188,7 +202,7 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;
   if (is === undefined) {
     const isKnown = journal.isPast(op, loops) || isWaiting(run, op) || run.unstored.handled.has(op);
-    return isKnown ? undefined : { kind: "misfit", misfit: { op, recorded: "a result" } };
+    return isKnown ? undefined : { kind: "mismatch", mismatch: { op, recorded: "a result" } };
   }
   const isLetter = result.Op === 1 && result.Ok && isInboxOf(run.origin.id, String(result.Chan));
   const given = isLetter ? { ...result, Data: letterOf(result.Data) as unknown as Json } : result;
@@ -222,7 +236,7 @@ function give(run: Run, entry: JournalEntry): Turn | undefined {
   if (isProtected && (run.phase.is === "stopping" || interruptionOf(run))) run.wentOn.push(op);
   const open = takeAnswered(run, entry);
   if (open) return { kind: "answer", answer: { open, entry } };
-  return run.probe ? void run.probe.unasked.add(op) : { kind: "misfit", misfit: { op, recorded: is } };
+  return run.probe ? void run.probe.unasked.add(op) : { kind: "mismatch", mismatch: { op, recorded: is } };
 }
 
 function cancel(run: Run, wait: WaitEntry): Turn | undefined {

@@ -1,56 +1,53 @@
 /**
- * The changes of a process that the worker stores when it puts the state back.
+ * Decides what the next commit of a run stores. It is the only place that does: the worker adds nothing to it.
  */
-import { sharedLength, factsOf, formatFor, endedFormat, writeEndedRun } from "../../protocol/format.js";
-import type { SelectBody, PatchBody } from "../../protocol/requests.js";
-import {
-  marks,
-  type Batch,
-  type Completion,
-  type DoneData,
-  type JournalEntry,
-  type RunningData,
-} from "../../protocol/run.js";
+import { endOf, endStatusOf, type End } from "../../protocol/end.js";
+import { sharedLength, factsOf, formatFor, writeEndedRun } from "../../protocol/format.js";
+import { marks, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { SlctError } from "../values/errors.js";
-import { runOf, type JournalChange } from "../../protocol/run.js";
+import { runOf } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
-import type { Mark } from "../../protocol/labels.js";
+import type { Labels, Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
+import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
 import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
-import { hasFailed, isOver, isPlumbing, outcomeOf, type Effect, type Portion, type Run, type Vars } from "./run.js";
-import { beside, hasLargeValue, noSpill, spilled, type Spilled } from "./spill.js";
+import {
+  hasFailed,
+  isOver,
+  isBuiltIn,
+  outcomeOf,
+  type Effect,
+  type Portion,
+  type Run,
+  type Vars,
+  isCancelled,
+} from "./run.js";
+import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
 import { atMostOnce } from "./steps.js";
-import { inboxChannel, isInboxOf, isMessage, isPromiseOf, ownChannels } from "../../protocol/names.js";
+import { isMessage } from "../../protocol/names.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
-/** What steps have published: the batches by their channels, and the lengths of the streams with them. */
+/** What steps have published, and the lengths of the streams with it. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
-  readonly published: ReadonlyMap<string, Batch>;
+  readonly published: Published;
 }
 
-export interface Commit extends Pick<Outgoing, "published"> {
-  readonly data: RunningData | DoneData;
-  /** For the journal of the state, if the process uses it: then `data.journal` is not part of `Data`. */
-  readonly journal?: JournalChange;
-  /** What is stored in place of these two, if values are in the journal. */
-  readonly spilled?: Spilled<RunningData | DoneData>;
-  /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
-  readonly begun: readonly JournalEntry[];
-  /** The label by which filters find the run. */
-  readonly mark: Mark | undefined;
-  /** Only set if they have changed. */
-  readonly vars?: Vars;
-  readonly add: readonly SelectBody[];
-  readonly cancel: readonly string[];
-  /** IDs of called processes to cancel, because their caller or its iteration has ended. */
-  readonly bound: readonly string[];
-  /** Channels that iterations have left behind. */
-  readonly disown: readonly string[];
-  readonly effects: readonly Effect[];
+/** What a commit takes from outside the run. */
+export interface CommitInput extends Setting {
+  readonly outgoing: Outgoing;
+  /** As `takeReady` says. */
+  readonly keepsLock: boolean;
+}
+
+export interface Commit extends Draft {
+  readonly request: Request;
+}
+
+interface Draft extends Content {
   /** A call that would wait for ever. The code must run again, with its refusal. */
   readonly circle?: Circle;
-  /** If the service refuses it for good, the run fails. Others are paused until somebody mends them. */
+  /** If the service refuses it for good, the run fails. Other runs are paused until an operator resumes them. */
   readonly mustEnd: boolean;
 }
 
@@ -64,14 +61,32 @@ export function hasChanges(run: Run): boolean {
 
 /**
  * Changes nothing: the input `stored` does, when the service has it.
- * @param keepsLock as `takeReady` says
  * @throws SlctError `not_durable`, `too_large`
  */
-export function commitOf(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
+export function commitOf(run: Run, input: CommitInput): Commit {
+  const { outgoing, keepsLock } = input;
   const [portion] = run.portions;
-  const commit = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
-  const stored = spilledOf(run, commit, portion?.data.journal ?? run.journal.entries);
-  return stored ? Object.assign(commit, { spilled: stored }) : commit;
+  const draft = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
+  const stored = spilledOf(run, draft, portion?.data.journal ?? run.journal.entries);
+  if (stored) Object.assign(draft, { spilled: stored });
+  return Object.assign(draft, { request: requestOf(run.origin.id, draft, input) });
+}
+
+/**
+ * Whether the next commit would use what came with cluster version 2: the journal of the state, or a label.
+ * @param labels as {@link Setting} has them
+ */
+export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
+  return needsJournal(run) || (labels === undefined && markOf(run) !== undefined);
+}
+
+function markOf(run: Run): Mark | undefined {
+  const [portion] = run.portions;
+  if (portion) return portion.data.retries ? "retrying" : undefined;
+  const result = outcomeOf(run);
+  if (result === undefined) return run.retries.size > 0 ? "retrying" : undefined;
+  if (run.owed) return "owed";
+  return endStatusOf(result, isCancelled(run)) === "cancelled" ? "cancelled" : undefined;
 }
 
 /** Whether the next commit is cheaper, or makes later ones cheaper, if the journal is that of the state. */
@@ -91,7 +106,7 @@ function maySpill({ origin }: Run): boolean {
 }
 
 /** A failed run has its values in its data, so that a client of 0.2.0 can retry it. */
-function spilledOf(run: Run, { data, journal }: Commit, entries: readonly JournalEntry[]): Commit["spilled"] {
+function spilledOf(run: Run, { data, journal }: Draft, entries: readonly JournalEntry[]): Draft["spilled"] {
   const { spill = noSpill } = run.stored;
   if (journal === undefined || !maySpill(run)) return undefined;
   const whole = { entries, keep: journal.keep };
@@ -103,7 +118,7 @@ function spilledOf(run: Run, { data, journal }: Commit, entries: readonly Journa
 }
 
 /** The commit of all that is not stored. */
-function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
+function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const { unstored } = run;
   const journal = run.journal.change;
   const text = textOf(run.vars);
@@ -111,6 +126,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
     ...effectsOf(run, [...unstored.effects.values()]),
     // After a put-back no step runs.
     begun: keepsLock ? atMostOnce(run).map((step) => lostEntry(step)) : [],
+    mark: markOf(run),
     published: outgoing.published,
     bound: [...unstored.bound],
     disown: [...unstored.disowned],
@@ -119,12 +135,10 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
   const result = outcomeOf(run);
   if (result !== undefined) {
     const kept = keptOf(run, outgoing);
-    const isCancelled = "error" in result && !hasFailed(run);
-    const how = hasFailed(run) ? { failed: true as const } : isCancelled && { end: "cancelled" as const };
+    const status = endStatusOf(result, isCancelled(run));
     return {
-      mark: run.owed ? "owed" : isCancelled ? "cancelled" : undefined,
       ...common,
-      data: { ...endedFormat, ...headOf(run), result, ...how, ...kept, ...owedOf(run, result) },
+      data: endOf(headOf(run), { status, result, ...kept, owed: owedOf(run, result) }),
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
@@ -133,7 +147,6 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Commit {
   const add = selectsToAdd(run, keepsLock);
   return {
     data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run)),
-    mark: run.retries.size > 0 ? "retrying" : undefined,
     ...common,
     ...(journal && { journal }),
     add,
@@ -148,7 +161,7 @@ function nextOf({ origin, journal }: Run): Pick<RunningData, "next"> | undefined
 }
 
 /** It adds no select, and leaves the variables to the last commit. */
-function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Commit {
+function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Draft {
   const before = run.stored.data;
   const { journal } = portion.data;
   const keep = factsOf(before).isApart ? sharedLength(before.journal, journal) : 0;
@@ -157,7 +170,7 @@ function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Commit {
   return {
     data: withStreams({ ...portion.data, ...layout, turn: run.turns + 1 }, outgoing),
     ...(run.journal.isApart && { journal: { keep, add: journal.slice(keep) } }),
-    mark: portion.data.retries ? "retrying" : undefined,
+    mark: markOf(run),
     ...effectsOf(run, effects),
     begun: portion.begun,
     published: outgoing.published,
@@ -168,7 +181,7 @@ function portionCommit(run: Run, portion: Portion, outgoing: Outgoing): Commit {
   };
 }
 
-function effectsOf(run: Run, effects: readonly Effect[]): Pick<Commit, "effects" | "circle" | "mustEnd"> {
+function effectsOf(run: Run, effects: readonly Effect[]): Pick<Draft, "effects" | "circle" | "mustEnd"> {
   const { mustEnd, eager } = run.origin.process;
   const checked = checkCalls(effects, run.open.newCalls);
   return {
@@ -182,24 +195,24 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 }
 
 /** What the end keeps for a retry, or only for the timeline. Older clients retry only what is in `run`. */
-function keptOf(run: Run, outgoing: Outgoing): Pick<DoneData, "run" | "ran"> | undefined {
+function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
   const { origin, data, journal, keeps } = run;
   const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
   if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
   const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
-  return mayRetry && !run.owed ? { run: { ...stored, ...undone } } : { ran: stored };
+  return mayRetry && !run.owed ? { forRetry: { ...stored, ...undone } } : { forTimeline: stored };
 }
 
 /** An object and its messages cannot. */
 function canBeRetried({ keeps, origin }: Run): boolean {
-  return keeps === "all" && (!isPlumbing(origin.process) || origin.process.task === true);
+  return keeps === "all" && (!isBuiltIn(origin.process) || origin.process.task === true);
 }
 
-function owedOf(run: Run, result: Completion): Pick<DoneData, "owed"> | undefined {
-  if (run.owed) return { owed: canBeRetried(run) ? run.owed : { ...run.owed, isFinal: true } };
-  return "error" in result && result.error.message.includes(undoingText) ? { owed: false } : undefined;
+function owedOf(run: Run, result: Completion): End["owed"] {
+  if (run.owed) return canBeRetried(run) ? run.owed : { ...run.owed, isFinal: true };
+  return "error" in result && result.error.message.includes(undoingText) ? false : undefined;
 }
 
 /** @throws SlctError `not_durable` */
@@ -209,32 +222,4 @@ function textOf(vars: Vars): string {
   } catch (cause) {
     throw new SlctError("not_durable", `p.vars is no JSON: ${(cause as Error).message}`, { cause });
   }
-}
-
-/** The service takes so many at once. Others stay until `client.collect`. */
-const namesMax = 1024;
-
-/**
- * The channels that the service deletes together with the process `id`: its result, its cancellation, its promises, the
- * buffers that it made, its inboxes and streams, and the closed inbox of an object.
- */
-export function ownership(
-  id: string,
-  { data, add, effects, disown, published }: Commit,
-): Pick<PatchBody, "Own" | "Disown"> {
-  const awaited = add.flatMap(({ Cases }) => (Cases ?? []).flatMap(({ Op, Chan }) => (Op === 1 && Chan ? [Chan] : [])));
-  const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
-  const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close.Chan] : []));
-  const own = new Set([
-    ...awaited.filter((chan) => typeof chan === "string" && (isPromiseOf(id, chan) || isInboxOf(id, chan))),
-    ...published.keys(),
-    ...made.filter((chan) => chan.startsWith(`${id}/`)),
-    ...closed.filter((chan) => chan === inboxChannel(id)),
-    // Older clients do not say it when they start a process.
-    ...("result" in data ? ownChannels(id) : []),
-  ]) as ReadonlySet<string>;
-  return {
-    ...(own.size > 0 && { Own: [...own].slice(0, namesMax) }),
-    ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
-  };
 }

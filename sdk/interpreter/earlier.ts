@@ -7,7 +7,7 @@ import { marks } from "../../protocol/run.js";
 import { isRecorded, type Run } from "./run.js";
 
 /** 0.1.0 wrote no marks, and let the threads of a failed run go on while it was undone. */
-export function undoesBeside(run: Run): boolean {
+export function hasLegacyCompensation(run: Run): boolean {
   return isRecorded(run) && run.journal.get(marks.failed) === undefined;
 }
 

@@ -8,14 +8,14 @@
 import type { Json } from "../../protocol/answers.js";
 import { readAs } from "../../protocol/format.js";
 import { marks, type Completion, type StoredInput, type WrittenError } from "../../protocol/run.js";
-import { Failure, type SlctError } from "../values/errors.js";
+import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
-import { hasChanges, type Commit } from "./commit.js";
-import { undoesBeside } from "./earlier.js";
+import { hasChanges, type Commit, needsJournal } from "./commit.js";
+import { hasLegacyCompensation } from "./earlier.js";
 import { callsOf, cancelBound, stopThreads } from "./operations.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
-import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run } from "./run.js";
+import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noTrouble } from "./run.js";
 import { atMostOnce, endAttempt, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
 import { forgetClosed } from "./notes.js";
 
@@ -30,8 +30,10 @@ export type Input =
   | { readonly kind: "stored"; readonly commit: Commit }
   /** A select that the commit withdraws has a result, and stays in the state. */
   | { readonly kind: "keepSelect" }
-  /** The journal is stored apart from `Data` from now on. */
-  | { readonly kind: "journalMoved" }
+  /** The request of a commit has failed. */
+  | { readonly kind: "notStored"; readonly error: unknown }
+  /** The cluster has journals, so this one leaves `Data` if it needs to. */
+  | { readonly kind: "hasJournals" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
   /** The service has refused a portion, and may take all changes together. */
@@ -64,8 +66,10 @@ export function step(run: Run, input: Input): void {
       return stored(run, input.commit);
     case "keepSelect":
       return void (run.occupancy.count += 1);
-    case "journalMoved":
-      return run.journal.moveApart();
+    case "notStored":
+      return void (run.trouble = { ...run.trouble, isTooMuch: isLasting(input.error) });
+    case "hasJournals":
+      return needsJournal(run) ? run.journal.moveApart() : undefined;
     case "accepted":
       return accepted(run, input.op, input.input);
     case "threw":
@@ -134,6 +138,7 @@ function stored(run: Run, commit: Commit): void {
   const [portion] = run.portions;
   run.occupancy.count += add.length - cancel.length;
   run.turns += 1;
+  run.trouble = noTrouble;
   if (portion && "journal" in data) {
     run.journal.storedAs(data.journal);
     run.stored = { data, vars: run.stored.vars, registered: portion.registered, spill: spilled?.spill };
@@ -173,7 +178,7 @@ function accepted(run: Run, op: string | undefined, input: StoredInput | undefin
 }
 
 function fail(run: Run, { message, causes }: Pick<WrittenError, "message"> & { causes: readonly string[] }): void {
-  if (undoesBeside(run)) return void (run.phase = { is: "undoingBeside", causes });
+  if (hasLegacyCompensation(run)) return void (run.phase = { is: "legacyCompensation", causes });
   mark(run, marks.failed, { ...callsOf(run), ...(causes.length > 0 && { causes }) });
   run.phase = { is: "stopping", causes };
   stopThreads(run, new Failure(`the process has failed: ${message}`, { code: "cancelled" }));

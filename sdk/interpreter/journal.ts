@@ -4,6 +4,7 @@
 import type { ResultOut } from "../../protocol/answers.js";
 import { SlctError } from "../values/errors.js";
 import { sharedLength, readAs } from "../../protocol/format.js";
+import { caseOps } from "../../protocol/operation.js";
 import type { JournalChange, JournalEntry } from "../../protocol/run.js";
 
 /** JSON text of a journal that is kept in `Data`. A larger one would be written again and again. */
@@ -142,7 +143,7 @@ export function resultOf(entry: JournalEntry): ResultOut {
   return {
     Select: entry.op,
     Case: wait.case,
-    Op: 1,
+    Op: caseOps.recv,
     Ok: wait.isOk,
     At: wait.firedAt,
     Index: 0,

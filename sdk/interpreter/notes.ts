@@ -5,12 +5,12 @@
  * `keep: "result"` a run keeps only its parent, the names of its inboxes, the steps that run, and when some selects began.
  */
 import { replacedIn } from "../../protocol/names.js";
+import { caseOps } from "../../protocol/operation.js";
 import { storedPast, withPast } from "../../protocol/past.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
-import { attemptsMade, withTry } from "../../protocol/attempts.js";
-import { shortError } from "../../protocol/shorten.js";
+import { attemptsMade, type TryNotes } from "../../protocol/attempts.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";
-import type { Begun, Notes, PastEntry, RunNotes, StepRetry, WrittenError } from "../../protocol/run.js";
+import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../protocol/run.js";
 import type { Open, OpenStep } from "./open.js";
 import { isOver, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
@@ -91,15 +91,9 @@ export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
   return t === undefined ? notes : { t, ms: ms ?? 0, ...notes };
 }
 
-/** For the record of a step whose attempt has failed. */
-export function failedNotes(
-  run: Run,
-  op: string,
-  error: WrittenError,
-  span: Span | undefined,
-): Pick<StepRetry, "tries"> {
-  if (isOff(run)) return {};
-  return { tries: withTry(run.retries.get(op)?.tries, { ...span, ...ownNotes(run, op), error: shortError(error) }) };
+/** Of an attempt that has failed. */
+export function failedNotes(run: Run, op: string, span: Span | undefined): TryNotes | undefined {
+  return isOff(run) ? undefined : { ...span, ...ownNotes(run, op) };
 }
 
 /** Each commit repeats the errors of all steps that will be tried again, so only so many of them have frames. */
@@ -115,11 +109,10 @@ export function retryError({ retries }: Run, op: string, error: WrittenError): W
 }
 
 /** As {@link failedNotes}, if its worker has died or left. Only a checkpoint may have told when and where it began. */
-export function lostNotes(run: Run, op: string, n: number, error: WrittenError): Pick<StepRetry, "tries"> {
-  if (isOff(run)) return {};
+export function lostNotes(run: Run, op: string, n: number): TryNotes | undefined {
+  if (isOff(run)) return undefined;
   const { t, w } = run.stored.data.begun?.find((one) => one.op === op && (one.n ?? 1) === n) ?? {};
-  const where = { ...(t !== undefined && { t }), ...(w !== undefined && { w }) };
-  return { tries: withTry(run.retries.get(op)?.tries, { ...where, n, error }) };
+  return { ...(t !== undefined && { t }), ...(w !== undefined && { w }) };
 }
 
 export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): Begun {
@@ -175,5 +168,5 @@ export function runNotes(run: Run): RunNotes {
 /** If the value is refused, the select waits again for the rest of its time. */
 function hasTimerBesideValue(open: Open): boolean {
   const cases = open.kind === "select" ? open.cases : [];
-  return cases.some(({ After }) => After !== undefined) && cases.some(({ Op }) => Op === 1);
+  return cases.some(({ After }) => After !== undefined) && cases.some(({ Op }) => Op === caseOps.recv);
 }

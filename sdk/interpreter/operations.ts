@@ -19,7 +19,7 @@ import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { effectNotes, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
-export interface Misfit {
+export interface Mismatch {
   readonly op: string;
   readonly recorded: string;
   readonly asked?: string;
@@ -60,7 +60,7 @@ export function nameOperation(run: Run, scope: Scope, operation: Operation, is =
 }
 
 /** @param given see `given` of {@link JournalEntry} */
-export function misfitOf(run: Run, named: Named, given?: string): Misfit | undefined {
+export function mismatchOf(run: Run, named: Named, given?: string): Mismatch | undefined {
   const { op, is } = named;
   const entry = run.journal.get(op);
   const begun = otherStepAt(run, named);
@@ -85,7 +85,7 @@ function isSameInFork({ origin: { id, data } }: Run, recorded: string, asked: st
 /** @throws Error of the cancellation if the thread does not know of it yet. Nothing interrupts undoing */
 export function tell({ phase }: Run, thread: Thread): void {
   const { reason } = thread.cancellation;
-  if (phase.is === "undoing" || phase.is === "undoingBeside" || !reason || !thread.cancellation.isUntold(thread))
+  if (phase.is === "undoing" || phase.is === "legacyCompensation" || !reason || !thread.cancellation.isUntold(thread))
     return;
   thread.knowsOfEnd = true;
   throw reason;

@@ -1,8 +1,10 @@
 /**
- * The size of a put-back and its largest part, for a warning, and for when the service refuses it.
+ * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
+ * the service can tell what is too much.
  */
+import { stepNameIn } from "../../protocol/operation.js";
 import { runOf, type JournalEntry } from "../../protocol/run.js";
-import type { SlctError } from "../values/errors.js";
+import { isLasting, SlctError } from "../values/errors.js";
 import type { Commit } from "./commit.js";
 import type { Effect } from "./run.js";
 
@@ -28,22 +30,55 @@ export function bytesOf(value: unknown): number {
   return text.length * unitBytesMax < (warningSizes.at(-1) as number) ? text.length : encoder.encode(text).length;
 }
 
+/** A commit, and its request as the service gets it. */
+export interface Sent {
+  readonly commit: Commit;
+  readonly patch: unknown;
+}
+
+/** @returns also a key, which is the same for all warnings of this run about this size */
+export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text: string, key: string] | undefined {
+  const bytes = bytesOf(patch);
+  const size = warningSize(bytes);
+  if (size === undefined) return undefined;
+  const advice = `the service takes 4 MiB unless it is configured otherwise: ${sizeAdvice}`;
+  return [`process ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
+}
+
+/** A refusal for size, with the part that has caused it and whose limit it is. Other errors stay as they are. */
+export function explained(error: unknown, { patch, commit }: Sent): unknown {
+  if (!isLasting(error) || (error.status !== 413 && error.code !== "too_many")) return error;
+  const more = { status: error.status ?? 413, details: error.details, cause: error };
+  if (error.code === "too_many") {
+    const why = isAboutValues(error) ? tooMany(fullestPart(commit)) : "the service refuses a commit of the run";
+    return new SlctError("too_many", `${why}. ${error.message}`, more);
+  }
+  return new SlctError("too_large", `${describeExcess(bytesOf(patch), commit)}; ${limitOf(error)}`, more);
+}
+
+function limitOf({ code, message }: SlctError): string {
+  if (code === "bad_answer")
+    return `a proxy in front of the service refuses that with 413. Raise its limit, such as client_max_body_size of nginx, or ${sizeAdvice}`;
+  const bytesMax = Number(/larger than (\d+) bytes/.exec(message)?.[1]);
+  return `${bytesMax > 0 ? `the limit is ${sizeText(bytesMax)}` : "the service takes less"}: ${sizeAdvice}`;
+}
+
 /** The highest of these sizes that `bytes` has reached. */
-export function warningSize(bytes: number): number | undefined {
+function warningSize(bytes: number): number | undefined {
   return warningSizes.find((step) => bytes >= step);
 }
 
 /** `612 KiB, most of it step "fetch" (operation 3) with 580 KiB` */
-export function describeSize(bytes: number, commit: Commit): string {
+function describeSize(bytes: number, commit: Commit): string {
   const { name, size } = largest(commit, bytesOf);
   return `${kib(bytes)}, most of it ${name} with ${kib(size)}`;
 }
 
 /** `the result of step render (operation 3) has 9.5 MiB`, or the number of parts if none of them is to blame. */
-export function describeExcess(bytes: number, commit: Commit): string {
+function describeExcess(bytes: number, commit: Commit): string {
   const { name, size, op } = largest(commit, bytesOf);
   const what =
-    op !== undefined && name.startsWith("step ") ? `the result of ${name}` : name.replace(/^its /, "the run's ");
+    op !== undefined && stepNameIn(name) !== undefined ? `the result of ${name}` : name.replace(/^its /, "the run's ");
   // The result of a run is stored twice, and a codec adds a third.
   if (size * 3 >= bytes)
     return `${what} has ${sizeText(size)}${size * 1.1 < bytes ? `, and its commit ${sizeText(bytes)}` : ""}`;
@@ -57,7 +92,7 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
   return { ...part, values: size };
 }
 
-export const sizeAdvice = "store large values elsewhere, and keep only their names in the run";
+const sizeAdvice = "store large values elsewhere, and keep only their names in the run";
 
 /** Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota. */
 export function isAboutValues({ code, message }: SlctError): boolean {
@@ -101,7 +136,7 @@ function partsOf({ data, journal, vars, add, effects }: Commit): Part[] {
   return parts;
 }
 
-export function sizeText(bytes: number): string {
+function sizeText(bytes: number): string {
   return bytes < mebibyte ? kib(bytes) : `${Number((bytes / mebibyte).toFixed(1))} MiB`;
 }
 

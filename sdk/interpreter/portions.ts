@@ -7,8 +7,9 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { lostEntry } from "../../protocol/attempts.js";
+import { caseOps } from "../../protocol/operation.js";
 import { dataOf } from "./data.js";
-import { isPlumbing, noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
+import { isBuiltIn, noLoad, portionLists, type Load, type Portion, type PortionList, type Run } from "./run.js";
 
 /**
  * A commit is full with so much. The service takes 1,024 items in each list, and a message to an object is two states. Proxies
@@ -31,7 +32,7 @@ export function isFull({ unstored: { load } }: Run): boolean {
 export function makeRoom(run: Run): void {
   if (run.origin.hasOneCommit || !isFull(run)) return;
   // A message that makes its object too large must fail alone, so nothing of it may be stored before the service has refused it.
-  if (isPlumbing(run.origin.process) && run.unstored.load.items < loadMax.items) return;
+  if (isBuiltIn(run.origin.process) && run.unstored.load.items < loadMax.items) return;
   run.portions.push(portionOf(run));
   run.unstored.load = noLoad();
 }
@@ -97,6 +98,6 @@ function unreadOf(run: Run): ResultOut[] {
     if (task.kind !== "result") return [];
     const { Select, Op, Ok } = task.result;
     const isWithdrawn = run.unstored.cancels.has(Select) && !run.unstored.handled.has(Select);
-    return Op === 1 && Ok && (isWithdrawn || run.takeover.isLeft(Select)) ? [task.result] : [];
+    return Op === caseOps.recv && Ok && (isWithdrawn || run.takeover.isLeft(Select)) ? [task.result] : [];
   });
 }

@@ -4,14 +4,16 @@
  * Most remedies run the code again from what is stored, with one thing changed. Steps that have ended do not run again.
  */
 import type { ResultOut } from "../../protocol/answers.js";
+import { fingerprint } from "../../protocol/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";
-import { SlctError, writeError } from "../values/errors.js";
+import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.js";
 import { isStranded } from "./agenda.js";
-import type { Commit } from "./commit.js";
+import type { Commit, Outgoing } from "./commit.js";
 import { bytesOf, fullestPart, isAboutValues, tooMany } from "./payload.js";
 import { canJoinPortions } from "./portions.js";
+import { plainRequestOf, type Request } from "./request.js";
 import type { Effect, Origin, Run } from "./run.js";
 import { isAtMostOnce } from "./open.js";
 import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
@@ -19,14 +21,14 @@ import { lostRetry, type DueStep } from "./steps.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 export type Refusal =
-  /** It is too large, or the service does not take its content. `isTold`: the code has got such an error already. */
-  | { readonly kind: "lasting"; readonly error: SlctError; readonly isTold: boolean }
+  /** It is too large, or the service does not take its content. */
+  | { readonly kind: "lasting"; readonly error: SlctError }
   /** A select that it withdraws has a result. */
   | { readonly kind: "resolved"; readonly result: ResultOut }
-  /** A channel that it makes or closes is closed, or has another buffer. */
+  /** A channel that it makes or closes is closed. */
   | { readonly kind: "channel"; readonly chan: string; readonly error: WrittenError }
-  /** A channel that it makes has the right buffer. The service refuses only because somebody waits there. */
-  | { readonly kind: "made"; readonly make: MakeBody }
+  /** A channel that it makes exists. `buffer` is what that channel has: the worker looks it up. */
+  | { readonly kind: "exists"; readonly make: MakeBody; readonly error: WrittenError; readonly buffer?: unknown }
   /** Found before it is sent: see circles.ts. */
   | { readonly kind: "circle"; readonly effect: Effect; readonly error: WrittenError };
 
@@ -37,11 +39,10 @@ export type Remedy =
   | { readonly kind: "keepNothing" }
   /** Store all changes in one commit. */
   | { readonly kind: "joinPortions" }
-  /** Send it again, and leave this select in the state. The next run drops its result. */
-  | { readonly kind: "keepSelect"; readonly result: ResultOut }
-  /** Send it again without making or closing this channel. */
-  | { readonly kind: "skipMake"; readonly make: MakeBody }
-  | { readonly kind: "skipClose"; readonly chan: string }
+  /** Send this commit, which leaves the select in the state. The next run drops its result. */
+  | { readonly kind: "keepSelect"; readonly result: ResultOut; readonly commit: Commit }
+  /** Send this commit, which does not make or close the channel. */
+  | { readonly kind: "resend"; readonly commit: Commit }
   | { readonly kind: "pause"; readonly error: SlctError };
 
 /** Restore the run from `origin`, tell its code of `error`, and give it `results`. */
@@ -52,34 +53,80 @@ export interface Rewind {
   readonly results: readonly ResultOut[];
 }
 
+/** Undefined if the error is no refusal of the commit. */
+export function refusalIn(error: unknown, { request }: Commit): Refusal | undefined {
+  if (isLasting(error)) return { kind: "lasting", error };
+  if (isSlctError(error, "already_resolved")) return { kind: "resolved", result: error.details["Result"] as ResultOut };
+  if (!isSlctError(error, "closed", "exists")) return undefined;
+  const written = { message: error.message, code: error.code };
+  const chan = error.details["Chan"] as string;
+  const make = error.code === "exists" && request.body.Make?.find(({ Chan }) => Chan === chan);
+  return make ? { kind: "exists", make, error: written } : { kind: "channel", chan, error: written };
+}
+
+/**
+ * A refusal that may pass, or may come again for ever: by a proxy, a firewall, or for the rights of the token. Undefined for the
+ * errors with which the service says that it is busy.
+ */
+export function doubtfulRefusal(error: unknown): SlctError | undefined {
+  if (!isSlctError(error, "bad_answer", "forbidden", "unreachable") || error.status === 429 || error.status === 503)
+    return undefined;
+  const { code, status, details } = error;
+  const who =
+    code === "bad_answer" ? `a proxy in front of the service has refused a commit with ${status}.` : undefined;
+  const message = who ?? `a commit was not stored: ${error.message.replace(/\.?$/, ".")}`;
+  return new SlctError(code, message, { ...(status !== undefined && { status }), details, cause: error });
+}
+
+/** The same for two commits of a run if its code has got no further between them. */
+export function placeOf({ journal, loops }: Run): string {
+  return fingerprint([journal.entries.length, ...Array.from(loops.values(), ({ n }) => n)].join());
+}
+
 export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
+  const { body } = commit.request;
   switch (refusal.kind) {
     case "lasting": {
-      const { error, isTold } = refusal;
+      const { error } = refusal;
       if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
       if (canJoinPortions(run)) return { kind: "joinPortions" };
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
-      return commit.mustEnd && !isTold ? rewind(run, { error: writeError(error) }) : { kind: "pause", error };
+      return commit.mustEnd && !run.trouble.isTold
+        ? rewind(run, { error: writeError(error) })
+        : { kind: "pause", error };
     }
     case "resolved": {
       const { result } = refusal;
       const { results, interrupted } = run.unstored;
       const isNew = !results.some(({ Select }) => Select === result.Select);
       const isNeeded = isNew && (interrupted.has(result.Select) || isStranded(run, result));
-      if (!isNeeded) return { kind: "keepSelect", result };
-      return { ...rewind(run, { results: [...results, result] }), taken: result.Select };
+      if (isNeeded) return { ...rewind(run, { results: [...results, result] }), taken: result.Select };
+      const Cancel = (body.Cancel ?? []).filter((select) => select !== result.Select);
+      return { kind: "keepSelect", result, commit: changed(commit, { Cancel }) };
     }
-    case "made":
-      return { kind: "skipMake", make: refusal.make };
+    case "exists": {
+      const { make, buffer, error } = refusal;
+      if (buffer !== make.Buffer) return blame(run, (effect) => channelOf(effect) === make.Chan, error);
+      // The channel is right as it is. The service refuses only because somebody waits there.
+      const Make = (body.Make ?? []).filter((one) => one !== make);
+      return { kind: "resend", commit: changed(commit, { Make }) };
+    }
     case "channel": {
       const isIt = (effect: Effect) => channelOf(effect) === refusal.chan;
+      if (commit.effects.some(isIt)) return blame(run, isIt, refusal.error);
       // If the code has not asked for it, somebody else has closed the result channel. The result in `Data` is the valid one.
-      return commit.effects.some(isIt) ? blame(run, isIt, refusal.error) : { kind: "skipClose", chan: refusal.chan };
+      const Close = (body.Close ?? []).filter((one) => typeof one === "string" || one.Chan !== refusal.chan);
+      return { kind: "resend", commit: changed(commit, { Close }) };
     }
     case "circle":
       return blame(run, (effect) => effect === refusal.effect, refusal.error);
   }
+}
+
+function changed(commit: Commit, members: Request["body"]): Commit {
+  const { body, covered } = commit.request;
+  return { ...commit, request: { body: { ...body, ...members }, covered } };
 }
 
 /** The code runs again, and the select `op` waits for another value. */
@@ -127,6 +174,7 @@ function rewind(
     migrating: undefined,
     mayHaveBegun: undefined,
     occupancy: run.occupancy,
+    trouble: { ...run.trouble, isTold: run.trouble.isTold || rest.error !== undefined },
   };
   return { kind: "rewind", rewind: { origin, results: run.unstored.results, ...rest } };
 }
@@ -147,15 +195,23 @@ function withEnded(run: Run, results: readonly JournalEntry[] = [...run.unstored
 export interface Loss {
   readonly begun: readonly Pick<DueStep, "step" | "attempt">[];
   readonly why: string;
-  /** The last commit was refused for its size or content. Only results that cannot be the cause are kept. */
-  readonly isTooMuch: boolean;
+  readonly outgoing: Outgoing;
 }
 
 /** Bytes of a result that is kept although its commit was too large. */
 const smallResultMax = 64 * 1024;
 
 /** What a worker stores before it leaves: the results of steps, and the attempts that it has lost. */
-export function rescued(run: Run, { begun, why, isTooMuch }: Loss): RunningData {
+export function rescueOf(run: Run, loss: Loss): Request {
+  const data = rescuedData(run, loss);
+  // Published values may be why the last commit was too much.
+  if (run.trouble.isTooMuch) return plainRequestOf(new Map(), data);
+  const { published, streams, lastAttempt = 0, publishing } = loss.outgoing;
+  return plainRequestOf(published, streams ? { ...data, streams, lastAttempt, publishing } : data);
+}
+
+function rescuedData(run: Run, { begun, why }: Loss): RunningData {
+  const { isTooMuch } = run.trouble;
   const results = [...run.unstored.ended.values()].filter((entry) => !isTooMuch || bytesOf(entry) <= smallResultMax);
   const data = withEnded(run, results);
   const ended = new Map(data.ended?.map((entry) => [entry.op, entry]));

@@ -36,8 +36,8 @@ import { Takeover, type Left } from "./takeover.js";
  */
 export type Phase =
   | { readonly is: "new" | "running" }
-  /** The code has thrown. Its threads stop, and then it undoes. In `undoingBeside` they go on: see earlier.ts. */
-  | { readonly is: "stopping" | "undoing" | "undoingBeside"; readonly causes: readonly string[] }
+  /** The code has thrown. Its threads stop, and then it undoes. In `legacyCompensation` they go on: see earlier.ts. */
+  | { readonly is: "stopping" | "undoing" | "legacyCompensation"; readonly causes: readonly string[] }
   | { readonly is: "ended"; readonly outcome: Completion; readonly causes: readonly string[] | undefined }
   /** Every further run of this code would meet the error. Nothing may be stored. */
   | { readonly is: "broken"; readonly error: SlctError; readonly outcome: Completion | undefined };
@@ -116,9 +116,20 @@ export interface Run {
   /** What the service has. After a refusal the code runs again from here. */
   stored: Snapshot;
   unstored: Changes;
+  trouble: Trouble;
   /** The first of these changes, if they are too many for one commit: see portions.ts. */
   readonly portions: Portion[];
 }
+
+/** What has come of the refusals since the last commit was stored. */
+export interface Trouble {
+  /** The service has refused the last commit for its size or content, so a rescue leaves out large results. */
+  readonly isTooMuch: boolean;
+  /** The code was told of such a refusal. */
+  readonly isTold: boolean;
+}
+
+export const noTrouble: Trouble = { isTooMuch: false, isTold: false };
 
 export interface Slot {
   readonly number: number;
@@ -191,8 +202,9 @@ export interface Origin extends Snapshot {
   readonly firstSteps?: ReadonlySet<string> | undefined;
   /** All its changes reach the service in one request, as the answer to a callback. */
   readonly hasOneCommit?: boolean;
-  /** After a refusal: that of the run before. */
+  /** After a refusal: those of the run before. */
   readonly occupancy?: Occupancy;
+  readonly trouble?: Trouble;
   /** It notes nothing for its timeline, and its end keeps only what a retry needs. */
   readonly keep?: "timeline" | "result" | undefined;
   /** The name of the worker. */
@@ -304,6 +316,7 @@ export function newRun(origin: Origin): Run {
     turns: data.turn,
     stored: { data, vars, registered, spill: origin.spill },
     unstored: noChanges(),
+    trouble: origin.trouble ?? noTrouble,
     portions: [],
   };
   // After a crash another worker could choose another version, whose steps would get the same idempotency keys.
@@ -384,6 +397,6 @@ export function hasFailed(run: Run): boolean {
 }
 
 /** Whether the SDK has written its code: it is a queue, an object or a message. */
-export function isPlumbing({ mustEnd, eager }: Definition): boolean {
+export function isBuiltIn({ mustEnd, eager }: Definition): boolean {
   return mustEnd ?? eager ?? false;
 }

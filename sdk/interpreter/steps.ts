@@ -13,7 +13,14 @@ import { retrySelect, type JournalEntry, type StepRetry, type Stored, type Writt
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
-import { died, hasAttemptLeft, lostAttempt, lostEntry, pauseMs, type Backoff } from "../../protocol/attempts.js";
+import {
+  died,
+  hasAttemptLeft,
+  lostEntry,
+  type Backoff,
+  afterAttempt,
+  afterLostAttempt,
+} from "../../protocol/attempts.js";
 import { isOver, type Run } from "./run.js";
 import { attemptOf, failedNotes, lostNotes, retryError, stepNotes, type Span } from "./notes.js";
 
@@ -75,6 +82,11 @@ export function takeDue(run: Run): readonly DueStep[] {
   });
 }
 
+/** Takes the steps that were aborted since the last call. The worker tells their attempts. */
+export function takeAborted({ open }: Run): readonly OpenStep[] {
+  return open.aborted.splice(0);
+}
+
 function resultIn(entry: JournalEntry): StepResult {
   const { result, error } = readAs(entry, "step") ?? {};
   if (result === undefined) return { thrown: readError(error) };
@@ -101,26 +113,22 @@ export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd):
   const { is } = step;
   if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span) };
   const { thrown, error = writeError(thrown), details, next } = result;
-  const { attempts: before = 0, lost } = run.retries.get(op) ?? {};
-  if (isFinal || !mayRetry(run, step, thrown)) {
-    // Only a Failure says that nothing was done, and only for its own attempt.
-    const isRefusal = thrown instanceof Failure && !step.aborted && before === 0 && lost === undefined;
-    return { op, is, error: isRefusal ? error : { ...error, maybeDone: true }, ...stepNotes(run, op, span) };
-  }
+  const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
+  const after = afterAttempt(tried, run.retries.get(op), {
+    error,
+    isRefusal: thrown instanceof Failure,
+    isNeverRetried: isFinal ?? false,
+    isInterrupted: step.aborted !== undefined,
+    details,
+    notes: failedNotes(run, op, span),
+  });
+  if (after.kind === "failed") return { op, is, error: after.error, ...stepNotes(run, op, span) };
   run.open.setState(step, "sleeping");
   step.begunMs = undefined;
-  const attempts = before + 1;
-  const more = { ...(lost !== undefined && { lost }), ...(details !== undefined && { details }) };
-  run.retries.set(op, {
-    is,
-    attempts,
-    error: retryError(run, op, error),
-    ...more,
-    ...failedNotes(run, op, error, span),
-  });
-  const time = next ?? { After: pauseMs({ seed: run.data.seed, op }, attempts, backoffOf(step.policy)) };
+  run.retries.set(op, { ...after.retry, error: retryError(run, op, error) });
+  const time = next ?? { After: after.pauseMs };
   const dueAt = "At" in time ? time.At : (span ? span.t + span.ms : run.clockMs) + time.After;
-  run.timers.set(retrySelect(op, attempts), { time, turn: run.turns, dueAt });
+  run.timers.set(retrySelect(op, after.retry.attempts), { time, turn: run.turns, dueAt });
   run.unstored.hasOther = true;
   return undefined;
 }
@@ -165,12 +173,12 @@ export function lostRetry(
   { attempt, why }: { readonly attempt: number; readonly why: string | undefined },
   before: StepRetry | undefined,
 ): StepRetry {
-  const [attempts, error] = [before?.attempts ?? 0, lostAttempt(is, attempt, why)];
-  return { ...before, is, attempts, lost: attempt - attempts, error, ...lostNotes(run, op, attempt, error) };
+  return afterLostAttempt(is, before, { attempt, why, notes: lostNotes(run, op, attempt) });
 }
 
-function backoffOf({ first, max, factor }: Policy): Backoff {
+function backoffOf({ attempts, first, max, factor }: Policy): Backoff {
   return {
+    attempts,
     firstMs: first === undefined ? first : durationMs(first),
     maxMs: max === undefined ? max : limitMs(max),
     factor,

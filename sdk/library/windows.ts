@@ -222,5 +222,5 @@ function begin(p: ProcessContext, target: ProcessRef<never, unknown>, input: unk
   instance.setHeaders(headers);
   const { id } = p.spawn(target, input as never, { id: `${partOf(p.info.key)}/${p.uuid()}` });
   // The scope would remember it, to cancel it after an error.
-  instance.run.bound.delete(id);
+  instance.release(id);
 }

@@ -1,10 +1,9 @@
 /**
  * Calls the functions of `p.defer`, the last one first. interpreter/compensation.ts decides what is stored of their failures.
  */
+import { beginSlot, brokenBy, failSlot, putOff } from "../interpreter/for-code.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { undoingText } from "../../protocol/owed.js";
-import { beginSlot, failSlot, putOff } from "../interpreter/compensation.js";
-import { brokenBy } from "../interpreter/run.js";
 import { writeThrown } from "../values/frames.js";
 import type { Instance } from "./instance.js";
 import { bugOf, causesOf } from "./thrown.js";

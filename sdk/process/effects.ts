@@ -2,6 +2,7 @@
  * The functions of `p` that change something outside of the process: other processes, channels, promises. The changes
  * take effect when the process is put back.
  */
+import { bind, isInPart, newScope, spawnsOf, use, type Effect, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import * as cases from "../values/cases.js";
 import type { Case } from "../values/cases.js";
@@ -16,13 +17,10 @@ import { cancelChannel, ownChannels, privateChannel, promiseChannel, resultChann
 import { processId, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
-import { bind, use } from "../interpreter/operations.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Instance } from "./instance.js";
-import { isInPart, newScope, spawnsOf, type Scope } from "../interpreter/scope.js";
 import { spawnKinds } from "./options.js";
 import { inRound, keySeed, Random } from "../../protocol/random.js";
-import type { Effect } from "../interpreter/run.js";
 import { awaitable } from "./waiting.js";
 
 type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;

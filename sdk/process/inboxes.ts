@@ -1,6 +1,7 @@
 /**
  * The functions of `p` for messages between processes. values/topics.ts has their format.
  */
+import { noteInbox, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
@@ -13,8 +14,6 @@ import { storedHeaders } from "../values/start.js";
 import type { ProcessContext } from "./context.js";
 import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
-import { noteInbox } from "../interpreter/notes.js";
-import type { Scope } from "../interpreter/scope.js";
 import { awaitable, selectIn, synchronous } from "./waiting.js";
 
 export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, "inbox" | "tell"> {

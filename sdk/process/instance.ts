@@ -4,18 +4,35 @@
  * Nothing here is stored. A replay depends on the order of microtasks within a turn, so the number of `await`s between an
  * answer and the code must stay as it is.
  */
+import {
+  addEffect,
+  addOpen,
+  bind,
+  interrupt,
+  mismatchOf,
+  mustStop,
+  nameOperation,
+  newRun,
+  newStep,
+  outcomeOf,
+  progressOf,
+  step,
+  tell,
+  type Answer,
+  type Cancellation,
+  type Did,
+  type Effect,
+  type Named,
+  type Open,
+  type OpenSelect,
+  type OpenStep,
+  type Run,
+  type Scope,
+} from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/answers.js";
 import { readAs, readEntry, type EffectEntry } from "../../protocol/format.js";
 import { labelOf, type Operation } from "../../protocol/operation.js";
 import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../protocol/run.js";
-import type { Cancellation } from "../interpreter/cancellation.js";
-import { step } from "../interpreter/interpreter.js";
-import { addEffect, addOpen, interrupt, misfitOf, mustStop, nameOperation, tell } from "../interpreter/operations.js";
-import type { Answer, Did } from "../interpreter/operations.js";
-import type { Named, Open, OpenSelect, OpenStep } from "../interpreter/open.js";
-import { newRun, outcomeOf, progressOf, type Effect, type Run } from "../interpreter/run.js";
-import type { Scope } from "../interpreter/scope.js";
-import { newStep } from "../interpreter/steps.js";
 import type { StandardSchema } from "../values/channel.js";
 import { readError, SlctError } from "../values/errors.js";
 import type * as web from "../values/web.js";
@@ -113,8 +130,8 @@ export class Instance {
     this.turns.admit(is, code);
     const named = nameOperation(this.run, scope, operation, is);
     if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite().stack) });
-    const misfit = misfitOf(this.run, named, given);
-    if (misfit) throw this.turns.misfit(misfit);
+    const mismatch = mismatchOf(this.run, named, given);
+    if (mismatch) throw this.turns.mismatch(mismatch);
     return named;
   }
 
@@ -159,6 +176,11 @@ export class Instance {
     const effect = readEntry(entry) as EffectEntry;
     if (effect.refusal) throw refusal(effect.refusal);
     return { ...effect, op: entry.op };
+  }
+
+  /** A child is not cancelled when the code around its start ends. */
+  release(id: string): void {
+    bind(this.run, id, undefined);
   }
 
   wait(open: Open, code?: StepCode): Promise<JournalEntry> {

@@ -1,9 +1,16 @@
 /**
  * `p.loop`: calls the body until it is done. interpreter/loops.ts decides what is kept of it.
  */
-import { beginIteration, endIteration, endLoop, keepCarry, resumeLoop, waitOfLoop } from "../interpreter/loops.js";
-import { mustStop } from "../interpreter/operations.js";
-import type { Scope } from "../interpreter/scope.js";
+import {
+  beginIteration,
+  endIteration,
+  endLoop,
+  keepCarry,
+  mustStop,
+  resumeLoop,
+  waitOfLoop,
+  type Scope,
+} from "../interpreter/for-code.js";
 import { restore } from "../values/json.js";
 import { readLoopError, writeLoopError, causedBy, causesOf } from "./thrown.js";
 import type { LoopDone } from "./context.js";

@@ -1,15 +1,25 @@
 /**
  * Makes the `p` of a scope: of the main function, a thread, or an iteration of a loop.
  */
+import {
+  beginPart,
+  endOperation,
+  endScope,
+  isWaiting,
+  lastOp,
+  leaveLoop,
+  newScope,
+  notice,
+  passSpawns,
+  step,
+  tell,
+  type Cancellation,
+  type Scope,
+} from "../interpreter/for-code.js";
 import { readAs } from "../../protocol/format.js";
 import { labelOf } from "../../protocol/operation.js";
 import { startSelect } from "../../protocol/run.js";
-import { notice, type Cancellation } from "../interpreter/cancellation.js";
-import { step } from "../interpreter/interpreter.js";
-import { leaveLoop } from "../interpreter/loops.js";
-import { endOperation, endScope, isWaiting, passSpawns, tell } from "../interpreter/operations.js";
 import { Random } from "../../protocol/random.js";
-import { beginPart, lastOp, newScope, type Scope } from "../interpreter/scope.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { withGetter } from "../values/getter.js";

@@ -5,11 +5,11 @@
  * need no `Data`, because the next worker looks for the end of each open stream. A step that publishes once opens nothing, so a
  * worker of release 0.2.0 can follow it without a gap.
  */
+import type { Outgoing } from "../interpreter/for-code.js";
 import { streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch, type Publisher, type Publishing } from "../../protocol/run.js";
 import type { Stored, StoredData } from "../../protocol/run.js";
 import { offsetAfterGap, withVoids } from "../../protocol/streams.js";
-import type { Outgoing } from "../interpreter/commit.js";
 import { SlctError } from "../values/errors.js";
 
 /** An attempt of a step, with the number that readers see. */

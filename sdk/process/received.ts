@@ -5,10 +5,8 @@
  * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
  * and from then on the select refuses such values by itself.
  */
+import { progressOf, refusalOf, type Scope } from "../interpreter/for-code.js";
 import { readAs } from "../../protocol/format.js";
-import { refusalOf } from "../interpreter/operations.js";
-import { progressOf } from "../interpreter/run.js";
-import type { Scope } from "../interpreter/scope.js";
 import { isSchemaError } from "../values/channel.js";
 import { isSlctError, SlctError, writeError, type Failure } from "../values/errors.js";
 import { schemaMsMax } from "./accepts.js";

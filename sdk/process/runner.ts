@@ -3,17 +3,26 @@
  *
  * It decides nothing that is stored, and sends no request: worker/activation.ts stores the run, and runs its steps.
  */
+import {
+  brokenBy,
+  hasBegunAround,
+  isBuiltIn,
+  isOver,
+  mayRetry,
+  restartIteration,
+  step,
+  takeTurn,
+  withoutValue,
+  type Commit,
+  type Delivery,
+  type Rewind,
+  type Run,
+  type Span,
+  type StepResult,
+  type Turn,
+} from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import type { WrittenError } from "../../protocol/run.js";
-import { takeTurn, type Delivery, type Turn } from "../interpreter/agenda.js";
-import { hasBegunAround } from "../interpreter/begun.js";
-import type { Commit } from "../interpreter/commit.js";
-import { step } from "../interpreter/interpreter.js";
-import type { Span } from "../interpreter/notes.js";
-import { withoutValue, type Rewind } from "../interpreter/refusals.js";
-import { brokenBy, isOver, isPlumbing, type Run } from "../interpreter/run.js";
-import { mayRetry, type StepResult } from "../interpreter/steps.js";
-import { restartIteration } from "../interpreter/takeover.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
@@ -97,7 +106,7 @@ export class Runner {
     step(run, { kind: "time", nowMs: instance.settings.nowMs() });
     for (let next = takeTurn(run); next; next = takeTurn(run)) {
       const turn = next;
-      if (turn.kind === "misfit") instance.turns.misfit(turn.misfit);
+      if (turn.kind === "mismatch") instance.turns.mismatch(turn.mismatch);
       else await this.#turn(() => this.#begin(turn));
       const between = instance.turns.takeBetween();
       if (between) await this.#turn(await between);
@@ -114,7 +123,7 @@ export class Runner {
     this.#checkVars();
   }
 
-  #begin(turn: Exclude<Turn, { kind: "misfit" }>): void {
+  #begin(turn: Exclude<Turn, { kind: "mismatch" }>): void {
     switch (turn.kind) {
       case "start":
         return this.#launch();
@@ -135,12 +144,12 @@ export class Runner {
     const mustAccept = run.data.raw === "outside" || (run.data.raw && !run.isReplay && !process.task);
     const schema = mustAccept ? process.accepts : undefined;
     // A message leaves its input to the object.
-    if (schema === undefined && (!isPlumbing(process) || process.task)) step(run, { kind: "accepted" });
+    if (schema === undefined && (!isBuiltIn(process) || process.task)) step(run, { kind: "accepted" });
     void this.#main(async () => {
       if (schema) await instance.accept(schema, run.data);
       const input = inputOf(run.data) as never;
       const call = { id, name: process.name, input, p, headers: run.headers, isReplay: run.isReplay };
-      return intercept(isPlumbing(process) ? [] : interceptors, "process", call, () => process.run(p, input));
+      return intercept(isBuiltIn(process) ? [] : interceptors, "process", call, () => process.run(p, input));
     });
   }
 
@@ -174,7 +183,7 @@ export class Runner {
   /** An object checks its variables itself, and fails only the message. */
   #checkVars(): void {
     const { run, turns, values } = this.instance;
-    if (run.isReplay || brokenBy(run) || isPlumbing(run.origin.process)) return;
+    if (run.isReplay || brokenBy(run) || isBuiltIn(run.origin.process)) return;
     try {
       values.checkVars(run.vars);
     } catch (cause) {

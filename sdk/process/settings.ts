@@ -1,7 +1,7 @@
 /**
  * What a runner needs: the code of a process, what is stored of its run, and its surroundings.
  */
-import type { Origin } from "../interpreter/run.js";
+import type { Origin } from "../interpreter/for-code.js";
 import type { SlctError } from "../values/errors.js";
 import type { AnyProcess } from "./definition.js";
 import type { Guard } from "./guard.js";

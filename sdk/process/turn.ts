@@ -9,10 +9,8 @@
  * shows at once, and the turn goes on for a limited time. Otherwise it shows when the code asks between two turns, and
  * then the run is broken.
  */
+import { brokenBy, isOver, step, type Mismatch, type Run } from "../interpreter/for-code.js";
 import type { Completion } from "../../protocol/run.js";
-import { step } from "../interpreter/interpreter.js";
-import type { Misfit } from "../interpreter/operations.js";
-import { brokenBy, isOver, type Run } from "../interpreter/run.js";
 import { SlctError } from "../values/errors.js";
 import { callSite, placeOf, startWatching, stepSite, stopWatching, type Guard, type Site } from "./guard.js";
 import type { Settings } from "./settings.js";
@@ -85,7 +83,7 @@ export class Turns {
   }
 
   /** Breaks the run, with a message that names both sides and the line of the code. */
-  misfit({ op, recorded, asked }: Misfit): SlctError {
+  mismatch({ op, recorded, asked }: Mismatch): SlctError {
     const [what, Place] =
       asked === undefined
         ? ["did not ask for anything there", this.last]
@@ -105,7 +103,7 @@ export class Turns {
   /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
   get #awaitsOther(): boolean {
     const { phase, open } = this.#run;
-    const runs = phase.is === "running" || phase.is === "undoing" || phase.is === "undoingBeside";
+    const runs = phase.is === "running" || phase.is === "undoing" || phase.is === "legacyCompensation";
     return runs && open.size === 0 && this.#between === undefined;
   }
 

@@ -1,12 +1,10 @@
 /**
  * Checks the values that the code of one process gives to be stored, at the line that gives them.
  */
+import { keepsDates, letsValuesPass, step, type Run, type Vars } from "../interpreter/for-code.js";
 import type { Json } from "../../protocol/answers.js";
 import { copyOfInput, checkPlain, eachConverted, isDate, store, toPlainJson } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import { keepsDates, letsValuesPass } from "../interpreter/earlier.js";
-import { step } from "../interpreter/interpreter.js";
-import type { Run, Vars } from "../interpreter/run.js";
 import { unwatched } from "./guard.js";
 import type { Settings } from "./settings.js";
 

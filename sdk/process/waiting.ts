@@ -1,13 +1,19 @@
 /**
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
+import {
+  interruptSelect,
+  isCall,
+  newScope,
+  refusalOf,
+  resultOf,
+  selectsMax,
+  type Open,
+  type Scope,
+} from "../interpreter/for-code.js";
 import { readAs } from "../../protocol/format.js";
 import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
-import { isCall, type Open } from "../interpreter/open.js";
-import { interruptSelect, refusalOf } from "../interpreter/operations.js";
-import { selectsMax } from "../interpreter/selects.js";
-import { newScope, type Scope } from "../interpreter/scope.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
@@ -18,7 +24,6 @@ import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
 import { callSite, placeOf, withOrigin } from "./guard.js";
 import type { Instance } from "./instance.js";
-import { resultOf } from "../interpreter/journal.js";
 
 export type Waiting = Pick<
   ProcessContext,

@@ -113,9 +113,13 @@ export function storedHeaders(headers: ProcessHeaders = {}): { readonly headers?
 }
 
 /** The state of a new process, and that of the object to which it is sent. */
-export async function newStates(spawn: Spawn, codecs: Codecs, Callback?: CallbackBody | null): Promise<SpawnBody[]> {
+export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBody[] {
   const { id, startAt, to } = spawn;
   const sent = startAt === undefined ? to?.send(id, spawn.data) : undefined;
-  const state = firstState(spawn, await encode(codecs, (sent ?? spawn).data), Callback, sent?.select);
-  return [state, ...(sent ? await newStates(sent.object, codecs, Callback) : [])];
+  const state = firstState(spawn, (sent ?? spawn).data, Callback, sent?.select);
+  return [state, ...(sent ? newStates(sent.object, Callback) : [])];
+}
+
+export async function encodedState(state: SpawnBody, codecs: Codecs): Promise<SpawnBody> {
+  return { ...state, Data: await encode(codecs, state.Data as object) };
 }

@@ -1,26 +1,49 @@
 /**
- * Does what the interpreter says is ready, from when this program gets the state of a run until it puts the state back.
+ * Does what the interpreter says is ready, from when this program gets the state of a run until it puts the state back. It
+ * encodes and sends commits, and starts steps. It adds nothing to a commit.
  *
  * Without a step that is one put-back. Before a step begins, everything before it is stored while the lock is kept (a
  * checkpoint). The result of a step is stored before anything that follows from it happens outside.
  */
+import {
+  commitOf,
+  doubtfulRefusal,
+  explained,
+  firstStepOf,
+  fits,
+  hasFailed,
+  isBuiltIn,
+  isOver,
+  leaseStepOf,
+  mustStore,
+  needsRecord,
+  outcomeOf,
+  placeOf,
+  plainRequestOf,
+  refusalIn,
+  remedyFor,
+  rescueOf,
+  sizeWarning,
+  step,
+  takeReady,
+  wantsJournals,
+  type Commit,
+  type DueStep,
+  type OpenStep,
+  type Ready,
+  type Refusal,
+  type Remedy,
+  takeAborted,
+} from "../interpreter/for-worker.js";
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
-import { isProcessData, writeRun } from "../../protocol/format.js";
+import { isProcessData } from "../../protocol/format.js";
 import { limitType } from "../../protocol/limits.js";
 import { prefixOf } from "../../protocol/names.js";
-import { fingerprint } from "../../protocol/fingerprint.js";
 import { returnedIn } from "../../protocol/run.js";
-import { withMark, type Labels } from "../../protocol/labels.js";
-import { commitOf, needsJournal, type Commit } from "../interpreter/commit.js";
-import { mustStore, step, takeReady, type Ready } from "../interpreter/interpreter.js";
-import { remedyFor, rescued, type Refusal, type Remedy } from "../interpreter/refusals.js";
-import { hasFailed, isOver, isPlumbing, outcomeOf } from "../interpreter/run.js";
-import type { OpenStep } from "../interpreter/open.js";
-import { fits } from "../interpreter/portions.js";
-import type { DueStep } from "../interpreter/steps.js";
+import type { Labels } from "../../protocol/labels.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
-import { decode, encode } from "../values/codec.js";
+import { decode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, serveLimit, type Admitted } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
@@ -31,12 +54,11 @@ import { firstLineOf } from "../session/returns.js";
 import type { Patch, Step } from "../session/types.js";
 import { subjectOf } from "./logger.js";
 import { Notices } from "./notices.js";
-import { endedAgain, leftFor, mended, open } from "./opening.js";
-import { doubtfulRefusal, explained, warnOfSize, closesOf, patchOf } from "./patch.js";
+import { endedAgain, leftFor, completeRetry, open } from "./opening.js";
+import { patchOf } from "./patch.js";
 import { openOutbox, Pacer } from "./publishing.js";
 import type { Runtime } from "./runtime.js";
 import { hasJournals } from "./journals.js";
-import { firstStepOf, leaseStepOf, needsRecord } from "../interpreter/begun.js";
 
 /**
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
@@ -50,7 +72,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
     throw new SlctError("bad_id", `state ${state.ID} names the process ${data.process}, but its ID is that of another`);
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
-  if (data.gaps) return holder.store(await mended(state, data, holder, runtime));
+  if (data.gaps) return holder.store(await completeRetry(state, data, holder, runtime));
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
   const life = `${state.CreatedAt} ${data.seed}`;
@@ -85,11 +107,7 @@ class Activation {
   readonly #begun = new Map<string, DueStep>();
   /** Operations of the attempts that have ended since the last commit. */
   readonly #ended: string[] = [];
-  /** The service has refused the last commit for its size or content, so a rescue leaves out large results. */
-  #isTooMuch = false;
-  /** The code was told of such a refusal, and nothing has been stored since. */
-  #isTold = false;
-  /** As they are stored. */
+  /** As they are stored. Undefined while it is not known that the cluster has labels. */
   #labels: Labels | undefined;
 
   constructor(admitted: Admitted & { readonly outbox: Outbox }, runner: Runner, holder: Holder, runtime: Runtime) {
@@ -115,7 +133,7 @@ class Activation {
         this.#holder.throwIfAborted();
         for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
           this.#runner = await this.#runner.rewind(rewind);
-        for (const { op, aborted } of this.#runner.run.open.aborted.splice(0)) this.#steps.get(op)?.abort(aborted);
+        for (const { op, aborted } of takeAborted(this.#runner.run)) this.#steps.get(op)?.abort(aborted);
         // A step that publishes all the time must not keep other steps and events waiting.
         const ready: Ready = takeReady(this.#runner.run, hasWorked && this.#hasOutput);
         hasWorked = ready.kind === "work";
@@ -147,16 +165,12 @@ class Activation {
   /** To be stored before a process is left: which steps have ended, and which attempts have begun. */
   async #rescue(error: unknown): Promise<Patch | undefined> {
     if (this.#begun.size === 0) return undefined;
-    const { codecs } = this.#runtime;
-    const isWhole = !this.#isTooMuch;
-    const { published, streams, lastAttempt = 0, publishing } = this.#outbox.outgoing(this.#state.ID, () => "waiting");
-    const batches = published.size > 0 && (await closesOf(published, codecs));
-    const why = error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax);
-    const data = {
-      ...rescued(this.#runner.run, { begun: [...this.#begun.values()], why, isTooMuch: this.#isTooMuch }),
-      ...(isWhole && streams && { streams, lastAttempt, publishing }),
-    };
-    return { Data: await encode(codecs, writeRun(data)), ...(isWhole && batches) };
+    const request = rescueOf(this.#runner.run, {
+      begun: [...this.#begun.values()],
+      why: error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax),
+      outgoing: this.#outbox.outgoing(this.#state.ID, () => "waiting"),
+    });
+    return patchOf(request, this.#runtime.codecs);
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
@@ -246,19 +260,33 @@ class Activation {
     const outgoing = this.#outgoing(keepsLock);
     const isOnlyValues = keepsLock && !outgoing.needsData && !mustStore(run) && this.#notices.size === 0;
     if (isOnlyValues && (await this.#sendValues(outgoing))) return true;
-    const { client } = this.#holder;
-    if (client && needsJournal(run) && (await hasJournals(this.#state.ID, client, this.#runtime.clock)))
-      step(run, { kind: "journalMoved" });
-    const commit = commitOf(run, outgoing, keepsLock);
+    if (wantsJournals(run, this.#labels)) await this.#askForJournals();
+    const notices = this.#notices.due(keepsLock);
+    const commit = commitOf(run, {
+      outgoing,
+      keepsLock,
+      notices,
+      labels: this.#labels,
+      callback: this.#state.Callback,
+    });
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();
       return false;
     }
-    this.#isTooMuch = this.#isTold = false;
+    this.#labels = (commit.request.body.Labels as Labels | undefined) ?? this.#labels;
+    this.#notices.stored(notices);
     for (const op of this.#ended.splice(0)) if (!this.#steps.has(op)) this.#begun.delete(op);
     this.#runner.stored(commit);
     this.#outbox.stored(outgoing, { withData: true });
     return true;
+  }
+
+  /** Labels came with journals. */
+  async #askForJournals(): Promise<void> {
+    const { client } = this.#holder;
+    if (!client || !(await hasJournals(this.#state.ID, client, this.#runtime.clock))) return;
+    this.#labels ??= {};
+    step(this.#runner.run, { kind: "hasJournals" });
   }
 
   #outgoing(keepsLock: boolean): Delivery {
@@ -272,7 +300,7 @@ class Activation {
   /** Stores published values and nothing else. @returns false if the service has refused them: a commit has the remedies */
   async #sendValues(outgoing: Delivery): Promise<boolean> {
     try {
-      await this.#holder.store(await closesOf(outgoing.published, this.#runtime.codecs), true);
+      await this.#holder.store(await patchOf(plainRequestOf(outgoing.published), this.#runtime.codecs), true);
     } catch (error) {
       if (isLasting(error) || isSlctError(error, "closed")) return false;
       throw error;
@@ -283,68 +311,45 @@ class Activation {
 
   /** Sends a commit until the service has it, or a remedy has changed the run. */
   async #send(commit: Commit, keepsLock: boolean): Promise<boolean> {
-    const { run } = this.#runner;
-    if (commit.circle) {
-      await this.#apply(remedyFor(run, commit, commit.circle), {});
-      return false;
+    const refusal = commit.circle ?? (await this.#request(commit, keepsLock));
+    if (refusal === undefined) return true;
+    const next = await this.#apply(remedyFor(this.#runner.run, commit, refusal));
+    return next !== undefined && this.#send(next, keepsLock);
+  }
+
+  /** @returns why the service has refused the commit. @throws an error that is no refusal */
+  async #request(commit: Commit, keepsLock: boolean): Promise<Refusal | undefined> {
+    const patch = await patchOf(commit.request, this.#runtime.codecs);
+    const warning = sizeWarning(this.#state.ID, { commit, patch });
+    if (warning) this.#runtime.warn(...warning);
+    try {
+      await ("result" in commit.data && !keepsLock ? this.#holder.end(patch) : this.#holder.store(patch, keepsLock));
+      return undefined;
+    } catch (thrown) {
+      const error = explained(thrown, { commit, patch });
+      step(this.#runner.run, { kind: "notStored", error });
+      const refusal = refusalIn(error, commit);
+      if (refusal) return this.#completed(refusal);
+      const doubtful = doubtfulRefusal(error);
+      // The session counts how often the same commit meets an error that may pass.
+      if (doubtful) this.#holder.remains = { commit: placeOf(this.#runner.run) };
+      throw doubtful ?? error;
     }
-    const Labels = await this.#labelsFor(commit);
-    const own = Object.assign(await patchOf(commit, this.#state, this.#runtime.codecs), Labels && { Labels });
-    const noticed = this.#notices.addTo(own, keepsLock);
-    const whole = { id: this.#state.ID, patch: noticed.patch, commit };
-    warnOfSize(whole, this.#runtime);
-    for (let patch: Patch | undefined = whole.patch; patch;) {
-      try {
-        await ("result" in commit.data && !keepsLock ? this.#holder.end(patch) : this.#holder.store(patch, keepsLock));
-        this.#labels = Labels ?? this.#labels;
-        noticed.stored();
-        return true;
-      } catch (error) {
-        const refusal = await this.#refusalIn(explained(error, whole), patch);
-        patch = await this.#apply(remedyFor(run, commit, refusal), patch);
-      }
+  }
+
+  /** Adds what the interpreter cannot find out. */
+  async #completed(refusal: Refusal): Promise<Refusal> {
+    if (refusal.kind === "resolved") {
+      const [result = refusal.result] = await this.#decoded([refusal.result]);
+      return { ...refusal, result };
     }
-    return false;
+    if (refusal.kind !== "exists") return refusal;
+    const channel = await this.#holder.client?.getChannel(refusal.make.Chan);
+    return { ...refusal, buffer: channel?.Buffer };
   }
 
-  /** Undefined if they stay as they are. Labels came with journals. */
-  async #labelsFor({ mark }: Commit): Promise<Labels | undefined> {
-    const { client } = this.#holder;
-    const labels = withMark(this.#labels, mark);
-    const hasLabels =
-      labels && (this.#labels ?? (client && (await hasJournals(this.#state.ID, client, this.#runtime.clock))));
-    return hasLabels ? labels : undefined;
-  }
-
-  /** @throws an error that is no refusal of the commit */
-  async #refusalIn(error: unknown, { Make }: Patch): Promise<Refusal> {
-    this.#isTooMuch = isLasting(error);
-    if (isLasting(error)) return { kind: "lasting", error, isTold: this.#isTold };
-    if (isSlctError(error, "already_resolved")) {
-      const [result] = (await this.#decoded([error.details["Result"] as ResultOut])) as [ResultOut];
-      return { kind: "resolved", result };
-    }
-    if (!isSlctError(error, "closed", "exists")) throw this.#noRefusal(error);
-    const { message, code } = error;
-    const chan = error.details["Chan"] as string;
-    const made = code === "exists" && Make?.find(({ Chan }) => Chan === chan);
-    if (made && (await this.#holder.client?.getChannel(chan))?.Buffer === made.Buffer)
-      return { kind: "made", make: made };
-    return { kind: "channel", chan, error: { message, code } };
-  }
-
-  /** The session counts how often the same commit meets an error that may pass. */
-  #noRefusal(error: unknown): unknown {
-    const doubtful = doubtfulRefusal(error);
-    const { journal, loops } = this.#runner.run;
-    const place = [journal.entries.length, ...Array.from(loops.values(), ({ n }) => n)];
-    if (doubtful) this.#holder.remains = { commit: fingerprint(place.join()) };
-    return doubtful ?? error;
-  }
-
-  /** @returns what is to be sent instead of `patch`, unless the run has changed */
-  async #apply(remedy: Remedy, patch: Patch): Promise<Patch | undefined> {
-    const [Cancel, Make, Close] = [patch.Cancel ?? [], patch.Make ?? [], patch.Close ?? []];
+  /** @returns the commit to send next, unless the run has changed */
+  async #apply(remedy: Remedy): Promise<Commit | undefined> {
     switch (remedy.kind) {
       case "pause":
         throw remedy.error;
@@ -353,16 +358,13 @@ class Activation {
         return void step(this.#runner.run, remedy);
       case "rewind":
         if (remedy.taken) this.#holder.send({ kind: "delivered", selects: [remedy.taken] });
-        this.#isTold ||= remedy.rewind.error !== undefined;
         return void (this.#runner = await this.#runner.rewind(remedy.rewind));
       case "keepSelect":
         step(this.#runner.run, remedy);
         if (outcomeOf(this.#runner.run)) await this.#runner.deliver([remedy.result]);
-        return { ...patch, Cancel: Cancel.filter((one) => one !== remedy.result.Select) };
-      case "skipMake":
-        return { ...patch, Make: Make.filter((one) => one !== remedy.make) };
-      case "skipClose":
-        return { ...patch, Close: Close.filter((one) => typeof one === "string" || one.Chan !== remedy.chan) };
+        return remedy.commit;
+      case "resend":
+        return remedy.commit;
     }
   }
 
@@ -378,7 +380,7 @@ class Activation {
       });
     else this.#runtime.keep(this.#state.ID, this.#runner, life);
     // The SDK's own processes have no inboxes.
-    if (outcome && !isPlumbing(run.origin.process))
+    if (outcome && !isBuiltIn(run.origin.process))
       await this.#runtime.unread.report(
         { subject, hasInbox: instance.hasInbox, received: run.takeover.received, names: run.names },
         client,

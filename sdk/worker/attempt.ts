@@ -1,6 +1,16 @@
 /**
  * Runs one attempt of a step.
  */
+import {
+  hasFailed,
+  interruptionOf,
+  thrownBy,
+  type NextAttempt,
+  type OpenStep,
+  type Run,
+  type Span,
+  type StepResult,
+} from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -12,10 +22,6 @@ import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/jso
 import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
-import { hasFailed, interruptionOf, thrownBy, type Run } from "../interpreter/run.js";
-import type { OpenStep } from "../interpreter/open.js";
-import type { NextAttempt, StepResult } from "../interpreter/steps.js";
-import type { Span } from "../interpreter/notes.js";
 import type { Subject } from "./logger.js";
 import type { Publish } from "./publishing.js";
 import type { Attempted } from "./reports.js";

@@ -1,12 +1,12 @@
 /**
  * What a running run has to tell its gates: that it has started, and that a step holds the queue. It goes with the next commit.
  */
+import type { LimitNotices } from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/answers.js";
 import type { CloseItem, SpawnBody } from "../../protocol/requests.js";
 import type { StoredData } from "../../protocol/run.js";
 import { newGate } from "../limits/gate.js";
 import { newNotice } from "../limits/permit.js";
-import type { Patch } from "../session/types.js";
 import { demandsOf, type Admitted } from "./admission.js";
 import type { Runtime } from "./runtime.js";
 
@@ -52,18 +52,19 @@ export class Notices {
     }
   }
 
-  /** Adds them to a patch. A start is told before the end. @returns also what to call when it is stored */
-  addTo(patch: Patch, keepsLock: boolean): { readonly patch: Patch; readonly stored: () => void } {
+  /** Those for the next commit. A start is told before the end. */
+  due(keepsLock: boolean): LimitNotices {
     // A step that waits for this commit begins only after its answer, so a rate must not count the start yet.
-    const later = keepsLock && !this.#hasBegun ? this.#closes.filter(({ Value }) => Value === true) : [];
-    const [closes, holds] = [this.#closes.filter((one) => !later.includes(one)), [...this.#holds]];
-    const stored = () => {
-      this.#closes = later;
-      for (const [gate, states] of holds) if (this.#holds.get(gate) === states) this.#holds.delete(gate);
+    const isEarly = keepsLock && !this.#hasBegun;
+    return {
+      closes: this.#closes.filter(({ Value }) => !isEarly || Value !== true),
+      states: [...this.#holds.values()].flat(),
     };
-    const Own = [...closes.map(({ Chan }) => Chan), ...(patch.Own ?? [])];
-    const closing = closes.length > 0 && { Close: [...closes, ...(patch.Close ?? [])], Own };
-    const holding = holds.length > 0 && { Spawn: [...holds.flatMap(([, states]) => states), ...(patch.Spawn ?? [])] };
-    return { patch: closing || holding ? { ...patch, ...closing, ...holding } : patch, stored };
+  }
+
+  /** A step may have held a queue again while they were on their way. */
+  stored({ closes, states }: LimitNotices): void {
+    this.#closes = this.#closes.filter((close) => !closes.includes(close));
+    for (const [gate, own] of this.#holds) if (own.every((state) => states.includes(state))) this.#holds.delete(gate);
   }
 }

@@ -1,6 +1,14 @@
 /**
  * Finds the code for a stored process, and restores the process from its journal.
  */
+import {
+  closeGaps,
+  isBuiltIn,
+  mayHaveBegun,
+  withGapsOfCompensations,
+  withoutSpill,
+  type Run,
+} from "../interpreter/for-worker.js";
 import type { StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { encode } from "../values/codec.js";
@@ -19,11 +27,7 @@ import { startNow } from "../../protocol/start.js";
 import { rewritten, withJournal } from "../values/stored.js";
 import { Runner } from "../process/runner.js";
 import { isOwedMark } from "../../protocol/owed.js";
-import { closeGaps, withGapsOfCompensations } from "../interpreter/gaps.js";
-import { withoutSpill } from "../interpreter/spill.js";
 import type { Settings } from "../process/settings.js";
-import { mayHaveBegun } from "../interpreter/begun.js";
-import { isPlumbing, type Run } from "../interpreter/run.js";
 import type { Holder } from "./holder.js";
 import type { Patch } from "../session/types.js";
 import { readJournal } from "./journals.js";
@@ -52,7 +56,7 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
 /** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
 function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, process, data, mayHaveBegun } = origin;
-  const isOwn = isPlumbing(process) || process.hasNoSteps || id.startsWith("slct.");
+  const isOwn = isBuiltIn(process) || process.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
 }
 
@@ -66,7 +70,12 @@ export function leftFor(error: SlctError, run: Run, state: StateOut, runtime: Ru
 }
 
 /** The put-back that completes a retry. The process gets its results again: the start, and perhaps a cancellation. */
-export async function mended(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Patch> {
+export async function completeRetry(
+  state: StateOut,
+  data: StoredData,
+  holder: Holder,
+  runtime: Runtime,
+): Promise<Patch> {
   const options = await optionsOf(state, data, holder, runtime);
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
   const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];

@@ -4,6 +4,7 @@
  *
  * It needs only the state as `client.getState` reads it. No step runs, and no request is sent.
  */
+import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
 import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
 import { isSlctError, SlctError } from "../values/errors.js";
@@ -13,10 +14,8 @@ import type { WholeState } from "../client/states.js";
 import { runOf, type Completion, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { Runner } from "../process/runner.js";
 import type { Interceptor } from "../process/interceptor.js";
-import { entryOf } from "../interpreter/journal.js";
 import { ProcessLog } from "../process/log.js";
 import { withJournal } from "../values/stored.js";
-import { brokenBy, outcomeOf } from "../interpreter/run.js";
 import { Registry, type Runnable } from "./registry.js";
 import { originOf } from "./opening.js";
 

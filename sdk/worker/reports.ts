@@ -1,10 +1,10 @@
 /**
  * What a worker tells its operators: a line for each failure, and metrics.
  */
+import type { Ending } from "../interpreter/for-worker.js";
 import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
-import type { Ending } from "../interpreter/run.js";
 import { ProcessLog, type Level } from "../process/log.js";
 import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";

@@ -19,6 +19,11 @@ const syntax = /^(estree|eslint-scope)$/;
 const outside = /^(?!(api|cluster|console|examples|raft|runs|scripts|sdk|select|src|test|testkit|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
+/** The only files through which other folders enter the interpreter. */
+const interpreterForCode = /^sdk\/interpreter\/for-code\.ts$/;
+const interpreterForWorker = /^sdk\/interpreter\/for-worker\.ts$/;
+/** The SDK without the inside of the interpreter. */
+const openSdk = /^sdk\/(?!interpreter\/(?!for-))/;
 const client = /^sdk\/client(\/|\.ts$)/;
 
 /** What the parts of a node promise each other, each with a production and a simulated side. */
@@ -66,24 +71,24 @@ export const matrix: readonly Row[] = [
   },
   { from: sdk("values"), may: [sdk("values")] },
   { from: sdk("interpreter"), may: [sdk("interpreter", "values")] },
-  { from: sdk("session"), may: [sdk("session", "interpreter", "values")] },
+  { from: sdk("session"), may: [sdk("session", "values")] },
   { from: client, may: [client, sdk("values"), within("runs")] },
   { from: /^sdk\/(eslint|process\/lost-changes)\.ts$/, may: [/^sdk\/process\/lost-changes\.ts$/], mayTypes: [syntax] },
-  { from: sdk("process"), may: [sdk("process", "interpreter", "values")] },
+  { from: sdk("process"), may: [sdk("process", "values"), interpreterForCode] },
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
   { from: sdk("limits"), may: [sdk("limits")], mayTypes: [/^sdk\/process\/limits\.ts$/] },
-  { from: sdk("worker"), may: [sdk("worker", "session", "interpreter", "limits"), ...library] },
-  { from: /^sdk\/otel\.ts$/, may: [within("sdk"), /^@opentelemetry\/api$/] },
+  { from: sdk("worker"), may: [sdk("worker", "session", "limits"), interpreterForWorker, ...library] },
+  { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
   { from: /^sdk\/ai(\/|\.ts$)/, may: [sdk("ai"), ...library, /^ai$/] },
   // The package `ai` is optional.
-  { from: /^sdk\/[^/]+$/, may: [/^sdk\/(?!ai[/.])/] },
+  { from: /^sdk\/[^/]+$/, may: [/^sdk\/(?!ai[/.]|interpreter\/)/] },
   // It runs in a browser, and is bundled with its libraries.
-  { from: within("console"), may: [within("console", "sdk"), /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
+  { from: within("console"), may: [within("console"), openSdk, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
   {
     from: within("testkit"),
-    may: [within("testkit", "sdk", "api", "cluster", "select"), builtin, /^(pino|prom-client|acorn|eslint-scope)$/],
+    may: [within("testkit", "api", "cluster", "select"), openSdk, builtin, /^(pino|prom-client|acorn|eslint-scope)$/],
     mayTypes: [syntax],
   },
   // What users have at hand: the package, and the libraries that it can write to.
@@ -98,7 +103,7 @@ export const matrix: readonly Row[] = [
     ],
     isClosed: true,
   },
-  { from: within("src"), may: [within("src", "sdk", "api", "cluster", "select", "raft"), outside] },
+  { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },

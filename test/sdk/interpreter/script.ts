@@ -7,8 +7,8 @@ import type { Operation } from "../../../protocol/operation.js";
 import { takeTurn, type Turn } from "../../../sdk/interpreter/agenda.js";
 import { step, type Input } from "../../../sdk/interpreter/interpreter.js";
 import { beginIteration, endIteration, keepCarry } from "../../../sdk/interpreter/loops.js";
-import { addEffect, addOpen, interrupt, misfitOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
-import type { Answer, Misfit } from "../../../sdk/interpreter/operations.js";
+import { addEffect, addOpen, interrupt, mismatchOf, nameOperation, tell } from "../../../sdk/interpreter/operations.js";
+import type { Answer, Mismatch } from "../../../sdk/interpreter/operations.js";
 import type { Named, Open } from "../../../sdk/interpreter/open.js";
 import { isOver, newRun, type Origin, type Run } from "../../../sdk/interpreter/run.js";
 import { newScope, type Scope } from "../../../sdk/interpreter/scope.js";
@@ -55,8 +55,8 @@ export class Script {
         return interrupt(this.run, turn.error).forEach((answer) => this.#answer(answer));
       case "undo":
         return step(this.run, { kind: "ended", outcome: { error: { message: this.#thrown } } });
-      case "misfit":
-        return this.#break(turn.misfit);
+      case "mismatch":
+        return this.#break(turn.mismatch);
     }
   }
 
@@ -115,8 +115,8 @@ export class Script {
 
   #name(scope: Scope, operation: Operation): Named {
     const named = nameOperation(this.run, scope, operation);
-    const misfit = misfitOf(this.run, named);
-    if (misfit) this.#break(misfit);
+    const mismatch = mismatchOf(this.run, named);
+    if (mismatch) this.#break(mismatch);
     return named;
   }
 
@@ -125,7 +125,7 @@ export class Script {
     step(this.run, { kind: "threw", isMain: false, message, causes });
   }
 
-  #break({ op, recorded, asked = "nothing" }: Misfit): void {
+  #break({ op, recorded, asked = "nothing" }: Mismatch): void {
     const error = new SlctError("journal_mismatch", `${op} was ${recorded}, is ${asked}`);
     step(this.run, { kind: "broken", error });
   }

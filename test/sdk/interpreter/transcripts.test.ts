@@ -5,11 +5,11 @@
  * `crash` · `work`: does what is ready until the run waits.
  */
 import { expect, test } from "vitest";
-import type { JournalEntry } from "../../../protocol/run.js";
+import type { JournalEntry, ProcessData } from "../../../protocol/run.js";
 import type { Commit } from "../../../sdk/interpreter/commit.js";
 import { Failure } from "../../../sdk/values/errors.js";
 import { checkTranscript, listTranscripts } from "../../datadriven.js";
-import { World, type Happening } from "./world.js";
+import { closedBy, World, type Happening } from "./world.js";
 
 test.each(listTranscripts(import.meta.dirname))("%s", (name) => {
   let world: World | undefined;
@@ -60,22 +60,26 @@ function show(one: Happening): string {
   }
 }
 
-function showCommit({ data, add, cancel, effects, begun }: Commit): string[] {
+/** The body of the request. `Data` has a line for each part that a replay reads. */
+function showCommit({ request: { body } }: Commit): string[] {
+  const { Data, Add, Close, ...others } = body;
+  const data = Data as ProcessData;
   const run = "result" in data ? data.run : data;
+  const retries = Object.entries(run?.retries ?? {});
   const parts = {
-    result: "result" in data ? [JSON.stringify(data.result)] : [],
-    journal: run?.journal?.map(showEntry) ?? [],
-    loops: Object.entries(run?.loops ?? {}).map(([op, { n }]) => `${op}@${n}`),
-    retries: Object.entries(run?.retries ?? {}).map(
-      ([op, one]) => `${op} failed ${one.attempts} lost ${one.lost ?? 0}`,
-    ),
-    received: run?.received?.map(({ Data }) => JSON.stringify(Data)) ?? [],
-    begun: begun.map(({ op }) => op),
-    effects: effects.map(({ kind }) => kind),
-    add: add.map(({ ID }) => ID),
-    withdraw: cancel,
+    "Data.result": "result" in data ? [JSON.stringify(data.result)] : [],
+    "Data.journal": run?.journal?.map(showEntry) ?? [],
+    "Data.loops": Object.entries(run?.loops ?? {}).map(([op, { n }]) => `${op}@${n}`),
+    "Data.retries": retries.map(([op, one]) => `${op} failed ${one.attempts} lost ${one.lost ?? 0}`),
+    "Data.received": run?.received?.map(({ Data }) => JSON.stringify(Data)) ?? [],
+    "Data.ended": run?.ended?.map(showEntry) ?? [],
+    Add: (Add ?? []).map(({ ID }) => ID),
+    Close: Close ? closedBy(body) : [],
   };
-  return Object.entries(parts).flatMap(([name, list]) => (list.length === 0 ? [] : `${name}: ${list.join(" · ")}`));
+  return [
+    ...Object.entries(parts).flatMap(([name, list]) => (list.length === 0 ? [] : `${name}: ${list.join(" · ")}`)),
+    ...Object.entries(others).map(([name, value]) => `${name}: ${JSON.stringify(value)}`),
+  ];
 }
 
 function showEntry(entry: JournalEntry): string {

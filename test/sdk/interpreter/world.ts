@@ -9,6 +9,7 @@ import type { ProcessData, RunningData } from "../../../protocol/run.js";
 import { commitOf, type Commit } from "../../../sdk/interpreter/commit.js";
 import { takeReady } from "../../../sdk/interpreter/interpreter.js";
 import { remedyFor, type Refusal } from "../../../sdk/interpreter/refusals.js";
+import type { Request } from "../../../sdk/interpreter/request.js";
 import { outcomeOf, type Origin } from "../../../sdk/interpreter/run.js";
 import type { DueStep, StepResult } from "../../../sdk/interpreter/steps.js";
 import { Script, type Threads } from "./script.js";
@@ -76,7 +77,7 @@ export class World {
   }
 
   commit(keepsLock = true): Commit {
-    return commitOf(this.script.run, { published: new Map() }, keepsLock);
+    return commitOf(this.script.run, { outgoing: { published: new Map() }, keepsLock, labels: {} });
   }
 
   /** Does the one thing that is ready. */
@@ -94,9 +95,9 @@ export class World {
     const { run } = this.script;
     const commit = this.commit(keepsLock);
     const happened: Happening[] = [];
-    const kept = new Set<string>();
-    for (const refusal of this.#refusals(commit)) {
-      const remedy = remedyFor(run, commit, refusal);
+    let sent = commit;
+    for (const refusal of this.#refusals(commit.request.body)) {
+      const remedy = remedyFor(run, sent, refusal);
       happened.push({ kind: "refused", refusal: refusal.kind, remedy: remedy.kind });
       if (remedy.kind === "rewind") {
         this.script = new Script({ ...head, ...remedy.rewind.origin }, this.threads);
@@ -105,25 +106,28 @@ export class World {
       }
       if (remedy.kind !== "keepSelect") throw new Error(`no refusal of this service leads to ${remedy.kind}`);
       if (outcomeOf(run)) this.deliver([remedy.result]);
-      kept.add(remedy.result.Select);
+      sent = remedy.commit;
     }
-    const gone = [...run.unstored.results.map(({ Select }) => Select), ...commit.cancel.filter((id) => !kept.has(id))];
+    const { body } = sent.request;
+    const gone = [...run.unstored.results.map(({ Select }) => Select), ...(body.Cancel ?? [])];
     for (const id of gone) for (const map of [this.selects, this.results]) map.delete(id);
-    for (const { ID = "", Cases } of commit.add) this.selects.set(ID, Cases ?? []);
-    for (const effect of commit.effects) if (effect.kind === "close") this.closed.add(String(effect.close.Chan));
-    const { data, begun } = commit;
-    this.data = "result" in data || begun.length === 0 ? data : { ...data, ended: [...(data.ended ?? []), ...begun] };
+    for (const { ID = "", Cases } of body.Add ?? []) this.selects.set(ID, Cases ?? []);
+    for (const chan of closedBy(body)) this.closed.add(chan);
+    this.data = body.Data as ProcessData;
     this.script.step({ kind: "stored", commit });
-    return [...happened, { kind: "stored", commit, keepsLock }];
+    return [...happened, { kind: "stored", commit: sent, keepsLock }];
   }
 
-  #refusals({ cancel, effects }: Commit): Refusal[] {
-    const chans = effects.flatMap((effect) => (effect.kind === "close" ? [String(effect.close.Chan)] : []));
-    const closed = chans.filter((chan) => this.closed.has(chan));
-    const resolved = cancel.flatMap((id) => this.results.get(id) ?? []);
+  #refusals(body: Request["body"]): Refusal[] {
+    const closed = closedBy(body).filter((chan) => this.closed.has(chan));
+    const resolved = (body.Cancel ?? []).flatMap((id) => this.results.get(id) ?? []);
     return [
       ...closed.map((chan): Refusal => ({ kind: "channel", chan, error: { message: `${chan} is closed` } })),
       ...resolved.map((result): Refusal => ({ kind: "resolved", result })),
     ];
   }
+}
+
+export function closedBy({ Close }: Request["body"]): string[] {
+  return (Close ?? []).map((one) => (typeof one === "string" ? one : one.Chan));
 }

@@ -1,0 +1,39 @@
+/**
+ * The data of a run that has ended, whoever ends it: a worker of the SDK, a node for a worker that has only HTTP, or an operator.
+ */
+import { endedFormat } from "./format.js";
+import type { Completion, DoneData, RunningData } from "./run.js";
+import type { RunStatus } from "./runs.js";
+
+export interface End {
+  readonly status: Extract<RunStatus, "completed" | "failed" | "cancelled" | "terminated">;
+  readonly result: Completion;
+  /** The run as it was at its end. It has at most one of these two. */
+  readonly forRetry?: DoneData["run"] | undefined;
+  readonly forTimeline?: DoneData["ran"] | undefined;
+  readonly owed?: DoneData["owed"] | undefined;
+}
+
+export function endOf(
+  run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
+  { status, result, forRetry, forTimeline, owed }: End,
+): DoneData {
+  return {
+    ...endedFormat,
+    process: run.process,
+    version: run.version,
+    ...(run.request !== undefined && { request: run.request }),
+    result,
+    ...(status === "failed" && { failed: true }),
+    ...((status === "cancelled" || status === "terminated") && { end: status }),
+    ...(forRetry && { run: forRetry }),
+    ...(forTimeline && { ran: forTimeline }),
+    ...(owed !== undefined && { owed }),
+  };
+}
+
+/** A run that was cancelled may still complete. The end of its time is a failure. */
+export function endStatusOf(result: Completion, isCancelled: boolean): End["status"] {
+  if (!("error" in result)) return "completed";
+  return isCancelled ? "cancelled" : "failed";
+}

@@ -1,0 +1,53 @@
+/**
+ * What the code of a workflow needs of the interpreter: `p`, and the runner that gives the code its turns.
+ *
+ * Other folders import the interpreter only through for-code.ts and for-worker.ts.
+ */
+export { takeTurn, type Delivery, type Turn } from "./agenda.js";
+export { hasBegunAround } from "./begun.js";
+export { notice, type Cancellation } from "./cancellation.js";
+export type { Commit, Outgoing } from "./commit.js";
+export { beginSlot, failSlot, putOff } from "./compensation.js";
+export { keepsDates, letsValuesPass } from "./earlier.js";
+export { step } from "./interpreter.js";
+export { resultOf } from "./journal.js";
+export { beginIteration, endIteration, endLoop, keepCarry, leaveLoop, resumeLoop, waitOfLoop } from "./loops.js";
+export { noteInbox, type Span } from "./notes.js";
+export { isCall, type Named, type Open, type OpenSelect, type OpenStep } from "./open.js";
+export {
+  addEffect,
+  addOpen,
+  bind,
+  endOperation,
+  endScope,
+  interrupt,
+  interruptSelect,
+  isWaiting,
+  mismatchOf,
+  mustStop,
+  nameOperation,
+  passSpawns,
+  refusalOf,
+  tell,
+  use,
+  type Answer,
+  type Did,
+  type Mismatch,
+} from "./operations.js";
+export { withoutValue, type Rewind } from "./refusals.js";
+export {
+  brokenBy,
+  isBuiltIn,
+  isOver,
+  newRun,
+  outcomeOf,
+  progressOf,
+  type Effect,
+  type Origin,
+  type Run,
+  type Vars,
+} from "./run.js";
+export { beginPart, isInPart, lastOp, newScope, spawnsOf, type Scope } from "./scope.js";
+export { selectsMax } from "./selects.js";
+export { mayRetry, newStep, type StepResult } from "./steps.js";
+export { restartIteration } from "./takeover.js";

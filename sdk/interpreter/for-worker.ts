@@ -1,0 +1,29 @@
+/**
+ * What a worker needs of the interpreter: what is ready, the commit, and what follows a refusal.
+ *
+ * Other folders import the interpreter only through for-code.ts and for-worker.ts.
+ */
+export { firstStepOf, leaseStepOf, mayHaveBegun, needsRecord } from "./begun.js";
+export { commitOf, wantsJournals, type Commit } from "./commit.js";
+export { closeGaps, withGapsOfCompensations } from "./gaps.js";
+export { mustStore, step, takeReady, type Ready } from "./interpreter.js";
+export { entryOf } from "./journal.js";
+export type { Span } from "./notes.js";
+export type { OpenStep } from "./open.js";
+export { explained, sizeWarning } from "./payload.js";
+export { fits } from "./portions.js";
+export { doubtfulRefusal, placeOf, refusalIn, remedyFor, rescueOf, type Refusal, type Remedy } from "./refusals.js";
+export { plainRequestOf, type LimitNotices, type Request } from "./request.js";
+export {
+  brokenBy,
+  hasFailed,
+  interruptionOf,
+  isBuiltIn,
+  isOver,
+  outcomeOf,
+  thrownBy,
+  type Ending,
+  type Run,
+} from "./run.js";
+export { withoutSpill } from "./spill.js";
+export { takeAborted, type DueStep, type NextAttempt, type StepResult } from "./steps.js";

@@ -1,0 +1,162 @@
+/**
+ * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
+ */
+import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
+import { writeRun } from "../../protocol/format.js";
+import {
+  cancelChannel,
+  inboxChannel,
+  isInboxOf,
+  isPromiseOf,
+  ownChannels,
+  resultChannel,
+} from "../../protocol/names.js";
+import { caseOps } from "../../protocol/operation.js";
+import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../protocol/run.js";
+import { newStates } from "../values/start.js";
+import type { Effect, Vars } from "./run.js";
+import type { Spilled } from "./spill.js";
+
+export interface Request {
+  readonly body: Omit<PatchBody, "Lock" | "Hold">;
+  /**
+   * A codec covers `Data`, the entries of `Journal`, and these items of `Close` and `Spawn`: their whole value, or only the trace of
+   * an error in it.
+   */
+  readonly covered: ReadonlyMap<unknown, "value" | "trace">;
+}
+
+/** The batches that steps have published, by their channels. */
+export type Published = ReadonlyMap<string, Batch>;
+
+/** What the run itself stores with a commit. */
+export interface Content {
+  readonly data: RunningData | DoneData;
+  /** For the journal of the state, if the run uses it: then `data.journal` is not part of `Data`. */
+  readonly journal?: JournalChange;
+  /** What is stored in place of these two, if values are in the journal. */
+  readonly spilled?: Spilled<RunningData | DoneData>;
+  /** Stored as `ended` until their results are: the steps that run at most once, and may begin after this commit. */
+  readonly begun: readonly JournalEntry[];
+  /** The label by which filters find the run. */
+  readonly mark: Mark | undefined;
+  /** Only set if they have changed. */
+  readonly vars?: Vars;
+  readonly add: readonly SelectBody[];
+  readonly cancel: readonly string[];
+  /** IDs of called runs to cancel, because their caller or its iteration has ended. */
+  readonly bound: readonly string[];
+  /** Channels that iterations have left behind. */
+  readonly disown: readonly string[];
+  readonly effects: readonly Effect[];
+  readonly published: Published;
+}
+
+/** What the limits of a run learn with a commit. */
+export interface LimitNotices {
+  readonly closes: readonly CloseItem[];
+  readonly states: readonly SpawnBody[];
+}
+
+/** What a request needs besides its content. */
+export interface Setting {
+  /** Those that the state has. Undefined if the cluster may not store labels yet. */
+  readonly labels?: Labels | undefined;
+  /** That of the state. The runs that it starts get it too. */
+  readonly callback?: CallbackBody | null | undefined;
+  readonly notices?: LimitNotices | undefined;
+}
+
+/** The service takes so many names at once. Other channels stay until `client.collect`. */
+const namesMax = 1024;
+/**
+ * The service creates at most 1,024 states at once. Only the answer to a callback can have more messages than this: then they
+ * create their objects themselves.
+ */
+const messagesMax = 512;
+
+export function requestOf(id: string, content: Content, { labels, callback, notices }: Setting): Request {
+  const { vars, add, cancel, disown, effects, mark } = content;
+  const { data, journal } = content.spilled ?? content;
+  const covered = new Map<unknown, "value" | "trace">();
+  const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
+  const closes = [...(notices?.closes ?? []), ...closesOf(id, content, covered)];
+  const started = startedBy(effects, callback);
+  for (const state of started) covered.set(state, "value");
+  const states = [...(notices?.states ?? []), ...started];
+  const own = [...(notices?.closes ?? []).map(({ Chan }) => Chan), ...ownedBy(id, content)];
+  const newLabels = labels && withMark(labels, mark);
+  const body = {
+    Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
+    ...("failed" in data && { Failed: true }),
+    ...(journal && { Journal: { Keep: journal.keep, Add: journal.add } }),
+    ...(vars && { Vars: vars }),
+    ...(add.length > 0 && { Add: add }),
+    ...(cancel.length > 0 && { Cancel: cancel }),
+    ...(makes.length > 0 && { Make: makes }),
+    ...(closes.length > 0 && { Close: closes }),
+    ...(states.length > 0 && { Spawn: states }),
+    ...(own.length > 0 && { Own: own }),
+    ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
+    ...(newLabels && { Labels: newLabels }),
+  };
+  return { body, covered };
+}
+
+/** A request that stores published values, and this data if there is any. */
+export function plainRequestOf(published: Published, data?: RunningData): Request {
+  const closes = batchesOf(published);
+  const body = {
+    ...(data && { Data: writeRun(data) }),
+    ...((closes.length > 0 || data === undefined) && { Close: closes, Own: [...published.keys()] }),
+  };
+  return { body, covered: new Map(closes.map((close) => [close, "value"])) };
+}
+
+function withBegun(data: RunningData, begun: readonly JournalEntry[]): RunningData {
+  return begun.length === 0 ? data : { ...data, ended: [...(data.ended ?? []), ...begun] };
+}
+
+/** Each batch of a stream is the value with which a channel is closed. */
+function batchesOf(published: Published): CloseItem[] {
+  return Array.from(published, ([Chan, Value]) => ({ Chan, Value }));
+}
+
+/** @param covered gets the items that a codec covers */
+function closesOf(id: string, content: Content, covered: Map<unknown, "value" | "trace">): CloseItem[] {
+  const { data, effects, published, bound } = content;
+  const byCode = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
+  const values = batchesOf(published);
+  if ("result" in data) values.push({ Chan: resultChannel(id), Value: data.result });
+  const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: "who called it has ended" }));
+  for (const close of byCode) covered.set(close, "trace");
+  for (const close of values) covered.set(close, "value");
+  return [...byCode, ...values, ...cancellations];
+}
+
+function startedBy(effects: readonly Effect[], callback: Setting["callback"]): SpawnBody[] {
+  const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [effect.spawn] : []));
+  const isTooMany = spawns.length > messagesMax;
+  return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));
+}
+
+/**
+ * The channels that the service deletes together with the run `id`: its result, its cancellation, its promises, the
+ * buffers that it made, its inboxes and streams, and the closed inbox of an object.
+ */
+function ownedBy(id: string, { data, add, effects, published }: Content): string[] {
+  const cases = add.flatMap(({ Cases }) => Cases ?? []);
+  const awaited = cases.flatMap(({ Op, Chan }) => (Op === caseOps.recv && typeof Chan === "string" ? [Chan] : []));
+  const made = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make.Chan] : []));
+  const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close.Chan] : []));
+  const own = new Set([
+    ...awaited.filter((chan) => isPromiseOf(id, chan) || isInboxOf(id, chan)),
+    ...published.keys(),
+    ...made.filter((chan) => chan.startsWith(`${id}/`)),
+    ...closed.filter((chan) => chan === inboxChannel(id)),
+    // Older clients do not say it when they start a run.
+    ...("result" in data ? ownChannels(id) : []),
+  ]);
+  return [...own].slice(0, namesMax);
+}
