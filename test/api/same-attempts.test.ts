@@ -42,8 +42,8 @@ async function overHttp(end: End): Promise<void> {
 }
 
 async function inSdk(scan: Scan, end: End): Promise<void> {
-  const code = implement(scan, (_, { heartbeat }) => {
-    if (end === "error with details") heartbeat({ page: 2 });
+  const code = implement(scan, (_, attempt) => {
+    if (end === "error with details") attempt.heartbeat({ page: 2 });
     if (end === "result") return "text";
     const code = codeOf(end);
     throw end === "refusal" ? new Failure(end, { code }) : Object.assign(new Error(end), { code });
