@@ -2,6 +2,7 @@
 import { useRef } from "preact/hooks";
 import { tokensOf, tokensText } from "../../protocol/agent.js";
 import type { RunOut, TimelineOut } from "../../protocol/runs.js";
+import { extentOf, isOpen, timeSpent, withAwaited, type Span, type TimeSpent } from "../../protocol/time-spent.js";
 import type { SlctError } from "../../sdk/client.js";
 import { route, setQuery } from "../data/route.js";
 import { theEnd, type Followed, type Place } from "../data/run.js";
@@ -9,7 +10,6 @@ import { Values } from "../parts/code.js";
 import { Button, Section } from "../parts/page.js";
 import { Table, type Columns } from "../parts/table.js";
 import { now, number, timeSpan } from "../parts/time.js";
-import { isOpen } from "../timeline/pieces.js";
 import { rowsOf, type Part, type Row } from "../timeline/rows.js";
 import { Detail } from "./detail.js";
 import { Waterfall } from "./waterfall.js";
@@ -21,21 +21,26 @@ const gaps = {
   steps: 'The steps were not kept: the workflow has keep: "result", or an earlier release has run it.',
 };
 
-function partOf(timeline: TimelineOut | SlctError, run: RunOut): Part {
-  if (!("Records" in timeline)) return { records: [], note: `The steps cannot be read: ${timeline.message}` };
+function partOf(ID: string, timeline: TimelineOut | SlctError, run: RunOut): Part {
+  if (!("Records" in timeline)) return { ID, Records: [], note: `The steps cannot be read: ${timeline.message}` };
   const { Records, Missing = [], Cursor } = timeline;
-  const isChild = timeline.ID !== run.ID;
-  // A worker that lacks the version has the run for a moment.
-  const isQueued = !isChild && (run.Status === "pending" || run.Problem?.Code === "no_version");
+  const isChild = ID !== run.ID;
   const more = isChild && Cursor ? ["Earlier records are on the page of this run."] : [];
-  return { records: Records, note: [...Missing.map((what) => gaps[what]), ...more].join(" "), isQueued };
+  const note = [...Missing.map((what) => gaps[what]), ...more].join(" ");
+  return { ID, Records, note, run: isChild ? undefined : run };
+}
+
+function spentIn(parts: ReadonlyMap<string, Part>, id: string, span: Span | undefined): TimeSpent | undefined {
+  const root = parts.get(id);
+  return root && span && timeSpent(withAwaited(root, parts).runs, span);
 }
 
 export function Timeline({ run, place, timelines, go, fold }: Props) {
   const { op, of } = route.use().query;
   const panel = useRef<HTMLDivElement>(null);
-  const parts = new Map([...timelines].map(([id, one]) => [id, partOf(one, run)]));
-  const rows = rowsOf(run.ID, parts, Math.max(now.use(), run.UpdatedAt));
+  const parts = new Map([...timelines].map(([id, one]) => [id, partOf(id, one, run)]));
+  const nowMs = Math.max(now.use(), run.UpdatedAt);
+  const rows = rowsOf(run.ID, parts, nowMs);
   const records = rows.filter((row) => row.is === "record");
   const own = records.filter((row) => row.run === run.ID);
   const chosen =
@@ -54,6 +59,10 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
   const { Cursor = null, Totals = [], Missing } = timeline && "Records" in timeline ? timeline : {};
   const isWhole = Cursor === null && place.cursors.length === 0;
   const tokens = isWhole && timeline && "Records" in timeline && tokensOf(timeline);
+  const span = isWhole
+    ? { from: run.CreatedAt, to: run.EndedAt ?? nowMs }
+    : extentOf(rows.flatMap((row) => (row.run === run.ID ? row.pieces : [])));
+  const spent = Missing || run.Codec ? undefined : spentIn(parts, run.ID, span);
   return (
     <div class="columns timeline">
       <Section title="Timeline" more={pager(place, Cursor, go)}>
@@ -63,7 +72,7 @@ export function Timeline({ run, place, timelines, go, fold }: Props) {
           chosen={chosen?.key}
           choose={choose}
           fold={fold}
-          hasSums={!Missing && !run.Codec}
+          spent={spent}
         />
       </Section>
       {chosen && (

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { tokensText } from "../../protocol/agent.js";
 import { placeText } from "../../protocol/waiting.js";
-import { lengthOf, extentOf, isOpen, slicesOf, type Piece } from "../timeline/pieces.js";
+import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../protocol/time-spent.js";
 import type { Row } from "../timeline/rows.js";
 import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
 import { Icon } from "../parts/icon.js";
@@ -13,8 +13,8 @@ import { nameOf } from "./words.js";
 type RecordRow = Extract<Row, { is: "record" }>;
 type Props = {
   rows: readonly Row[];
-  /** False: times are missing, so sums would be wrong. */
-  hasSums: boolean;
+  /** Undefined if times are missing, so that sums would be wrong. */
+  spent: TimeSpent | undefined;
   chosen: string | undefined;
   choose: (row: RecordRow) => void;
   fold: (child: string) => void;
@@ -25,7 +25,7 @@ const brief = new Intl.NumberFormat("en", { notation: "compact" });
 const percent = (part: number) => `${(100 * part).toFixed(3)}%`;
 const within = ({ left, width }: { left: number; width: number }) => ({ left: percent(left), width: percent(width) });
 
-export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
+export function Waterfall({ rows, spent, chosen, choose, fold }: Props) {
   const slices = slicesOf(rows.flatMap(({ pieces }) => pieces));
   const scale = scaleOf(slices);
   const line = (row: Row) => (
@@ -51,10 +51,9 @@ export function Waterfall({ rows, hasSums, chosen, choose, fold }: Props) {
       ))}
     </div>
   );
-  const total = (use: Piece["kind"]) => (
+  const total = (use: Use) => (
     <span>
-      <i class={`piece ${use}`} /> {use}{" "}
-      {hasSums && <b>{timeSpan(lengthOf(slices.filter((one) => one.use === use)))}</b>}
+      <i class={`piece ${use}`} /> {use} {spent && <b>{timeSpan(spent[use])}</b>}
     </span>
   );
   return (

@@ -1,9 +1,12 @@
 /** Orders the records of a run as the rows of a waterfall: branches, iterations and unfolded children are indented. Pure. */
 import type { RecordOut } from "../../protocol/runs.js";
-import { extentOf, piecesOf, type Piece } from "./pieces.js";
+import { extentOf, openQueueOf, piecesOf, type Piece, type RunRecords } from "../../protocol/time-spent.js";
 
-/** The part of a timeline that the page has read. `note` explains a missing part. `isQueued`: it waits for a worker now. */
-export type Part = { readonly records: readonly RecordOut[]; readonly note?: string; readonly isQueued?: boolean };
+/** The part of a timeline that the page has read. */
+export interface Part extends RunRecords {
+  /** Explains what is missing. */
+  readonly note?: string;
+}
 
 export type Row = { readonly key: string; readonly run: string; readonly depth: number; readonly pieces: Piece[] } & (
   | { readonly is: "record"; readonly record: RecordOut; readonly fold?: "open" | "closed" }
@@ -19,7 +22,7 @@ export function rowsOf(id: string, parts: ReadonlyMap<string, Part>, nowMs: numb
   const shown = new Set([id]);
 
   function ofRun(run: string, depth: number): Row[] {
-    const { records = [], note, isQueued } = parts.get(run) ?? {};
+    const { Records: records = [], note, run: summary } = parts.get(run) ?? {};
     const byOp = new Map(records.map((record) => [record.Op, record]));
     const members = new Map<string, Set<string>>();
     for (const { Op } of records)
@@ -39,7 +42,10 @@ export function rowsOf(id: string, parts: ReadonlyMap<string, Part>, nowMs: numb
       return [{ is: "group", key, run, depth, text, pieces: extent ? [{ kind: "span", ...extent }] : [] }, ...rows];
     }
     const notes: Row[] = note ? [{ is: "note", key: run, run, depth, text: note, pieces: [] }] : [];
-    return [...notes, ...within("", depth), ...(isQueued ? queueRow(records, { run, depth }, nowMs) : [])];
+    const queue = openQueueOf(summary, nowMs).map((piece): Row => {
+      return { is: "group", key: `${run} queue`, run, depth, text: "waits for a worker", pieces: [piece] };
+    });
+    return [...notes, ...within("", depth), ...queue];
   }
 
   function ofRecord(record: RecordOut, place: Pick<Row, "key" | "run" | "depth">): Row[] {
@@ -52,13 +58,4 @@ export function rowsOf(id: string, parts: ReadonlyMap<string, Part>, nowMs: numb
   }
 
   return ofRun(id, 0);
-}
-
-/** No record has the time in the queue before a worker takes the run. It began with the last event or timer. */
-function queueRow(records: readonly RecordOut[], place: Pick<Row, "run" | "depth">, nowMs: number): Row[] {
-  const times = records.flatMap(({ EndedAt, DueAt = Infinity }) => EndedAt ?? (DueAt <= nowMs ? DueAt : []));
-  if (times.length === 0) return [];
-  const from = Math.max(...times);
-  const pieces: Piece[] = [{ kind: "queue", from, to: Math.max(from, nowMs), isOpen: true }];
-  return [{ is: "group", key: `${place.run} queue`, ...place, text: "waits for a worker", pieces }];
 }

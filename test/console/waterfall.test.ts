@@ -1,49 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { piecesOf, slicesOf, type Piece } from "../../console/timeline/pieces.js";
 import { rowsOf } from "../../console/timeline/rows.js";
 import { placeOf, scaleOf, ticksOf } from "../../console/timeline/scale.js";
 import type { RecordOut } from "../../protocol/runs.js";
+import { slicesOf, type Piece } from "../../protocol/time-spent.js";
 
 const nowMs = 1000;
 const dayMs = 86_400_000;
 const record = (more: Partial<RecordOut>): RecordOut => ({ Op: "1", Kind: "step", Status: "completed", ...more });
-const failure = (StartedAt: number, EndedAt: number) => ({ Attempt: 1, StartedAt, EndedAt, Error: { Message: "no" } });
 const piece = (kind: Piece["kind"], from: number, to: number): Piece => ({ kind, from, to });
-
-test.each<[string, Partial<RecordOut>, string]>([
-  ["a step", { StartedAt: 10, EndedAt: 30 }, "work 10-30"],
-  ["a running step", { Status: "running", StartedAt: 10 }, "work 10-1000"],
-  ["a failed step", { Status: "failed", StartedAt: 10, EndedAt: 30, Attempts: [failure(10, 30)] }, "failed 10-30"],
-  [
-    "a second attempt",
-    { StartedAt: 10, AttemptAt: 50, EndedAt: 60, Attempts: [failure(10, 20)] },
-    "wait 10-50, failed 10-20, work 50-60",
-  ],
-  [
-    "a retrying step",
-    { Status: "retrying", StartedAt: 10, AttemptAt: 10, Attempts: [failure(10, 20)] },
-    "wait 10-1000, failed 10-20",
-  ],
-  ["a wait", { Kind: "select", StartedAt: 10, EndedAt: 30, QueuedMs: 5 }, "wait 10-30, queue 30-35"],
-  ["a wait without a start", { Kind: "select", EndedAt: 30 }, "event 30-30"],
-  ["a clock that is behind", { Kind: "sleep", Status: "waiting", StartedAt: 2000 }, "wait 2000-2000"],
-  ["a step without times", {}, ""],
-])("the pieces of %s", (_, more, expected) => {
-  const pieces = piecesOf(record(more), nowMs);
-  expect(pieces.map(({ kind, from, to }) => `${kind} ${from}-${to}`).join(", ")).toBe(expected);
-});
-
-test("each moment counts once: work before queue before wait", () => {
-  const slices = slicesOf([
-    piece("wait", 0, 50),
-    piece("work", 10, 20),
-    piece("queue", 15, 30),
-    piece("event", 60, 60),
-  ]);
-  expect(slices.map(({ use, to }) => `${use} ${to}`).join(", ")).toBe(
-    "wait 10, work 15, work 20, queue 30, wait 50, wait 60",
-  );
-});
 
 describe("the scale", () => {
   const around = (waitMs: number) =>
@@ -72,7 +36,7 @@ describe("the scale", () => {
 
 describe("the rows", () => {
   function outline(runs: Record<string, Partial<RecordOut>[]>): string[] {
-    const parts = new Map(Object.entries(runs).map(([id, some]) => [id, { records: some.map(record) }]));
+    const parts = new Map(Object.entries(runs).map(([id, some]) => [id, { ID: id, Records: some.map(record) }]));
     const rows = rowsOf("a", parts, nowMs);
     return rows.map(
       (row) => "-".repeat(row.depth) + (row.is === "record" ? `${row.key} ${row.fold ?? ""}`.trim() : row.text),

@@ -3,14 +3,14 @@
  */
 import { tokensOf, tokensText } from "../../../protocol/agent.js";
 import type { ErrorOut, RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import { childOf, timeSpent, withAwaited, type Span } from "../../../protocol/time-spent.js";
 import { traceLinesIn } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
 import type { Suggest } from "../suggestions.js";
 import { ageText, countText, cut, spanText, timeText, visible, wrapped } from "../text.js";
 import { errorText, frameLines } from "./record-text.js";
-import { timeSpent } from "./time-spent.js";
 import { timelineLines, type Layout } from "./timeline-text.js";
-import { childOf, endOf, type Tree } from "./tree.js";
+import { endOf, type Tree } from "./tree.js";
 
 /** A title, and its text if it has one. Prose is wrapped, and data is cut. */
 type Field = readonly [title: string, text: string | false | undefined, form?: "prose"];
@@ -68,7 +68,6 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, 
 
 function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
   const { CreatedAt, EndedAt = nowMs, Output, Error, Problem, Limit, PausedReason } = run;
-  const spent = timeSpent(tree, { fromMs: CreatedAt, toMs: EndedAt });
   const totals = (tree.root.Totals ?? []).map(({ Name, Count, Ms }, at): Field => {
     return [at === 0 ? "Loops" : "", `${Name}: ${countText(Count, "time")}, ${spanText(Ms)} in all`];
   });
@@ -76,11 +75,7 @@ function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
   return [
     ...totals,
     ["Tokens", tokens && tokensText(tokens)],
-    [
-      "Time",
-      spent &&
-        `${spanText(spent.workMs)} of work, ${spanText(spent.queueMs)} in queues, ${spanText(spent.waitMs)} of waiting`,
-    ],
+    ["Time", spentText(tree, { from: CreatedAt, to: EndedAt })],
     ["Output", Output !== undefined && writeJson(Output)],
     ["Error", Error && errorText(Error), "prose"],
     // A step or a child that has ended the run has shown them.
@@ -92,6 +87,15 @@ function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
     ["Limit", !tree.root.Records.some((record) => record.Limit) && Limit?.Message, "prose"],
     ["Paused", Problem === undefined && PausedReason, "prose"],
   ];
+}
+
+/** Undefined if a timeline that counts is missing or cut. */
+function spentText({ root, children }: Tree, whole: Span): string | undefined {
+  const { runs, isComplete } = withAwaited(root, children);
+  const hasGaps = runs.some(({ Complete, Missing, Totals }) => !Complete || Missing?.length || Totals?.length);
+  if (!isComplete || hasGaps) return undefined;
+  const { work, queue, wait } = timeSpent(runs, whole);
+  return `${spanText(work)} of work, ${spanText(queue)} in queues, ${spanText(wait)} of waiting`;
 }
 
 function isShown(error: ErrorOut | undefined, { root }: Tree, last: number): boolean {

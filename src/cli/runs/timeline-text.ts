@@ -2,10 +2,10 @@
  * Lays out a timeline as a table of a given width, with the children of a run below their records.
  */
 import stringWidth from "string-width";
+import { childOf, queuedMs } from "../../../protocol/time-spent.js";
 import { aligned, cut, visible, wrapped } from "../text.js";
 import { recordText, type RecordText } from "./record-text.js";
-import { queuedMs } from "./time-spent.js";
-import { childOf, endOf, type Timeline, type Tree } from "./tree.js";
+import { endOf, type Timeline, type Tree } from "./tree.js";
 
 export interface Layout {
   readonly nowMs: number;

@@ -2,6 +2,7 @@
  * Reads the end of a run's timeline, and the timelines of its children, as far as fixed limits allow.
  */
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
+import { childOf } from "../../../protocol/time-spent.js";
 import { isSlctError, type Client } from "../../../sdk/client.js";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import { pageMax } from "../../../protocol/paths.js";
@@ -51,11 +52,6 @@ export async function readTree(client: Reader, run: RunSummaryOut, extent: Exten
     for (const child of parents) children.set(child.ID, child);
   }
   return { root, children };
-}
-
-/** The receiver of a message is no child. */
-export function childOf({ Kind, Child }: RecordOut): string | undefined {
-  return Kind === "message" ? undefined : Child;
 }
 
 /** The last `count` records. Earlier ones stay if the problem of the run is there, or among the last that are open. */
