@@ -2,9 +2,10 @@
  * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
 import type { SelectOut } from "./answers.js";
+import type { WaitOut } from "./inspection.js";
 import { gateChannel, limitType, readGateId, readQueueChannel } from "./limits.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
-import type { LimitWaitOut, RecordOut } from "./runs.js";
+import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
 /**
  * What a case of the run `id` waits for, in the terms of its code: a signal, a child, a promise or an object.
@@ -25,6 +26,29 @@ export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly 
 }
 
 type AnyCase = { readonly Op: string; readonly Chan?: string | null };
+
+/** Any case of a wait of the run `id`, as a noun. */
+export function caseText(id: string, one: RecordCaseOut, names?: readonly string[]): string {
+  const { Op, Chan, Inbox } = one;
+  if (Op === "time") return "its timer";
+  if (Op === "default") return "the default";
+  if (Chan === null) return "the nil channel";
+  if (Chan === undefined) return "a hidden channel";
+  return awaitedText(id, one, Inbox ? [Inbox] : names) ?? `${Op === "send" ? "a receiver on" : "a value from"} ${Chan}`;
+}
+
+/** The node knows of nobody who uses the other side of this very channel. */
+export function isUnserved({ Partners }: WaitOut): boolean {
+  return Partners.every(({ Because }) => Because === "similar");
+}
+
+/** The inboxes that the run `id` waits at in these records. */
+export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: string; chan: string }[] {
+  const cases = records.flatMap(({ Status, Cases = [] }) => (Status === "waiting" ? Cases : []));
+  return cases.flatMap(({ Op, Chan, Inbox }) =>
+    Op === "recv" && Chan && isInboxOf(id, Chan) ? { inbox: Inbox ?? inboxName(id, Chan, []), chan: Chan } : [],
+  );
+}
 
 /** The names of the inboxes in these waits whose channels have only a fingerprint. */
 export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {

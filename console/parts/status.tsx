@@ -4,7 +4,7 @@ import type { RunSummaryOut } from "../../protocol/runs.js";
 import { isAboutWait, useFinding, useSummary, type Counts } from "../data/summary.js";
 import { Icon, type Glyph } from "./icon.js";
 import { Button, Progress } from "./page.js";
-import { problemWords } from "./problems.js";
+import { problemLabels } from "./problems.js";
 
 type StripProps<S> = {
   of: readonly S[];
@@ -45,7 +45,7 @@ export function brief(finding: FindingOut) {
   };
   return (
     <span class="flag bad">
-      <Icon of={glyphOf(finding)} /> {isAboutWait(Kind) || Kind === "failed" ? texts[Kind] : problemWords[Kind].brief}
+      <Icon of={glyphOf(finding)} /> {isAboutWait(Kind) || Kind === "failed" ? texts[Kind] : problemLabels[Kind]}
     </span>
   );
 }

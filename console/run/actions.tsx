@@ -1,6 +1,7 @@
 /** What a person can do to runs. */
 import { runPath } from "../../protocol/paths.js";
 import type { AgainOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import { inboxesOf } from "../../protocol/waiting.js";
 import { unless } from "../../sdk/values/errors.js";
 import { readJson } from "../data/json.js";
 import { runUrl } from "../data/route.js";
@@ -11,7 +12,7 @@ import { Buttons, type Action } from "../parts/buttons.js";
 import { question, showError, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
 import { Table, type Columns } from "../parts/table.js";
-import { inboxesOf, nameOf } from "./words.js";
+import { nameOf } from "./words.js";
 
 const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
   effect,
@@ -59,7 +60,7 @@ function valueOf(text: string): unknown {
   }
 }
 
-export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0] ?? ""): void {
+export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.inbox ?? ""): void {
   async function run(Inbox: string, text: string) {
     await post(`${runPath(ID)}/tell`, { Inbox, Data: valueOf(text) });
     toast.set(`The message is in the inbox ${Inbox}.`);

@@ -6,6 +6,7 @@ import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
 import { isOpen } from "../../protocol/time-spent.js";
 import { titleOf } from "../../protocol/trace.js";
+import { caseText } from "../../protocol/waiting.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
 import { runUrl } from "../data/route.js";
@@ -15,11 +16,11 @@ import { showError } from "../parts/dialog.js";
 import { Icon } from "../parts/icon.js";
 import { Party, Process } from "../parts/names.js";
 import { Button, Facts, Link } from "../parts/page.js";
-import { problemWords } from "../parts/problems.js";
+import { problemLabels } from "../parts/problems.js";
 import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
 import { askToFork, askToRetry, mayFork, mayRetry } from "./actions.js";
 import { Trace } from "./trace.js";
-import { caseText, nameOf } from "./words.js";
+import { nameOf } from "./words.js";
 
 /** `of` is the run that has the record: `run` itself, or an unfolded child. */
 type Props = { run: RunOut; of: string; place: Place; record: RecordOut };
@@ -44,7 +45,7 @@ export function Detail({ run, of, place, record }: Props) {
       <h3>
         <Icon of={Status} /> {nameOf(record)} <small>{/^\d/.test(Op) ? `${Kind} ${Op}, ${Status}` : Status}</small>
       </h3>
-      {Problem && Problem !== "retrying" && <p class="bad">{problemWords[Problem].brief}: the run stops here.</p>}
+      {Problem && Problem !== "retrying" && <p class="bad">{problemLabels[Problem]}: the run stops here.</p>}
       {Limit && <p>{Limit.Message}</p>}
       {Status === "unread" && <p>The message has arrived. The code has not read it.</p>}
       {Past && <p class="soft">Its iteration has ended. A loop keeps no values of such iterations.</p>}

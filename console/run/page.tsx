@@ -5,7 +5,7 @@ import { runPath, statePath } from "../../protocol/paths.js";
 import type { StateOut } from "../../protocol/answers.js";
 import type { RunOut } from "../../protocol/runs.js";
 import { pace, useLive, type Get } from "../data/live.js";
-import { runsUrl, stateUrl } from "../data/route.js";
+import { runsUrl, runUrl, stateUrl } from "../data/route.js";
 import { theEnd, unfoldedMax, useRun } from "../data/run.js";
 import { Process } from "../parts/names.js";
 import { Head, Link, Progress } from "../parts/page.js";
@@ -76,7 +76,7 @@ function Parents({ parent }: { parent: string | undefined }) {
   );
 }
 
-function facts({ ID, Type, Activity, CodeVersion, CreatedAt, EndedAt, Priority, Labels = {} }: RunOut) {
+function facts({ ID, Type, Activity, CodeVersion, CreatedAt, EndedAt, Priority, ForkOf, Labels = {} }: RunOut) {
   const labels = Object.entries(Labels).map((pair) => pair.join("="));
   const all = [
     <Link text={Activity ? `${Type}.${Activity}` : Type} to={runsUrl({ type: Type })} />,
@@ -84,6 +84,7 @@ function facts({ ID, Type, Activity, CodeVersion, CreatedAt, EndedAt, Priority, 
     ["started ", <Moment at={CreatedAt} />],
     [EndedAt ? "took " : "open for ", <Lasted from={CreatedAt} to={EndedAt} />],
     Priority && `priority ${Priority}`,
+    ForkOf && <Link text={`Forked from ${ForkOf}`} to={runUrl(ForkOf)} />,
     ...labels.map((label) => <Link text={label} to={runsUrl({ label })} />),
     <Link text="Raw state" to={stateUrl(ID)} />,
   ];

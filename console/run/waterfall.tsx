@@ -6,7 +6,7 @@ import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "
 import type { Row } from "../timeline/rows.js";
 import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
 import { Icon } from "../parts/icon.js";
-import { problemWords } from "../parts/problems.js";
+import { problemLabels } from "../parts/problems.js";
 import { timeSpan } from "../parts/time.js";
 import { nameOf } from "./words.js";
 
@@ -111,7 +111,7 @@ function label({ record }: RecordRow) {
       <Icon of={isMarked ? "problem" : Status} spoken />
       <span class="name">{nameOf(record)}</span>
       {isMarked ? (
-        <small class="bad">{problemWords[Problem].brief}</small>
+        <small class="bad">{problemLabels[Problem]}</small>
       ) : Limit ? (
         <small title={Limit.Message}>{["limit", placeText(Limit)].filter(Boolean).join(", ")}</small>
       ) : Tokens && Attempt === 1 ? (

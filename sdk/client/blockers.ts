@@ -6,14 +6,8 @@
 import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
+import type { Blocker } from "../../protocol/situation.js";
 import { isOfLimit } from "../../protocol/waiting.js";
-
-export interface Blocker {
-  /** It has a problem, is paused, or waits for a limit. */
-  readonly run: RunOut;
-  /** The runs between the waiting one and this one, the nearest first. */
-  readonly through: readonly string[];
-}
 
 /** Both give undefined for a refusal. */
 export interface RunReader {
@@ -60,13 +54,4 @@ async function troubledAmong(ids: readonly string[], { listRuns }: RunReader): P
   );
   const found = new Set((await Promise.all(pages)).flatMap((page) => page?.Runs.map(({ ID }) => ID) ?? []));
   return ids.filter((id) => found.has(id));
-}
-
-/** Why the run of a {@link Blocker} does not go on. */
-export function troubleOf({ Problem, Limit, PausedReason }: RunOut): string {
-  return (
-    Problem?.Message ??
-    (PausedReason === undefined ? Limit?.Message : `It was paused: ${PausedReason}`) ??
-    "It was paused."
-  );
 }

@@ -8,6 +8,7 @@ import { decode, sealed } from "../values/codec.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { isSlctError, readError, SlctError, unless } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
+import { explainBriefly } from "../../protocol/explanation.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { inboxCalls } from "./inboxes.js";
 import { hasEnded } from "../values/topics.js";
@@ -264,12 +265,10 @@ async function ended(
   }
 }
 
-/** Says what holds a process up. @param awaited states of processes whose results it waits for */
+/** @param awaited the states of the runs whose results it waits for */
 function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError {
-  const { ID, Status, PausedReason, LastError } = state;
-  const held = awaited.find((one) => one.Status === "pending" || one.Status === "paused");
-  const why = held ? ` for ${held.ID}, which is ${statusOf(held)}` : "";
-  return new SlctError("not_ready", `process ${ID} is ${statusOf(state)}${why}`, {
+  const { Status, PausedReason, LastError } = state;
+  return new SlctError("not_ready", `process ${explainBriefly(state, awaited)}`, {
     details: { Status, PausedReason, LastError },
   });
 }
@@ -280,10 +279,4 @@ async function awaitedBy(state: StateOut, states: StateCalls, options: ReadOptio
   const ids = open.flatMap(({ Cases }) => Cases).flatMap(({ Chan }) => resultOwner(Chan) ?? []);
   const look = (id: string) => states.getState(id, { ...options, journal: false, timeoutMs: lookupMs }).catch(() => []);
   return (await Promise.all(ids.slice(0, lookupsMax).map(look))).flat();
-}
-
-function statusOf({ ID, Status, PausedReason, LastError }: StateOut): string {
-  if (Status === "paused") return `paused: ${LastError ?? PausedReason ?? ""}`;
-  if (Status !== "pending") return Status;
-  return `pending: ${LastError ?? `no worker for "${ID.split("/")[0]}" has taken it`}`;
 }

@@ -50,11 +50,6 @@ export function timeText(ms: number): string {
   return new Date(ms).toJSON() ?? "never";
 }
 
-/** `1 run`, `2 runs`. */
-export function countText(count: number, noun: string): string {
-  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
-}
-
 /** The visible text, with `…` in place of what does not fit into so many columns. */
 export function cut(text: string, columns: number): string {
   const shown = visible(text);

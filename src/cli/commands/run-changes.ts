@@ -2,6 +2,7 @@
  * `slct run cancel`, `terminate` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
+import { countText } from "../../../protocol/phrase.js";
 import { statusFilters, type RunOut, type RunStatusFilter } from "../../../protocol/runs.js";
 import { key, pairs } from "../arguments.js";
 import { noteOf, UsageError } from "../errors.js";
@@ -9,7 +10,6 @@ import { confirm } from "../input.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/retry-text.js";
 import { act, type Shell } from "../shell.js";
-import { countText } from "../text.js";
 
 export type Action = "cancel" | "terminate" | "retry";
 

@@ -2,12 +2,15 @@
  * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
  */
 import { tokensOf, tokensText } from "../../../protocol/agent.js";
-import type { ErrorOut, RunOut, RunProblemOut } from "../../../protocol/runs.js";
+import { problemPhrase } from "../../../protocol/explanation.js";
+import { countText } from "../../../protocol/phrase.js";
+import type { ErrorOut, RunOut } from "../../../protocol/runs.js";
 import { childOf, timeSpent, withAwaited, type Span } from "../../../protocol/time-spent.js";
 import { traceLinesIn } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
 import type { Suggest } from "../suggestions.js";
-import { ageText, countText, cut, spanText, timeText, visible, wrapped } from "../text.js";
+import { ageText, cut, spanText, timeText, visible, wrapped } from "../text.js";
+import { phraseText } from "./phrase-text.js";
 import { errorText, frameLines } from "./record-text.js";
 import { timelineLines, type Layout } from "./timeline-text.js";
 import { endOf, type Tree } from "./tree.js";
@@ -31,12 +34,6 @@ export function runText(run: RunOut, tree: Tree, layout: Layout, suggest: Sugges
     hintsOf(run, tree, layout, suggest).map(visible),
   ];
   return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
-}
-
-/** The message of the problem, and when the next attempt is due. */
-export function problemText({ Message, NextAt }: RunProblemOut, nowMs: number): string {
-  if (NextAt === undefined) return Message;
-  return `${Message.replace(/[.\s]*$/, "")}. Next attempt in ${ageText(NextAt - nowMs)}.`;
 }
 
 function headline({ ID, Status, CreatedAt, EndedAt, CodeVersion, Activity, Parent, ForkOf, Worker }: RunOut): string {
@@ -81,7 +78,7 @@ function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
     // A step or a child that has ended the run has shown them.
     ...(isShown(Error, tree, last) ? [] : frameLines(Error)).map((line): Field => ["", line, "prose"]),
     ["Details", Error?.Details !== undefined && writeJson(Error.Details)],
-    ["Problem", Problem && problemText(Problem, nowMs), "prose"],
+    ["Problem", Problem && phraseText(problemPhrase(Problem), nowMs), "prose"],
     ...traceLinesIn(PausedReason).map((line): Field => ["", `  ${line}`, "prose"]),
     // Without a timeline, as with a codec, no record tells it.
     ["Limit", !tree.root.Records.some((record) => record.Limit) && Limit?.Message, "prose"],

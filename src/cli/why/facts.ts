@@ -7,29 +7,21 @@ import { approvalInbox, askedCall } from "../../../protocol/agent.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { RunOut } from "../../../protocol/runs.js";
+import type { Surroundings } from "../../../protocol/situation.js";
 import { inboxNamesIn } from "../../../protocol/waiting.js";
 import { isSlctError, type CallOptions, type ChannelOut, type Client } from "../../../sdk/client.js";
-import { findBlockers, type Blocker } from "../../../sdk/client/blockers.js";
+import { findBlockers } from "../../../sdk/client/blockers.js";
 
-export interface Facts {
+export interface Facts extends Surroundings {
   readonly why: WhyOut;
   /** Undefined for a plain state. */
   readonly run?: RunOut | undefined;
-  /** Of a run that is retrying: how many others of its type are. */
-  readonly others?: { readonly count: number; readonly isComplete: boolean } | undefined;
-  /** Of a run at a full limit: the last holder that is named. It may wait at the next limit. */
-  readonly holder?: RunOut | undefined;
   /** The beginning of each queue in which the state is not alone, by channel. */
   readonly queues?: ReadonlyMap<string, WaitersOut["Waiters"]>;
   /** Of a run that waits for a message: its inboxes that have unread ones. */
   readonly unread?: readonly ChannelOut[];
   /** Of an agent: the tool calls that wait for their approval, by the channel of their inbox. */
   readonly asked?: ReadonlyMap<string, NonNullable<ReturnType<typeof askedCall>>>;
-  readonly canRetry?: boolean;
-  /** The runs that it waits for, directly or not, and that do not go on. */
-  readonly blockers?: readonly Blocker[];
-  /** The names of its inboxes, where their channels have fingerprints. */
-  readonly names?: readonly string[];
 }
 
 const queuesMax = 10;

@@ -1,17 +1,16 @@
 /**
- * The answer of `slct why` in sentences.
+ * The text of `slct why`: the explanation, with a list of the waits and of the wait-for graph.
  */
+import { explain } from "../../../protocol/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxChannel, inboxName, isInboxOf, resultOwner } from "../../../protocol/names.js";
-import type { LimitWaitOut } from "../../../protocol/runs.js";
-import { traceOfRun } from "../../../protocol/trace.js";
-import { awaitedText, gateAt, isOfLimit } from "../../../protocol/waiting.js";
-import { troubleOf, type Blocker } from "../../../sdk/client/blockers.js";
+import { countText } from "../../../protocol/phrase.js";
+import { awaitedText, gateAt, isOfLimit, isUnserved } from "../../../protocol/waiting.js";
 import { since } from "../describe.js";
-import { problemText } from "../runs/run-text.js";
+import { phraseText } from "../runs/phrase-text.js";
 import { suggester } from "../suggestions.js";
-import { ageText, countText, timeText, visible } from "../text.js";
-import { adviceOf } from "./advice.js";
+import { ageText, timeText, visible } from "../text.js";
+import { actionText } from "./advice.js";
 import type { Facts } from "./facts.js";
 
 export const partyText = ({ Kind, ID }: PartyOut): string =>
@@ -34,78 +33,50 @@ type Line = string | false | 0 | undefined;
 
 export function whyText(facts: Facts, suggest = suggester()): string {
   const { why, run, unread = [], names } = facts;
-  const { ID, Status, Waits } = why;
-  const isRetryTimer = ({ Op, At }: WaitOut) => Op === "time" && At === run?.Problem?.NextAt;
-  const isTold = ({ Routine, Chan }: WaitOut) => !Routine || Chan === inboxChannel(ID) || (Waits.length === 1 && !run);
-  const others = run?.Limit || isOfLimit(ID) ? Waits.filter(({ Op }) => Op === "time") : Waits;
-  const told = others.filter((wait) => isTold(wait) && !isRetryTimer(wait));
+  const { ID, Status } = why;
+  const { sentence, topic, trace, notes, lastError, blockers, hint, actions } = explain(facts);
+  const waits = listedWaits(facts);
+  const nowMs = Date.now();
   const lines = [
     run?.EndedAt ? `${ID}: ${run.Status} ${since(run.EndedAt)} ago` : `${ID}: ${Status} for ${since(why.Since)}`,
-    ...(run?.Problem ? problemLines(facts) : statusLines(facts)),
-    ...limitLines(facts),
-    ...told.slice(0, waitsMax).flatMap((wait) => waitLines(wait, facts)),
-    told.length > waitsMax && `It has ${countText(told.length - waitsMax, "more wait")}: see -o json`,
-    ...(facts.blockers ?? []).flatMap(blockerLines),
+    // The list of the waits says the same in more detail.
+    !(topic === "waits" && waits.length > 0) && phraseText(sentence, nowMs),
+    ...trace.map(indented),
+    ...notes.map((note) => phraseText(note, nowMs)),
+    ...holderLines(facts),
+    lastError && `Last error: ${lastError}`,
+    ...waits.slice(0, waitsMax).flatMap((wait) => waitLines(wait, facts)),
+    waits.length > waitsMax && `It has ${countText(waits.length - waitsMax, "more wait")}: see -o json`,
+    ...blockers.flatMap((one) => [one.id + phraseText(one.predicate, nowMs), ...one.trace.map(indented)]),
     ...unread.map(
       ({ Chan, Values }) => `Its inbox ${inboxName(ID, Chan, names)} has ${countText(Values, "unread signal")}.`,
     ),
     ...graphLines(facts),
     !why.Complete && incomplete,
-    `Next: ${adviceOf(facts, suggest)}`,
+    hint,
+    `Next: ${actionText(actions[0], suggest)}`,
   ];
   return lines.map((line) => (line ? `${visible(line)}\n` : "")).join("");
 }
 
-function problemLines({ run, others }: Facts): Line[] {
-  const { count = 0, isComplete = true } = others ?? {};
-  const many = `${isComplete ? "" : "At least "}${countText(count, "other run")}`;
-  return [
-    run?.Problem && problemText(run.Problem, Date.now()),
-    ...(run ? traceOfRun(run) : []).map((line) => `  ${line}`),
-    count > 0 && `${many} of ${run?.Type} ${count === 1 ? "is" : "are"} retrying.`,
-  ];
+const indented = (line: string): string => `  ${line}`;
+
+/** Leaves out the routine waits of the SDK, and those that the explanation covers: a limit, and the timer of a retry. */
+function listedWaits({ why: { ID, Waits }, run }: Facts): WaitOut[] {
+  const isRetryTimer = ({ Op, At }: WaitOut) => Op === "time" && At === run?.Problem?.NextAt;
+  const isTold = ({ Routine, Chan }: WaitOut) => !Routine || Chan === inboxChannel(ID) || (Waits.length === 1 && !run);
+  const waits = run?.Limit || isOfLimit(ID) ? Waits.filter(({ Op }) => Op === "time") : Waits;
+  return waits.filter((wait) => isTold(wait) && !isRetryTimer(wait));
 }
 
-function blockerLines({ run, through }: Blocker): Line[] {
-  const way = through.length > 0 ? `, for which ${through.at(-1)} waits,` : "";
-  const trouble = run.Problem ? problemText(run.Problem, Date.now()) : troubleOf(run);
-  return [`${run.ID}${way} does not go on: ${trouble}`, ...traceOfRun(run).map((line) => `  ${line}`)];
-}
-
-function limitLines({ why, run, holder }: Facts): Line[] {
-  if (isOfLimit(why.ID)) return ["It is a part of a limit, and waits as long as the limit is in use."];
+function holderLines({ why, run, holder }: Facts): Line[] {
+  if (run?.Limit === undefined) return [];
   const holders = why.Waits.flatMap(({ Chan, Partners }) => (gateAt(Chan) === undefined ? [] : Partners));
   const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
+  const start = run.Limit.InUse === names.length ? "held by" : "its holders include";
   return [
-    run?.Limit?.Message,
-    run?.Limit && names.length > 0 && `  ${holdersText(run.Limit, names.length)} ${names.join(", ")}`,
+    names.length > 0 && `  ${start} ${names.join(", ")}`,
     holder?.Limit && `  ${holder.ID}: ${holder.Limit.Message}`,
-  ];
-}
-
-const holdersText = ({ InUse }: LimitWaitOut, count: number) => (InUse === count ? "held by" : "its holders include");
-
-function statusLines({ why, run }: Facts): Line[] {
-  const { Status, Callback, Worker = Callback ?? "a worker", LeaseUntil, DelayedUntil } = why;
-  // A run without any worker has a problem.
-  const queued = run
-    ? "It is in its queue until a worker is free."
-    : "It has a result, but no worker is polling for it.";
-  const steps =
-    run?.Now.flatMap(({ Kind, Status, Name = [] }) => (Kind === "step" && Status === "running" ? Name : [])) ?? [];
-  return [
-    why.PausedReason && `It was paused: ${why.PausedReason}`,
-    steps.length > 0 &&
-      `It runs the ${steps.length > 1 ? "steps" : "step"} ${steps.slice(0, waitsMax).join(", ")}${steps.length > waitsMax ? ", …" : "."}`,
-    LeaseUntil && `It is with ${Worker}, attempt ${why.Attempt}. The lease ends in ${until(LeaseUntil)}.`,
-    Status === "pending" && !Callback && !DelayedUntil && queued,
-    Status !== "waiting" && Callback && `Its callback is ${Callback}.`,
-    why.LastError && `Last error: ${why.LastError}`,
-    DelayedUntil && `Attempt ${why.Attempt + 1} can begin in ${until(DelayedUntil)}.`,
-    Status === "waiting" &&
-      why.Waits.length === 0 &&
-      !isOfLimit(why.ID) &&
-      "Its selects have no cases, so nothing can wake it.",
   ];
 }
 
@@ -156,9 +127,10 @@ function senderLines({ Op, Chan, Partners, Routine }: WaitOut, { ID, KnownSince 
 
 const status = ({ ID, Status }: PartnerOut) => (ID ? ` (${Status ?? "gone"})` : "");
 
-function partnerLines({ Op, Partners, Routine }: WaitOut, { KnownSince }: WhyOut): Line[] {
+function partnerLines(wait: WaitOut, { KnownSince }: WhyOut): Line[] {
+  const { Op, Partners, Routine } = wait;
   const [verb, did] = Op === "recv" ? ["send", "sent"] : ["receive", "received"];
-  const isUnused = !Routine && Partners.every(({ Because }) => Because === "similar");
+  const isUnused = !Routine && isUnserved(wait);
   return [
     isUnused && `  nobody has ${did} here in the last ${since(KnownSince)}`,
     ...Partners.map((one) => `  ${partyText(one)}${status(one)} could ${verb}: ${evidence[one.Because]}`),
@@ -169,11 +141,10 @@ function partnerLines({ Op, Partners, Routine }: WaitOut, { KnownSince }: WhyOut
 function graphLines({ why: { ID, Links, Circle }, names }: Facts): Line[] {
   const links = Circle?.Links ?? (Links.some((link) => link.ID !== ID) ? Links.slice(0, linksMax) : []);
   return [
-    Circle && `A circle of processes wait for each other: ${[...Circle.Members, Circle.Members[0]].join(" → ")}`,
+    Circle && `These wait for each other: ${[...Circle.Members, Circle.Members[0]].join(" → ")}`,
     !Circle && links.length > 0 && "Who waits for whom:",
     ...links.map((link) => `  ${link.ID} waits for ${linkText(link, names)}`),
     !Circle && links.length > 0 && Links.length > linksMax && `  and ${Links.length - linksMax} more: see -o json`,
-    Circle?.Until && `A timer may end the circle in ${until(Circle.Until)}.`,
   ];
 }
 

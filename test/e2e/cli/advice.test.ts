@@ -3,11 +3,12 @@
  */
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
+import { explain } from "../../../protocol/explanation.js";
 import type { WhyOut } from "../../../protocol/inspection.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type ProcessRef } from "../../../sdk/client.js";
 import { activity, Failure, implement, object, process as durable, type ProcessContext } from "../../../sdk/sdk.js";
-import { adviceOf } from "../../../src/cli/why/advice.js";
+import { actionText } from "../../../src/cli/why/advice.js";
 import { readFacts } from "../../../src/cli/why/facts.js";
 import { suggester } from "../../../src/cli/suggestions.js";
 import { waitFor } from "../harness.js";
@@ -17,7 +18,7 @@ const { api, client, deploy, shell, slct, until } = useStage(["--attempts-max=2"
 
 /** Checks the words before the command, and gives the command. */
 async function advice(id: string, words = ""): Promise<string> {
-  const text = adviceOf(await readFacts(client(), id), suggester());
+  const text = actionText(explain(await readFacts(client(), id)).actions[0], suggester());
   expect(text.slice(0, text.indexOf("slct "))).toBe(words);
   return text.slice(words.length).replace("VALUE", "7");
 }
@@ -53,7 +54,7 @@ describe.concurrent("a run with a problem", () => {
   test("no worker: the list of workers shows the new one", async () => {
     await client().start("idle", null, { id: "1" });
     await until("idle/1", has("no_worker"));
-    const command = await advice("idle/1", "start a worker for idle, and look for it with ");
+    const command = await advice("idle/1", "start a worker for idle, then look for it with ");
     await begin("idle", async () => {});
     await client().result("idle/1");
     expect(await printed(shell(command))).toContain(" idle 1\n");

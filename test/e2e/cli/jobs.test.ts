@@ -19,6 +19,7 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
 Step charge has failed once: bank is busy. Next attempt in 1 h.
  at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
+The run continues by itself once the cause of the error is gone.
 Next: slct run ls --type pay --status retrying
 `);
   expect(await outputOf("findings --older 0 --prefix pay/1")).toMatch(/retrying T pay\/1 Step charge has failed once/);

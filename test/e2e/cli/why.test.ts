@@ -60,7 +60,7 @@ test("a circle of a promise and a result", async () => {
 
 test("pending, running, paused and failed states", async () => {
   await client.putState("job", { Selects });
-  expect(await outputOf("why", "job")).toContain("no worker is polling");
+  expect(await outputOf("why", "job")).toContain("no worker has taken it");
   const [{ Lock = "" } = {}] = await client.poll({ prefix: "job", lease: "1h" });
   expect(await outputOf("why", "job")).toContain("It is with desk-2, attempt 1.");
   await client.pauseState("job", "bank\u001b[2J");
@@ -114,9 +114,10 @@ test("a circle of plain states and their history outlive kill -9 and a restart",
   }
   expect(await outputOf("history", a)).toBe(history);
   expect(await outputOf("why", a)).toBe(`退款 1: waiting for N s
+Waits in a circle of 2 states. None can go on by itself.
 Waits to receive from y z for N s, number 1 of 1 in line
   ledger (waiting) could send: it did so before
-A circle of processes wait for each other: 退款 1 → ledger → 退款 1
+These wait for each other: 退款 1 → ledger → 退款 1
   退款 1 waits for ledger at y z
   ledger waits for 退款 1 at x
 Next: slct send 'y z' VALUE

@@ -42,7 +42,7 @@ describe.runIf(needs("chromium"))("the console", () => {
     await page.getByRole("link", { name: "Raw state" }).click();
     await see(page, /case <-order.*address:/, "Selects");
     await send(page, /Send to .*address/, '"Oslo"');
-    await see(page, "Is done.");
+    await see(page, "It is done.");
     await page.getByRole("link", { name: "Open the run" }).click();
     await see(page, "Oslo", "Output");
     expect(await client().result(started)).toEqual(["yes", 7, "Oslo"]);
@@ -62,16 +62,16 @@ describe.runIf(needs("chromium"))("the console", () => {
     await press(page, "Start a run…");
     await page.getByRole("dialog").getByLabel("ID").fill("shop:pay/1");
     await page.keyboard.press("Enter");
-    await see(page, /Failed after .*card declined/);
+    await see(page, /It failed after .*card declined/);
     isBroken = false;
     for (const button of ["Retry…", "Retry"]) await press(page, button);
     await see(page, "Waits for the signal receipt.");
     await go(page, "process/shop:pay/1");
     await press(page, "Pause");
     await go(page, "run/shop:pay/1");
-    await see(page, "Was paused: in the console");
+    await see(page, "It was paused: in the console");
     for (const button of ["Resume", "Cancel…", "Cancel"]) await press(page, button);
-    await see(page, "Was cancelled after");
+    await see(page, "It was cancelled after");
     await expect(shop.result("pay/1")).rejects.toMatchObject({ code: "cancelled" });
   });
 

@@ -28,10 +28,14 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await page.getByRole("link", { name: /^retrying [1-9]/i }).click();
     await see(page, /payment.1043 retrying payment v1 Step charge has failed/);
     await page.getByRole("link", { name: "payment/1043" }).click();
-    await see(page, /Step charge has failed \d+ times: .*The next attempt is in/, "Situation");
+    await see(page, /Step charge has failed \d+ times: .*Next attempt in/, "Situation");
     await see(page, /Attempt 1 .*shop-1.* the bank is busy .*Attempt \d.* the connection was reset/, "Details");
     await page.getByLabel("Parents").getByText("order/1043").click();
-    await see(page, /Waits for the result of payment.1043\. payment.1043 ?: Step charge has failed/, "Situation");
+    await see(
+      page,
+      /Waits for the result of payment.1043\. payment.1043 ?does not go on: Step charge has failed/,
+      "Situation",
+    );
   });
 
   test("is a worker missing?", async () => {
@@ -65,7 +69,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await choose(page, "note");
     await see(page, /has not read it.*Sent .*"call me"/, "Details");
     await tell(page, "approve", "true");
-    await see(page, "Completed in", "Situation");
+    await see(page, "It completed in", "Situation");
     await choose(page, "approve");
     await page.reload();
     await see(page, /the signal approve won at [\d:]+ its timer lost with 1 d 23 h left Value true/, "Details");
@@ -74,7 +78,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
   test("what would a retry repeat?", async () => {
     const page = await visit("run/order/1044");
-    await see(page, /Failed after .*: the card was declined/, "Situation");
+    await see(page, /It failed after .*: the card was declined/, "Situation");
     const { Version } = await client().getRun("order/1044");
     await press(page, "Retry…");
     await see(page, /Runs again .*payment.1044 charge same With the same idempotency keys/);

@@ -1,0 +1,116 @@
+/** Draws the explanation of a run or a state: its sentences, and its actions as buttons and links. */
+import type { ComponentChild } from "preact";
+import type { Explanation } from "../../protocol/explanation.js";
+import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { runPath } from "../../protocol/paths.js";
+import type { Phrase, Time } from "../../protocol/phrase.js";
+import type { RunOut, RunsOut } from "../../protocol/runs.js";
+import type { Blocker } from "../../protocol/situation.js";
+import { findBlockers } from "../../sdk/client/blockers.js";
+import { pace, useLive, type Get } from "../data/live.js";
+import { processUrl, runsUrl, runUrl } from "../data/route.js";
+import { mayWrite } from "../data/session.js";
+import { askToReceive, askToSend } from "../parts/actions.js";
+import { Channel, Nobody, Party, Process, WaitLine } from "../parts/names.js";
+import { Button, Link } from "../parts/page.js";
+import { Age, Countdown, moment, timeSpan } from "../parts/time.js";
+import { askToTell } from "./actions.js";
+import { adviceOf, controlsOf, type Control } from "./controls.js";
+import { Trace } from "./trace.js";
+
+const partnersMax = 4;
+const evidence = {
+  process: "belongs to",
+  holder: "given to",
+  earlier: "served before by",
+  owner: "owned by",
+  name: "named after",
+  similar: "similar ones served by",
+} as const;
+
+export function useBlockers(why: WhyOut | undefined): readonly Blocker[] {
+  const waiting = why?.Status === "waiting" ? why : undefined;
+  const refused = () => undefined;
+  async function load(get: Get): Promise<Blocker[]> {
+    if (waiting === undefined) return [];
+    return findBlockers(waiting, {
+      getRun: (id) => get<RunOut>(runPath(id)).catch(refused),
+      listRuns: (filter) => get<RunsOut>("/run", filter).catch(refused),
+    });
+  }
+  const { data = [] } = useLive(load, waiting ? pace.steady : pace.off, waiting?.Links.map(({ For }) => For).join());
+  return waiting ? data : [];
+}
+
+/** `run` is absent on the page of a state. */
+export function Explained({ id, run, explanation }: { id: string; run?: RunOut; explanation: Explanation }) {
+  const { sentence, trace, notes, lastError, blockers, hint, actions } = explanation;
+  const advice = [...adviceOf(actions), ...(hint === undefined ? [] : [hint])];
+  return (
+    <div class="row">
+      <div class="grow">
+        <p class="lead">{words(sentence)}</p>
+        {notes.map((note) => (
+          <p>{words(note)}</p>
+        ))}
+        <Trace lines={trace} />
+        {lastError && <code class="bad">{lastError}</code>}
+        {blockers.map((blocker) => (
+          <div class="blocker">
+            <p class={blocker.hasProblem ? "bad" : ""}>
+              <Process id={blocker.id} to={runUrl(blocker.id)} />
+              {words(blocker.predicate)}
+            </p>
+            <Trace lines={blocker.trace} />
+          </div>
+        ))}
+        {advice[0] && <p class="soft">{advice.join(" ")}</p>}
+      </div>
+      {controlsOf(actions, { id, isRun: run !== undefined, mayWrite }).map((one) => drawn(one, run))}
+    </div>
+  );
+}
+
+function words(phrase: Phrase): ComponentChild[] {
+  return phrase.map((part) => (typeof part === "string" ? part : time(part)));
+}
+
+function time(part: Time): ComponentChild {
+  switch (part.kind) {
+    case "age":
+      return <Age at={part.sinceMs} />;
+    case "countdown":
+      return <Countdown at={part.untilMs} />;
+    case "duration":
+      return timeSpan(part.ms);
+  }
+}
+
+function drawn(control: Control, run: RunOut | undefined): ComponentChild {
+  const { text } = control;
+  switch (control.kind) {
+    case "tell":
+      return run && <Button text={text} look="main" run={() => askToTell(run, control.inbox)} />;
+    case "send":
+      return <Button text={text} look="main" run={() => askToSend(control.chan)} />;
+    case "receive":
+      return <Button text={text} run={() => askToReceive(control.chan)} />;
+    case "open":
+      return <Link text={text} to={processUrl(control.id)} look="button" />;
+    case "retrying":
+      return <Link text={text} to={runsUrl({ type: control.type, status: "retrying" })} look="button" />;
+    case "workers":
+      return <Link text={text} to="#/workers" look="button" />;
+  }
+}
+
+/** A wait at a plain channel, and who could serve it. */
+export function waitLine(why: WhyOut, { Op, Chan, Partners }: WaitOut): ComponentChild {
+  const [does, served] = Op === "recv" ? ["receives from", "sent by"] : ["sends to", "received by"];
+  // A node forgets traffic when it restarts.
+  const period = why.KnownSince > why.Since ? `since ${moment(why.KnownSince)}` : "so far";
+  const others = Partners[0]
+    ? [evidence[Partners[0].Because], Partners.slice(0, partnersMax).map((who) => <Party who={who} />)]
+    : [served, <Nobody text={`nobody ${period}`} />];
+  return <WaitLine parts={[<Process id={why.ID} status={why.Status} />, does, <Channel name={Chan} />, ...others]} />;
+}
