@@ -72,11 +72,12 @@ export function valuesIn(batch: Batch, first: number, Run: string): StreamValueO
   });
 }
 
-/** @param life a number that the engine gives no other state. A node of release 0.2.0 does not tell it */
+/** @param life a number that the engine gives no other state */
 export function runMark(createdAtMs: number, life?: number): string {
   return [createdAtMs, life ?? []].flat().join("-");
 }
 
+/** A mark can lack its second part: clients of 0.3.0 make such marks at older nodes, and programs store them. */
 export function isSameRun(one: string, other: string): boolean {
   return one === other || one.startsWith(`${other}-`) || other.startsWith(`${one}-`);
 }

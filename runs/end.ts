@@ -79,7 +79,7 @@ async function seize(service: Service, { state, run }: Seen): Promise<StateOut &
   const held = await lockState(service, state.ID, { Paused: true, forMs }).catch(unless("busy"));
   if (held !== undefined) return held;
   if (state.Status !== "paused") await resume(service, state.ID);
-  throw service.error("not_ready", "A run can be terminated when all nodes run release 0.2.0 or a later one.");
+  throw service.error("not_ready", "A run can be terminated when the cluster version is 2 or higher.");
 }
 
 async function storeEnd(service: Service, seen: Seen, Lock: string, reason: string | undefined): Promise<void> {

@@ -76,7 +76,7 @@ function gateOf(service: Service, { status, state }: Seen): AtGate | undefined {
   return isEnd(status) ? undefined : atGate(state.Selects, service.nowMs());
 }
 
-/** Workers of 0.2.0 store no rule. Each run brings the value. */
+/** For a limit without a stored rule: each run brings the value in its ticket. */
 function ticketBound({ select }: AtGate): Bound | undefined {
   const ticket = select.Cases[0]?.Data as Partial<Ticket> | null | undefined;
   return typeof ticket?.count === "number" ? (ticket as Ticket) : undefined;

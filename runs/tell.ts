@@ -49,7 +49,7 @@ export async function tell(service: Service, id: string, message: Message): Prom
   if (answer === undefined) {
     const state = await stateOf(service, id);
     if (!takes(state)) throw noRun(service, id, state);
-    // A node of 0.2.0 ignores `Make`. A later one does so if a receiver waits, which may have left since.
+    // A node skips `Make` if a receiver waits, and that receiver may have left before the send.
     await makeInbox(service, id, inbox);
     answer = await offer();
   }

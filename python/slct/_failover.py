@@ -1,11 +1,10 @@
 """Decides where and when a request is sent next. It has no I/O and no clock.
 
-After a 502, 503, 504 or no answer, the next node is tried at once, and so it is if a node is too old for the route.
+After a 502, 503, 504 or no answer, the next node is tried at once.
 When all have failed, a pause follows. This is safe because all attempts have the same Request-Id.
 """
 
 import json
-import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -23,9 +22,11 @@ PAUSE_FIRST = 0.05
 PAUSE_MAX = 2.0
 RETRY_AFTER_MAX = 30.0
 
+# A client supports nodes of its own release and of the previous one.
+OLDEST_RELEASE = "0.3.0"
+
 # 408 and 429 also come from gateways.
 _RETRIED = frozenset({408, 429, 502, 503, 504})
-_NEW_ROUTES = re.compile(r"/(run|queue)(?=/|$)")
 _STANDARD_MEMBERS = frozenset({"type", "title", "status", "code", "detail", "instance"})
 
 
@@ -103,7 +104,10 @@ class Failover:
         if isinstance(outcome, Failed):
             self._nodes.leave(self._endpoint)
             return self._pause(outcome, now)
-        read = _read(self._endpoint, self._request.path, outcome)
+        if _is_too_old(outcome):
+            self._nodes.leave(self._endpoint)
+            raise _too_old_error(self._endpoint)
+        read = _read(self._endpoint, outcome)
         if isinstance(read, Failed):
             # The order stays: during an election all healthy nodes refuse, and the frozen leader would be left over.
             return self._pause(read, now)
@@ -144,7 +148,20 @@ class Failover:
         return Pause(pause, failed.error)
 
 
-def _read(endpoint: str, path: str, response: Response) -> Any:
+def _is_too_old(response: Response) -> bool:
+    """Every node sends Slct-Index, and a supported one also its cluster version. An answer of a proxy has neither."""
+    return "slct-index" in response.headers and "slct-cluster-version" not in response.headers
+
+
+def _too_old_error(endpoint: str) -> SlctError:
+    return SlctError(
+        "node_too_old",
+        f"{endpoint} runs a release of slct before {OLDEST_RELEASE}, which this client does not support. "
+        "Upgrade all nodes first. If the node is newer, let your proxy pass the header Slct-Cluster-Version",
+    )
+
+
+def _read(endpoint: str, response: Response) -> Any:
     """The body of a success, the SlctError of a final refusal, or Failed."""
     status, headers = response.status, response.headers
     error = SlctError("bad_answer", f"{endpoint} gave an answer of status {status} that is not the service's", status)
@@ -157,9 +174,6 @@ def _read(endpoint: str, path: str, response: Response) -> Any:
     if isinstance(body, dict) and body.get("type") == f"/problems/{body.get('code')}":
         details = {name: value for name, value in body.items() if name not in _STANDARD_MEMBERS}
         error = SlctError(body["code"], str(body.get("detail") or body.get("title")), status, details)
-        if status == 404 and "slct-cluster-version" not in headers and (route := _NEW_ROUTES.match(path)):
-            message = f"No node has the route {route[0]}: they run slct 0.2.0 or older. Upgrade at least one of them"
-            return Failed(SlctError("not_ready", message), is_lasting=True)
         if status == 400 and "instance" not in body:
             # The node has not read as far as the path, so the request was damaged on its way.
             return Failed(SlctError("unreachable", f"{endpoint} could not read the request: {error.message}", status))

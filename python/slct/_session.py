@@ -77,7 +77,8 @@ class Session:
                     await self._release_unknown(queue)
                 is_empty, is_in_doubt = await self._poll(queue, serves, waits=is_empty)
             except SlctError as error:
-                if error.status in _MISCONFIGURED and error.code != "bad_answer" and not has_worked:
+                is_refused = error.status in _MISCONFIGURED and error.code != "bad_answer"
+                if (is_refused or error.code == "node_too_old") and not has_worked:
                     raise
                 if not has_failed:
                     log.warning("Cannot poll %s, and keeps trying: %s", queue, error)

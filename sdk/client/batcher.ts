@@ -7,8 +7,8 @@ import { Batch, type Member } from "./batch.js";
 import { Cutoff } from "./cutoff.js";
 import type { Answer, Exchange, Sent } from "./exchange.js";
 
-/** `whole`: nodes of 0.2.0, or a proxy that holds lines back. `none`: nodes of 0.1.0, or a gateway that knows neither route. */
-type Form = "lines" | "whole" | "none";
+/** `whole` is for a proxy that holds lines back, or does not know their route. */
+type Form = "lines" | "whole";
 
 /** Requests that can go together: they have the same headers. */
 interface Group {
@@ -23,7 +23,7 @@ const singleMax = 4;
 /** Characters of one body, and of a group. Proxies often refuse more than 1 MiB. */
 const bodyLengthMax = 32 * 1024;
 const groupLengthMax = 256 * 1024;
-/** A busy client asks this often which form works, because nodes are upgraded and proxies change. */
+/** A busy client asks this often which form works, because proxies change. */
 const probeEveryMs = 10_000;
 /** Creates, put-backs and sends that do not wait. Their answers have no values of users. */
 const fitsWhole = /^(?:PUT|PATCH) \/state\/[^/?]+(?:\?lease=[\d.]+)?$|^POST \/channel\/[^/?]+\/send(?:\?wait=0)?$/;
@@ -67,7 +67,7 @@ export class Batcher {
       if (this.#underWay <= singleMax) return await this.#single(this.#endpoint + path, sent);
       const beganMs = Date.now();
       if (Math.abs(beganMs - this.#probedAtMs) >= probeEveryMs) void this.#probe(sent);
-      const fits = this.#form === "lines" || (this.#form === "whole" && fitsWhole.test(request));
+      const fits = this.#form === "lines" || fitsWhole.test(request);
       const answer = fits ? await this.#join(path, sent) : undefined;
       if (answer) return answer;
       if (sent.cutoff.isCut) throw sent.cutoff.reason;
@@ -116,7 +116,7 @@ export class Batcher {
     const inLines = group.form === "lines";
     const url = this.#endpoint + (inLines ? linesPath : "/batch");
     const status = await new Batch(wanted).send(this.#shared, url, group.headers, inLines);
-    if (unknownRoute.has(status) && this.#form === group.form) this.#form = inLines ? "whole" : "none";
+    if (inLines && unknownRoute.has(status)) this.#form = "whole";
   }
 
   /** Finds out whether a line arrives before the end of its answer. No request waits for this. */
@@ -124,7 +124,6 @@ export class Batcher {
     this.#probedAtMs = Date.now();
     // Fake timers leave this one alone.
     const cutoff = Cutoff.by(AbortSignal.timeout(probeMs * 0.75));
-    if (this.#form === "none") this.#form = "whole";
     const passes = await new Promise<boolean>((resolve) => {
       const [onLines, onEnd] = [() => resolve(true), () => resolve(false)];
       const probe = { method: "POST", headers: sharedHeaders(sent), body: '{"Requests":[]}', cutoff, onLines };
@@ -132,8 +131,7 @@ export class Batcher {
     });
     cutoff.cut();
     // If this program was blocked until the end of the answer, the line proves nothing.
-    if (passes && Date.now() - this.#probedAtMs < probeMs) this.#form = "lines";
-    else if (this.#form === "lines") this.#form = "whole";
+    this.#form = passes && Date.now() - this.#probedAtMs < probeMs ? "lines" : "whole";
   }
 }
 

@@ -32,7 +32,7 @@ export interface EventsOptions {
 }
 
 /** Errors that stay. After all others, the stream is opened again. */
-const lasting = ["compacted", "bad_request", "unauthorized", "forbidden"] as const;
+const lasting = ["compacted", "bad_request", "unauthorized", "forbidden", "node_too_old"] as const;
 /** Pause between two connections of one stream. */
 const reconnectMs = 500;
 

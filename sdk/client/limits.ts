@@ -1,5 +1,5 @@
 /**
- * Calls that show and change limits. They use only the routes for states and channels, so they work with nodes of 0.2.0 too.
+ * Calls that show and change limits.
  */
 import type { LimitOut } from "../../protocol/limits.js";
 import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";

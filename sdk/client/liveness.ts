@@ -143,7 +143,7 @@ export class Liveness {
     return this.#endpoints.filter((one) => one !== endpoint);
   }
 
-  /** Whether the node is ready. One of release 0.1.0 does not say, and counts as ready. */
+  /** Whether the node is ready. A balancer that answers by itself does not say, and counts as ready. */
   async #probe(endpoint: string, signal: AbortSignal): Promise<boolean> {
     const { headers } = await this.#ask(endpoint, signal);
     return headers.get("slct-ready") !== "false";

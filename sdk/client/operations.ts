@@ -46,9 +46,7 @@ export function operationCalls(requester: Requester) {
 
     /** Resolves if the node that gets the request is alive. With `ready` it must also know a leader and be up to date. */
     async health(options: CallOptions & { readonly ready?: boolean } = {}): Promise<void> {
-      const { headers } = await requester.send("GET", "/healthz", options, { needsReady: options.ready });
-      // Release 0.1.0 does not send the header.
-      if (options.ready && !headers.get("slct-ready")) await requester.send("GET", "/readyz", options);
+      await requester.send("GET", "/healthz", options, { needsReady: options.ready });
     },
 
     /**

@@ -22,20 +22,6 @@ export function refusal(endpoint: string, answer: Answer, namespace: Namespace):
   return problemError(namespace.local(problem), status, retryAfter);
 }
 
-/** Routes that nodes up to 0.2.0 lack. */
-const newRoutes = /^\/(run|workers|queues?)(?=\/|$)/;
-
-/**
- * Such a node answers `not_found`, as if there were no such run, and sends no `Slct-Cluster-Version`.
- * @returns the error if all nodes are like it; undefined for any other answer
- */
-export function oldNode(path: string, { status, headers }: Head): SlctError | undefined {
-  const route = status === 404 && !headers.get("slct-cluster-version") ? newRoutes.exec(path)?.[0] : undefined;
-  if (route === undefined || !isProblem(headers)) return undefined;
-  const message = `No node that answers has the route ${route}: they run slct 0.2.0 or older. Upgrade at least one of them.`;
-  return new SlctError("not_ready", message);
-}
-
 function isProblem(headers: Head["headers"]): boolean {
   return headers.get("content-type")?.includes("problem+json") ?? false;
 }

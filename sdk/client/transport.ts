@@ -2,7 +2,7 @@
  * Sends requests to a cluster: to any endpoint that answers, with retries and one deadline for all attempts.
  *
  * Retries are safe because every attempt has the same `Request-Id`. After a 502, 503, 504 or no answer, the next
- * endpoint is tried at once, and so it is if a node is too old for the route. When all have failed, a pause follows.
+ * endpoint is tried at once. When all have failed, a pause follows.
  */
 import { queryText } from "../../protocol/paths.js";
 import { offAbort, onAbort } from "./abort.js";
@@ -17,7 +17,8 @@ import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
-import { oldNode, refusal } from "./refusal.js";
+import { refusal } from "./refusal.js";
+import { isTooOld, tooOldError } from "./releases.js";
 import type { Target } from "./target.js";
 import type * as web from "../values/web.js";
 
@@ -118,6 +119,8 @@ export class Transport {
   readonly #onWarning: TransportOptions["onWarning"];
   /** Undefined with one endpoint: there is no other to go to. */
   readonly #liveness: Liveness | undefined;
+  /** Endpoints whose last answer came from a node that is too old. They get only health checks until that changes. */
+  readonly #tooOld = new Set<string>();
   #index = 0;
 
   /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
@@ -177,8 +180,7 @@ export class Transport {
     let pauseMs = this.#retry.pauseMs;
     const { inOrder } = this.#endpoints;
     let limited: SlctError | undefined;
-    let tooOld: SlctError | undefined;
-    for (let tries = 0, silences = 0, olds = 0; ;) {
+    for (let tries = 0, silences = 0; ;) {
       call.signal?.throwIfAborted();
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
@@ -187,14 +189,12 @@ export class Transport {
       if (!(outcome instanceof Retryable)) return outcome;
       call.signal?.throwIfAborted();
       if (isSlctError(outcome.error, "unreachable", "timeout", "bad_answer")) call.onUnknown?.(outcome.error);
-      olds = outcome.cut === "old node" ? olds + 1 : 0;
-      if (olds > 0) tooOld = outcome.error;
-      if (call.retry === false || outcome.cut === "deadline" || olds === inOrder.length) throw tooOld ?? outcome.error;
+      if (call.retry === false || outcome.cut === "deadline") throw outcome.error;
       silences = outcome.cut === "silence" ? silences + 1 : 0;
       if (outcome.error.status === 429) limited = outcome.error;
       if (tries % inOrder.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
-      if (clock.now() + pause >= end) throw tooOld ?? outcome.error;
+      if (clock.now() + pause >= end) throw outcome.error;
       call.onRetry?.(limited ?? outcome.error);
       limited = undefined;
       await sleep(clock, pause, call.signal);
@@ -218,15 +218,19 @@ export class Transport {
     const unwatch = isWatched ? this.#liveness?.watch(endpoint, cutFor("silence")) : undefined;
     let kept = false;
     try {
+      if (this.#tooOld.has(endpoint))
+        this.#checkRelease(
+          endpoint,
+          await this.#exchange(endpoint, "/healthz", { method: "GET", headers: {}, cutoff }),
+        );
       const sent = { method: call.method, headers: init.headers, body: init.body, cutoff };
       const answer = await ask(endpoint, call.path + queryText(call.query), sent);
+      this.#checkRelease(endpoint, answer);
       this.#see(answer);
       if (call.needsReady && answer.headers.get("slct-ready") === "false")
         throw new SlctError("no_leader", `${endpoint} knows no leader or is not caught up`, { status: 503 });
       const isServed = !retried.has(answer.status);
       if (isServed) this.#liveness?.served(endpoint);
-      const tooOld = oldNode(call.path, answer);
-      if (tooOld) return new Retryable(tooOld, "old node");
       this.#warn(answer);
       if (isServed && isRepeated) this.#endpoints.prefer(endpoint);
       if (!isOk(answer)) throw refusal(endpoint, answer as Answer, call.namespace ?? this.namespace);
@@ -265,6 +269,14 @@ export class Transport {
     }
   }
 
+  /** @throws SlctError `node_too_old`. The next call then begins with another endpoint */
+  #checkRelease(endpoint: string, head: Head): void {
+    if (!isTooOld(head)) return void this.#tooOld.delete(endpoint);
+    this.#tooOld.add(endpoint);
+    this.#endpoints.leave(endpoint);
+    throw tooOldError(endpoint);
+  }
+
   #see(head: Head): void {
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
@@ -273,13 +285,12 @@ export class Transport {
   #warn(head: Head): void {
     // The service percent-encodes the names in a warning, so they have no space.
     const warnings = this.#onWarning && head.headers.get("slct-warning")?.split(", ");
-    // Nodes up to 0.2.0 say so to every poll and signal, and the user can do nothing about it.
-    for (const one of warnings || []) if (!/^ignored (serves|Make)$/.test(one)) this.#onWarning?.(one);
+    for (const one of warnings || []) this.#onWarning?.(one);
   }
 }
 
-/** Why an attempt was given up: its node was silent or behind, or lacks the route; its own time was over, or that of the call. */
-type Cut = "silence" | "old node" | "timeout" | "deadline";
+/** Why an attempt was given up: its node was silent or behind, its own time was over, or that of the call. */
+type Cut = "silence" | "timeout" | "deadline";
 
 /** An error after which another attempt may succeed. */
 class Retryable {

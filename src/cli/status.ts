@@ -2,7 +2,6 @@
  * The answer of `GET /cluster` for people: a table of the members, and what is wrong.
  */
 import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
-import { firstVersion } from "../../protocol/features.js";
 import { writeJson } from "./json.js";
 import type { Columns, Output } from "./output.js";
 import { sizeText, visible } from "./text.js";
@@ -75,8 +74,7 @@ function unreachableText({ ID, Voter, Instance }: NodeOut, hasAllData: boolean):
 export function statusText(cluster: ClusterOut, out: Output): string {
   const Problems = problemsOf(cluster);
   if (out.format === "json") return `${writeJson({ ...cluster, Problems })}\n`;
-  // Nodes of release 0.1.0 report no cluster version.
-  const { ID, Nodes, ClusterVersion = firstVersion } = cluster;
+  const { ID, Nodes, ClusterVersion } = cluster;
   const members = out.list(Nodes, columns, (node) => node.ID);
   if (out.format === "name") return members;
   const verdict = Problems.length === 0 ? out.styled("green", "healthy") : out.styled("red", "not healthy");

@@ -19,6 +19,76 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
   beforeAll(() => startCluster("0.2.0"));
   afterAll(() => site.close());
 
+  test("is refused by today's client, worker and command", async () => {
+    const tooOld = { code: "node_too_old", message: expect.stringContaining("Upgrade all nodes first") as unknown };
+    const newClient = () => createClient({ endpoints: site.endpoints });
+    await expect(newClient().getRun("idle/1")).rejects.toMatchObject(tooOld);
+    await expect(newClient().result("idle/1")).rejects.toMatchObject(tooOld);
+    await expect(newClient().tell("idle/1", "words", "a")).rejects.toMatchObject(tooOld);
+    await expect(newClient().subscribe("idle/1", "words").next()).rejects.toMatchObject(tooOld);
+    await expect(newClient().events({ after: 0 }).next()).rejects.toMatchObject(tooOld);
+    await expect(site.slct("today", "wait")).rejects.toMatchObject({ code: 70, stderr: tooOld.message });
+
+    const warnings: string[] = [];
+    const idle = workflow("idle", { version: 1 }, () => Promise.resolve());
+    const running = worker({ processes: [idle], endpoints: site.endpoints, warn: (line) => void warnings.push(line) });
+    await expect.poll(() => warnings, { timeout: 20_000 }).toContainEqual(tooOld.message);
+    await running.stop();
+  });
+
+  test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
+    const { old, today, customers, both, across, replaceWorker, expectEnd } = await startPrograms("0.2.0");
+    // Today's programs run only while no node is of 0.2.0.
+    customers.delete(today);
+    await old.ask("schedule");
+    // These runs wait during the whole upgrade.
+    await old.ask("begin");
+    for (const id of ids) await across(() => replaceNode(id, "today", { command: "0.3.0" }));
+    customers.add(today);
+    await today.ask("begin");
+    await across(() => replaceWorker("today"));
+    await across(() => replaceWorker("today"));
+    await today.ask("schedule");
+    await both("finish");
+    await waitFor("batches in lines", () => today.ask("burst").then(hasServedLines));
+    await site.slct("today", "backup", site.file("backup"));
+    await site.slct("0.2.0", "restore", "--check", "--from", site.file("backup"));
+
+    await both("beginWithoutLimits");
+    expect(await statesForNewWorkers()).toContain("shop:slct.schedule/clock");
+    const client = createClient({ endpoints: site.endpoints, namespace });
+    const clear = async () => {
+      await today.ask("unschedule");
+      const left = await statesForNewWorkers();
+      for (const id of left.match(/slct\.limit.+/g) ?? [])
+        await client.deleteState(id, { force: true }).catch(unless("not_found"));
+      return left;
+    };
+    await expect.poll(clear, { timeout: 60_000 }).toBe("");
+    for await (const { ID } of client.states({ prefix: "tick/" })) await client.result(ID);
+    const ticks = effectsOf("tick")
+      .map((line) => Date.parse(line.slice(-24)))
+      .sort();
+    expect(ticks.length).toBeGreaterThan(1);
+    expect(ticks, "the schedule has missed no time").toEqual(ticks.map((_, n) => (ticks[0] ?? 0) + n * tickEveryMs));
+    await replaceWorker("0.2.0");
+    await replaceWorker("0.2.0");
+    await old.ask("schedule");
+    await both("finish", "begin", "finish");
+    customers.delete(today);
+    await across(async () => {
+      for (const id of ids) await replaceNode(id, "0.2.0");
+    });
+    await waitFor("a run of the new schedule", () => effectsOf("tick").length > ticks.length);
+    await old.ask("unschedule");
+    await expectEnd();
+  });
+});
+
+describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () => {
+  beforeAll(() => startCluster("0.3.0"));
+  afterAll(() => site.close());
+
   test("takes today's checkpoints and signals once, with lost answers and late copies", async () => {
     const checkpoints: (() => Promise<Response>)[] = [];
     const lateStatuses = new Set<number>();
@@ -49,56 +119,6 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
     expect(lateStatuses).toContain(412);
     expect(lateStatuses).not.toContain(200);
   });
-
-  test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
-    const { old, today, both, across, replaceWorker, expectEnd } = await startPrograms("0.2.0");
-    await old.ask("schedule");
-    // These runs wait during the whole upgrade.
-    await both("begin");
-    // In this order, workers of both releases meet every mix of nodes.
-    await across(() => replaceWorker("today"));
-    for (const id of ids) await across(() => replaceNode(id, "today"));
-    await across(() => replaceWorker("today"));
-    await today.ask("schedule");
-    await both("finish");
-    // Clients find the route for batches that wait. Below they lose it again.
-    await waitFor("batches in lines", () => today.ask("burst").then(hasServedLines));
-    await site.slct("today", "backup", site.file("backup"));
-    await site.slct("0.2.0", "restore", "--check", "--from", site.file("backup"));
-
-    await across(async () => {
-      for (const id of ids) await replaceNode(id, "0.2.0");
-    });
-    await both("beginWithoutLimits");
-    expect(await statesForNewWorkers()).toContain("shop:slct.schedule/clock");
-    const client = createClient({ endpoints: site.endpoints, namespace });
-    const clear = async () => {
-      await today.ask("unschedule");
-      const left = await statesForNewWorkers();
-      for (const id of left.match(/slct\.limit.+/g) ?? [])
-        await client.deleteState(id, { force: true }).catch(unless("not_found"));
-      return left;
-    };
-    await expect.poll(clear, { timeout: 60_000 }).toBe("");
-    for await (const { ID } of client.states({ prefix: "tick/" })) await client.result(ID);
-    const ticks = effectsOf("tick")
-      .map((line) => Date.parse(line.slice(-24)))
-      .sort();
-    expect(ticks.length).toBeGreaterThan(1);
-    expect(ticks, "the schedule has missed no time").toEqual(ticks.map((_, n) => (ticks[0] ?? 0) + n * tickEveryMs));
-    await replaceWorker("0.2.0");
-    await replaceWorker("0.2.0");
-    await old.ask("schedule");
-    await both("finish", "begin", "finish");
-    await waitFor("a run of the new schedule", () => effectsOf("tick").length > ticks.length);
-    await old.ask("unschedule");
-    await expectEnd();
-  });
-});
-
-describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () => {
-  beforeAll(() => startCluster("0.3.0"));
-  afterAll(() => site.close());
 
   test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
     const { old, both, across, replaceWorker, expectEnd } = await startPrograms("0.3.0");
@@ -137,13 +157,15 @@ async function startPrograms(release: Version) {
   onTestFailed(() => console.error(site.output));
   const workers = await Promise.all([site.start("worker", release), site.start("worker", release)]);
   const [old, today] = await Promise.all([site.start("customer", release), site.start("customer", "today")]);
+  /** The customers that get the commands of `both` and `across`. */
+  const customers = new Set([old, today]);
   const both = async (...commands: Command[]) => {
-    for (const command of commands) await Promise.all([old.ask(command), today.ask(command)]);
+    for (const command of commands) await Promise.all([...customers].map((one) => one.ask(command)));
   };
   /** Runs of every kind begin before the change and end after it. */
   const across = async (change: () => Promise<void>) => {
     await both("begin", "startLoad");
-    await Promise.all([change(), today.ask("burst")]);
+    await Promise.all([change(), (customers.has(today) ? today : old).ask("burst")]);
     await both("finish", "stopLoad");
   };
   const replaceWorker = async (version: Version) => {
@@ -152,19 +174,19 @@ async function startPrograms(release: Version) {
   };
   const expectEnd = async () => {
     await Promise.all(workers.map((one) => one.stop()));
-    const client = createClient({ endpoints: site.endpoints, namespace });
-    expect((await client.listStates({ status: "paused" })).States).toEqual([]);
+    expect((await site.cluster.call("/state?status=paused")).body).toMatchObject({ States: [] });
     expectEffects();
     await agreedHash(site.cluster);
   };
-  return { old, today, both, across, replaceWorker, expectEnd };
+  return { old, today, customers, both, across, replaceWorker, expectEnd };
 }
 
-async function replaceNode(id: string, version: Version): Promise<void> {
+/** @param command the release of the command that waits for the node */
+async function replaceNode(id: string, version: Version, { command } = { command: version }): Promise<void> {
   await site.cluster.kill(id, "SIGTERM");
   await site.startNode(id, version);
   // An alarm, such as that for replicas that differ, would make it fail.
-  await site.slct(version, "wait", "--healthy");
+  await site.slct(command, "wait", "--healthy");
 }
 
 async function hasServedLines(): Promise<boolean> {

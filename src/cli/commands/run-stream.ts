@@ -47,8 +47,7 @@ function readable(run: RunOut): RunOut {
 
 async function print(shell: Shell, id: string, name: string, options: Options): Promise<void> {
   const { client, out, signal } = shell;
-  // A node of release 0.2.0 serves the values, but not the run.
-  const getRun = () => client.getRun(id, { signal }).catch(unless("not_ready"));
+  const getRun = () => client.getRun(id, { signal });
   const lacks = (run: RunOut | undefined): run is RunOut =>
     run !== undefined && !Object.hasOwn(run.Streams ?? {}, name);
   const before = await getRun();

@@ -10,9 +10,7 @@ const stepMs = 50;
 /** Whether the node knows a leader and has caught up. It takes those that ask `/readyz` for balancers. */
 export async function isReady(api: string): Promise<boolean> {
   const health = await get(`${api}/healthz`);
-  if (health?.status !== 200) return false;
-  // Release 0.1.0 does not send the header.
-  return health.ready === null ? (await get(`${api}/readyz`))?.status === 200 : health.ready === "true";
+  return health?.status === 200 && health.ready === "true";
 }
 
 /** All members, as the node at `api` reports them; undefined if it does not answer. */

@@ -1,5 +1,5 @@
 /**
- * An operator's day, with the command alone: start three machines with release 0.1.0, add one, lose one, upgrade, move
+ * An operator's day, with the command alone: start three machines with release 0.3.0, add one, lose one, upgrade, move
  * one, back up, restore, and find out why an order hangs. Each step builds on the one before.
  */
 import { spawn, type ChildProcess } from "node:child_process";
@@ -13,7 +13,7 @@ import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 import { program, slct as run } from "./command.js";
 
-const released = join(import.meta.dirname, "../../released/0.1.0/build/src/main.js");
+const released = join(import.meta.dirname, "../../released/0.3.0/build/src/main.js");
 const dir = mkdtempSync(join(tmpdir(), "slct 运维-"));
 const backup = join(dir, "daily backup");
 const port = await freeRun(10);
@@ -35,13 +35,11 @@ async function ok(...args: string[]): Promise<string> {
   return out;
 }
 
-/** Does what systemd does. Release 0.1.0 has neither tokens nor keys. */
+/** Does what systemd does. The release stays at cluster version 1, so that the upgrade raises it. */
 function start(n: number, main: string, ...flags: string[]): void {
   const env = readSettings(fileOf(n, "slct.env")).variables;
-  if (main === program) flags.push(...secrets(n));
-  else
-    for (const name of ["TOKENS_FILE", "PEER_KEY_FILE", "PEER_TLS", "ENDPOINTS", "FOUNDING"])
-      delete env[`SLCT_${name}`];
+  flags.push(...secrets(n));
+  if (main === released) flags.push("--cluster-version-max", "1", "--founding", "majority");
   nodes.set(n, spawn(process.execPath, [main, "--data-dir", fileOf(n, "data"), ...flags], { env, stdio: "ignore" }));
 }
 
@@ -64,7 +62,7 @@ test("three machines start, and take an order", async () => {
   expect(await ok("check", ...own(3), ...secrets(3))).toMatch(/disk +ok[^]*clock of n1 +ok[^]*peer port +ok/);
   start(3, released);
   await ok("wait", "--healthy");
-  expect(await ok("status")).toMatch(/^ID +ENDPOINT.*\n(n\d .* 0\.1\.0 .*\n){3}\nprod, cluster version 1: healthy\n$/);
+  expect(await ok("status")).toMatch(/^ID +ENDPOINT.*\n(n\d .* 0\.3\.0 .*\n){3}\nprod, cluster version 1: healthy\n$/);
   await ok("state", "put", "order/17", '{"Selects":[{"ID":"pay","Cases":[{"Op":"recv","Chan":"paid-17"}]}]}');
 });
 
@@ -97,7 +95,7 @@ test("the others are upgraded while a job waits", async () => {
   const job = slct("select", "after 2h", "recv upgraded");
   for (const n of [2, 3, 4]) {
     await stop(n, "SIGINT");
-    start(n, program, "--peer-tls", "allow");
+    start(n, program);
     await ok("wait", "--healthy");
   }
   await waitFor("the new version", async () => (await slct("status")).out.includes("cluster version 2: healthy"));

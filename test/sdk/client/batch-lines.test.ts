@@ -69,7 +69,7 @@ test("behind a proxy that buffers, waits go alone", async () => {
   expect(urls()).not.toContain("/batch/lines");
 });
 
-test("a client leaves the route when it meets an old node, and returns after the upgrade", async () => {
+test("a client leaves the route when a gateway does not know it, and returns later", async () => {
   let route = "/lines";
   const { client, asked, urls } = await busyClient({ fetch: (url, init) => fetch(url.replace("/lines", route), init) });
   const read = async () => {

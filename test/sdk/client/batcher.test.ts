@@ -47,8 +47,9 @@ test("after a lost answer every value is sent once", async () => {
   expect([losses <= 0, (await client.getChannel("jobs")).Values]).toEqual([true, numbers.length]);
 });
 
-test("a service without the route gets single requests", async () => {
-  const { client, asked } = clientWith("old", (url, init) => fetch(`${url}-unknown`, init));
-  for (const round of "ab") await Promise.all(numbers.map((n) => client.putState(`${round}${n}`, {})));
-  expect(asked.filter((path) => path === "/batch")).toHaveLength(2);
+test("if a gateway does not know the route, the requests of a batch are sent alone", async () => {
+  const { client, asked } = clientWith("gateway", (url, init) => fetch(`${url}-unknown`, init));
+  await Promise.all(numbers.map((n) => client.putState(`a${n}`, {})));
+  expect(asked).toContain("/batch");
+  expect(asked.filter((path) => path.includes("/state/"))).toHaveLength(numbers.length);
 });

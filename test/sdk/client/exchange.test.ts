@@ -55,7 +55,10 @@ describe.each<[string, Partial<TransportOptions>]>([
     ["gzip", (res) => res.setHeader("content-encoding", "gzip").end(gzipSync(long)), long],
     ["early hints", (res) => (res.writeEarlyHints({ link: "</a>; rel=preload" }), res.end("done")), "done"],
   ])("an answer with %s is read", async (_, respond, expected) => {
-    const { send } = await open((res, req) => respond(res.setHeader("Slct-Index", "7"), req), way);
+    const { send } = await open(
+      (res, req) => respond(res.setHeader("Slct-Index", "7").setHeader("Slct-Cluster-Version", "2"), req),
+      way,
+    );
     const answer = await send();
     expect([answer.text, answer.headers.get("slct-index")]).toEqual([expected, "7"]);
   });

@@ -38,14 +38,14 @@ test.each([1, 40])("onWarning gets the fields that the service has dropped, of %
   expect([...warnings]).toEqual(["ignored Customer", "ignored Town"]);
 });
 
-test("health with `ready` goes on to a node that is ready, and asks /readyz only if a node has no header", async () => {
+test("health with `ready` goes on to a node that is ready", async () => {
   const asked: string[] = [];
   const fetch: Fetch = (url) => {
     const { host } = new URL(url);
     asked.push(url);
-    return Promise.resolve(new Response("{}", { headers: host === "old" ? {} : { "slct-ready": host } }));
+    return Promise.resolve(new Response("{}", { headers: { "slct-ready": host } }));
   };
-  for (const endpoints of [["http://false", "http://true"], ["http://old"]])
-    await createClient({ endpoints, fetch, random: () => 0 }).health({ ready: true });
-  expect(asked).toEqual(["http://false/healthz", "http://true/healthz", "http://old/healthz", "http://old/readyz"]);
+  const endpoints = ["http://false", "http://true"];
+  await createClient({ endpoints, fetch, random: () => 0 }).health({ ready: true });
+  expect(asked).toEqual(["http://false/healthz", "http://true/healthz"]);
 });

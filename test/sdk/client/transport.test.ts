@@ -3,7 +3,6 @@
  */
 import { describe, expect, test } from "vitest";
 import { createClient, isSlctError, SlctError, type Client, type Fetch } from "../../../sdk/client.js";
-import { Transport, type TransportOptions } from "../../../sdk/client/transport.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
@@ -17,7 +16,7 @@ interface Sent {
 function clientOf(
   hosts: Record<string, (attempt: number) => Response | Error | undefined>,
   options: { timeoutMs?: number; attemptTimeoutMs?: number } = {},
-): { client: Client; sent: Sent[]; options: TransportOptions } {
+): { client: Client; sent: Sent[] } {
   const sent: Sent[] = [];
   const fetch: Fetch = (input, init) => {
     const { host } = new URL(input);
@@ -28,7 +27,7 @@ function clientOf(
   };
   const retry = { timeoutMs: 1000, pauseMs: 1, pauseMaxMs: 2, ...options };
   const all = { endpoints: Object.keys(hosts).map((host) => `http://${host}/`), fetch, random: () => 0, retry };
-  return { client: createClient(all), sent, options: all };
+  return { client: createClient(all), sent };
 }
 
 const refused = () => new TypeError("fetch failed");
@@ -38,27 +37,26 @@ function problem(status: number, code: string, headers: Record<string, string> =
   return new Response(body, { status, headers: { "content-type": "application/problem+json", ...headers } });
 }
 
-describe("a node that is too old for a route", () => {
-  const old = () => problem(404, "not_found");
-  const ask = (hosts: Parameters<typeof clientOf>[0], path: string) => {
-    const { sent, options } = clientOf(hosts, { timeoutMs: 50 });
-    const outcome = new Transport(options).send({ method: "GET", path }).then(
-      ({ status }) => status,
-      ({ code, message }: SlctError) => `${code}: ${message}`,
-    );
-    return outcome.then((got) => [got, sent.map(({ host }) => host).join("")]);
+describe("a node that is too old", () => {
+  const old = () => Response.json({}, { headers: { "slct-index": "7" } });
+  const tooOld = {
+    code: "node_too_old",
+    message: expect.stringMatching(/^http:\/\/a .* Upgrade all nodes/) as unknown,
   };
-  const said = expect.stringMatching(/^not_ready: No node that answers has the route .+ 0\.2\.0 or older/) as unknown;
-  const missing = expect.stringMatching(/^not_found/) as unknown;
 
-  test.each([
-    ["is passed over", { a: old, b: () => undefined }, "/workers", [200, "ab"]],
-    ["does not say that a run is missing", { a: old, b: old }, "/run/order%2F1", [said, "ab"]],
-    ["is named if the others are down", { a: old, b: refused }, "/queues", [said, expect.stringMatching(/^abab/)]],
-    ["is not one that knows no such run", { a: () => undefined, b: old }, "/run/order%2F1", [missing, "a"]],
-    ["is believed about a state", { a: old, b: old }, "/state/run", [missing, "a"]],
-  ])("%s", async (_, hosts, path, expected) => {
-    expect(await ask(hosts, path)).toEqual(expected);
+  test("fails the call at once, and the next call goes to another node", async () => {
+    const { client, sent } = clientOf({ a: old, b: () => undefined });
+    await expect(client.putState("x", {})).rejects.toMatchObject(tooOld);
+    await client.putState("y", {});
+    expect(sent.map(({ host }) => host)).toEqual(["a", "b"]);
+  });
+
+  test("gets no further change until it is upgraded", async () => {
+    const { client, sent } = clientOf({ a: (attempt) => (attempt <= 2 ? old() : undefined) });
+    for (const id of ["w", "x"]) await expect(client.putState(id, {})).rejects.toMatchObject(tooOld);
+    for (const id of ["y", "z"]) await client.putState(id, {});
+    const kinds = sent.map(({ requestId }) => (requestId === null ? "check" : "change"));
+    expect(kinds).toEqual(["change", "check", "check", "change", "change"]);
   });
 });
 

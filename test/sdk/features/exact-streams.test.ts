@@ -1,6 +1,6 @@
 /** What a value of a stream costs, where the next worker goes on, and which values are void. */
 import { expect, test } from "vitest";
-import { encrypted, supersedes, type Fetch, type Published } from "../../../sdk/client.js";
+import { encrypted, supersedes, type Published } from "../../../sdk/client.js";
 import { activity, Failure, implement, process, type StepContext } from "../../../sdk/sdk.js";
 import { pass, startWorker, work } from "../../runs/fixture.js";
 import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
@@ -22,16 +22,6 @@ function writes(): string[] {
   const bodies: string[] = [];
   cluster.onRequest = ({ body }) => void (body?.includes("~out") && bodies.push(body));
   return bodies;
-}
-
-/** A client that finds only nodes of 0.2.0. */
-function atOldNodes() {
-  const headers = { "content-type": "application/problem+json" };
-  const fetch: Fetch = (url, init) =>
-    url.includes("/run/")
-      ? Promise.resolve(new Response('{"code":"not_found"}', { status: 404, headers }))
-      : cluster.fetch(url, init);
-  return cluster.newClient({ fetch });
 }
 
 /** Its first attempt publishes 0 to `count` - 1 and then hangs. The next ones publish -1 and -2. */
@@ -116,7 +106,7 @@ test.for([
   expect((await client.getRun(id)).Streams).toEqual({ n: 105 });
 });
 
-test("so it does for a task, at nodes of 0.2.0, and for a reader of 0.2.0", async () => {
+test("so it does for a task, and for a reader of 0.2.0", async () => {
   const [talker, say] = [hanging(3), activity<null, void>("queue", "say")];
   const activities = [implement(say, (_, context) => talker.talk(context))];
   const first = quietWorker({ activities });
@@ -127,12 +117,16 @@ test("so it does for a task, at nodes of 0.2.0, and for a reader of 0.2.0", asyn
   await cluster.complete(result());
   const id = (await cluster.client.listRuns({ type: "queue" })).Runs[0]?.ID ?? "";
   const old = released.createClient({ endpoints: "http://memory", fetch: cluster.fetch, clock: cluster.time });
-  for (const client of [cluster.client, atOldNodes(), old]) {
+  for (const client of [cluster.client, old]) {
     const values = await listOf(client.subscribe(id, "n", { from: 2 }));
     expect(values.map(({ value, attempt }) => `${JSON.stringify(value)}@${attempt}`)).toEqual(["2@1", "-1@2", "-2@2"]);
   }
-  const resumed = listOf(atOldNodes().subscribe(id, "n", { from: 2, run: "1" }));
+  const resumed = listOf(cluster.client.subscribe(id, "n", { from: 2, run: "1" }));
   await expect(resumed).rejects.toMatchObject({ code: "not_found" });
+});
+
+test.each([".", ".."])("the stream %s is refused, because a URL would name another route", async (name) => {
+  await expect(listOf(cluster.client.subscribe("talk/1", name))).rejects.toMatchObject({ code: "bad_request" });
 });
 
 test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
@@ -141,11 +135,11 @@ test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
   const { id } = await cluster.client.start(talker.workflow());
   await until(() => talker.hangs);
   first.kill();
-  const read = () => Promise.all([cluster.client, atOldNodes()].map((client) => listOf(client.subscribe(id, "n"))));
+  const read = () => listOf(cluster.client.subscribe(id, "n"));
   const live = read();
   startWorker({ processes: [talker.workflow(released.process)] }, released.worker);
   await pass(60_000);
-  for (const values of [...(await live), ...(await read())]) {
+  for (const values of [await live, await read()]) {
     expect(values.map(({ offset }) => offset)).toEqual([0, 1, 2, 100_000, 100_001]);
     expect(valid(values)).toEqual([-1, -2]);
   }
