@@ -1,9 +1,9 @@
 /**
- * Shows what a saved run has done and what it waits for: docs/sdk/debugging.md.
+ * Shows what a saved run has done and what it waits for, and a step with notes: docs/sdk/debugging.md.
  */
 import { readFile } from "node:fs/promises";
 import type { StateOut } from "slct/client";
-import { replay } from "slct/sdk";
+import { process, replay } from "slct/sdk";
 import { order } from "./order.js";
 
 export async function trace(file: string): Promise<string[]> {
@@ -13,3 +13,9 @@ export async function trace(file: string): Promise<string[]> {
     lines.push(`${mismatch.op}: "${mismatch.recorded}" by then, "${mismatch.asked}" now (${mismatch.place})`);
   return error === undefined ? lines : [...lines, error.message];
 }
+
+export const review = process("review", { version: 1 }, (p) =>
+  p.step("rate", () => ({ score: 0.93, trace: "…", usage: { inputTokens: 812, outputTokens: 40 } }), {
+    notes: ({ usage }) => ({ summary: { path: ["score"] }, counts: usage }),
+  }),
+);

@@ -11,12 +11,15 @@
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
  * | 0.4.0   | 1 to 8  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
  *
+ * The {@link StepNotes} of an entry are new in 0.4.0 too. Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
+ *
  * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
  */
 import type { Json } from "./answers.js";
+import { agentNotes, isAgentLabel } from "./format-agents.js";
 import { parseLabel, stepNameIn, caseOps } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
-import type { ProcessData, RunningData, Stored, StoredData, WrittenError } from "./run.js";
+import type { ProcessData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
 import { withSpilledValues } from "./spill.js";
 
 // ------------------------------------------------------------------------------------------------------------- layouts
@@ -245,4 +248,21 @@ export function closedChannelOf(entry: JournalEntry): string | undefined {
   const operation = parseLabel(entry.is);
   const fired = operation?.kind === "select" ? operation.cases[entry.case] : undefined;
   return entry.chan ?? (fired?.Op === caseOps.recv ? String(fired.Chan) : "");
+}
+
+// ------------------------------------------------------------------------------------------------------ notes of steps
+
+/** Empty unless the entry is that of a step with a result. */
+export function readStepNotes(entry: PastEntry): StepNotes {
+  if (!("value" in entry)) return {};
+  return hasStepNotes(entry) || !isAgentLabel(entry.is) ? entry : agentNotes(entry.is, entry.value);
+}
+
+/** The members for the entry of a step with a result. `hidden: false` tells a step of a user from one of an agent of 0.3.0. */
+export function writeStepNotes(label: string, notes: StepNotes = {}): StepNotes {
+  return hasStepNotes(notes) || !isAgentLabel(label) ? notes : { hidden: false };
+}
+
+function hasStepNotes({ hidden, summary, counts }: StepNotes): boolean {
+  return (hidden ?? summary ?? counts) !== undefined;
 }

@@ -1,8 +1,7 @@
 /**
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
-import { isAgentsOwn, modelCallOf } from "./agent.js";
-import { errorOf, readEntry } from "./format.js";
+import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.js";
 import { stepNameIn } from "./operation.js";
 import type { Past, PastEntry } from "./run.js";
 import { shortError } from "./shorten.js";
@@ -16,15 +15,15 @@ const totalsMax = 20;
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
 export function withPast(past: Past | undefined, dropped: readonly PastEntry[]): Past {
-  const added = dropped.filter((entry) => !isAgentsOwn(entry));
+  const added = dropped.filter((entry) => !readStepNotes(entry).hidden);
   const totals = { ...past?.totals };
   for (const entry of added) {
     const { is, ms = 0 } = entry;
     if (stepNameIn(is) === undefined) continue;
     const [count, sum, input = 0, output = 0] = totals[is] ?? [0, 0];
     if (count === 0 && Object.keys(totals).length >= totalsMax) continue;
-    const { Input = 0, Output = 0 } = modelCallOf(entry)?.Tokens ?? {};
-    const tokens = [input + Input, output + Output] as const;
+    const { inputTokens = 0, outputTokens = 0 } = readStepNotes(entry).counts ?? {};
+    const tokens = [input + inputTokens, output + outputTokens] as const;
     totals[is] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
   }
   const entries = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
@@ -55,7 +54,7 @@ function withoutValues(entry: PastEntry): PastEntry {
     }
     case "step":
     case "loop":
-      return Object.assign(head, error || { value: null });
+      return Object.assign(head, error || { value: null, ...writeStepNotes(is) });
     case "effect":
     case "mark":
     case "left":

@@ -4,15 +4,15 @@
  * An entry of an earlier release has no notes, so every time is optional. Each function takes names as the journal has them,
  * and gives them with their namespace.
  */
-import { isAgentsOwn, modelCallOf } from "./agent.js";
 import type { Json } from "./answers.js";
-import { errorOf, type WaitEntry, readEntry, readAs } from "./format.js";
+import { errorOf, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
 import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
 import { cancelSelect, letterOf, marks } from "./run.js";
 import { withTry } from "./attempts.js";
 import { shortError } from "./shorten.js";
+import { summarize } from "./step-summary.js";
 import type { Letter, Notes, PastEntry, Stored, Try, WrittenError } from "./run.js";
 import type { AttemptOut, RecordCaseOut, RecordOut } from "./runs.js";
 import { errorOut, type Seen } from "./summary.js";
@@ -43,7 +43,7 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     case "select":
       return [waitRecord(entry, operation.cases, place)];
     case "step":
-      return isAgentsOwn(entry) ? [] : [stepRecord(entry, operation.name)];
+      return readStepNotes(entry).hidden ? [] : [stepRecord(entry, operation.name)];
     case "loop": {
       const last = readAs(entry, "loop")?.failedIteration?.journal ?? [];
       return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...last.flatMap((one) => recordsOf(one, place))];
@@ -103,6 +103,7 @@ function valueOf({ value, none }: Stored): Json | undefined {
 
 function stepRecord(entry: PastEntry, Name: string): Draft {
   const end = endOf(entry);
+  const { summary, counts } = readStepNotes(entry);
   const error = end.Status === "failed" && errorOf(entry);
   const tries = error ? withTry(entry.tries, { ...entry, error: shortError(error) }) : entry.tries;
   return {
@@ -110,7 +111,8 @@ function stepRecord(entry: PastEntry, Name: string): Draft {
     Kind: "step",
     Name,
     ...end,
-    ...modelCallOf(entry),
+    Output: summary ? summarize(end.Output ?? null, summary) : end.Output,
+    Tokens: counts && { Input: counts.inputTokens ?? 0, Output: counts.outputTokens ?? 0 },
     ...spanOf(entry),
     ...attemptsOf({ ...entry, ...(tries && { tries }) }),
   };

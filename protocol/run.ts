@@ -159,7 +159,7 @@ export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
 export interface Past {
   /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
   readonly entries: readonly PastEntry[];
-  /** The steps of those iterations, by label. Model calls also have their tokens. */
+  /** The steps of those iterations, by label. Those with `counts` also have their tokens. */
   readonly totals: { readonly [is: string]: readonly [count: number, ms: number, input?: number, output?: number] };
 }
 
@@ -266,7 +266,7 @@ export function errorMessageOf(data: unknown): string | undefined {
 export type JournalEntry = Notes & Outcome;
 
 /** What an entry has for the timeline. No replay depends on it. Times are unix ms, by the clock of the worker. */
-export interface Notes {
+export interface Notes extends StepNotes {
   /** When the code reached a select or an effect, or when the last attempt of a step began. */
   readonly t?: number;
   /** From then until the worker had the result. */
@@ -282,6 +282,25 @@ export interface Notes {
   readonly child?: string;
   readonly activity?: string;
 }
+
+/** How the timeline shows a step that has a result. */
+export interface StepNotes {
+  /** The timeline leaves the step out. */
+  readonly hidden?: boolean;
+  /** The timeline shows this in place of the result. */
+  readonly summary?: StepSummary;
+  /** The tokens that a model has read and written, as whole numbers. Default 0. The timeline shows and sums them. */
+  readonly counts?: { readonly inputTokens?: number; readonly outputTokens?: number };
+}
+
+/** A value that is built from parts of a result. A path such as `["items", 0, "name"]` names a part, so none is stored twice. */
+export type StepSummary =
+  /** The part itself, or null if it is missing. */
+  | { readonly path: Path }
+  /** One string of all these parts that are strings. */
+  | { readonly join: readonly Path[] }
+  | { readonly list: readonly StepSummary[] }
+  | { readonly fields: { readonly [name: string]: StepSummary } };
 
 /** An attempt that has failed, with its error in short. */
 export interface Try extends Pick<Notes, "t" | "ms" | "w" | "n"> {

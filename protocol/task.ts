@@ -16,7 +16,7 @@ import {
 } from "./attempts.js";
 import { parseDuration } from "./duration.js";
 import { endOf, endStatusOf } from "./end.js";
-import { factsOf, withFacts, readAs } from "./format.js";
+import { factsOf, withFacts, readAs, writeStepNotes } from "./format.js";
 import { labelOf, caseOps } from "./operation.js";
 import type { SelectBody } from "./requests.js";
 import { cancelSelect, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
@@ -188,7 +188,8 @@ export function excessOf(
 
 export function complete(task: Task, attempt: Attempt, output: Json | undefined, nowMs: number): Change {
   const value = output === undefined ? {} : { value: output };
-  return endedWith(task, { op: taskOp, is: task.is, value, ...stepNotes(task, attempt, nowMs) }, completionOf(value));
+  const entry = { op: taskOp, is: task.is, value, ...stepNotes(task, attempt, nowMs), ...writeStepNotes(task.is) };
+  return endedWith(task, entry, completionOf(value));
 }
 
 /** Applies the policy of the caller. */

@@ -189,7 +189,21 @@ function isSelectResult(entry: JournalEntry): boolean {
 }
 
 /** What a plan reads of an entry, besides its error and whether it has a value. */
-const plannedMembers = ["op", "is", "t", "ms", "child", "activity", "at", "case", "closed", "chan", "did", "calls"];
+const plannedMembers = [
+  "op",
+  "is",
+  "t",
+  "ms",
+  "child",
+  "activity",
+  "at",
+  "case",
+  "closed",
+  "chan",
+  "did",
+  "calls",
+  "hidden",
+];
 
 function withoutValues(entry: JournalEntry, position: number): Outlined {
   const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));

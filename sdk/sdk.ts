@@ -33,6 +33,7 @@ export type {
   ProcessContext,
   ProcessInfo,
   Receiving,
+  NotedStepOptions,
   RetryPolicy,
   Running,
   ScopeOptions,
@@ -45,6 +46,7 @@ export type {
   Timer,
 } from "./process/context.js";
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
+export type { StepNotes, StepSummary } from "../protocol/run.js";
 export type { Bound, LimitKind, LimitName } from "../protocol/limits.js";
 export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";

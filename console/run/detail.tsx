@@ -1,7 +1,7 @@
 /** All that is known of one record of a timeline. */
 import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
-import { tokensText } from "../../protocol/agent.js";
+import { tokensText } from "../../protocol/timeline-tokens.js";
 import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
 import { isOpen } from "../../protocol/time-spent.js";

@@ -1,6 +1,6 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { tokensText } from "../../protocol/agent.js";
+import { tokensText } from "../../protocol/timeline-tokens.js";
 import { placeText } from "../../protocol/waiting.js";
 import { extentOf, isOpen, lengthOf, slicesOf, type TimeSpent, type Use } from "../../protocol/time-spent.js";
 import type { Row } from "../timeline/rows.js";

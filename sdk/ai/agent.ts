@@ -4,11 +4,12 @@
  * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
  */
 import type { ModelMessage, ToolContent, ToolSet } from "ai";
-import { agentSteps } from "../../protocol/agent.js";
 import type { ProcessContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
 import { CallIds } from "./call-ids.js";
 import { callModel, type Answer, type Call, type Round } from "./model.js";
+import { agentSteps } from "./names.js";
+import { modelNotes } from "./notes.js";
 import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
 import { answerCall } from "./tools.js";
 import { announce } from "./ui.js";
@@ -90,9 +91,9 @@ function userMessage(content: string): ModelMessage {
 
 async function askModel(p: ProcessContext, round: Round): Promise<Answer> {
   const suffix = p.uuid().slice(0, 8);
-  const { modelStep } = round.options;
+  const options = { ...round.options.modelStep, notes: modelNotes };
   try {
-    return await p.step(agentSteps.model, (step) => callModel(round, new CallIds(p, suffix), step), modelStep);
+    return await p.step(agentSteps.model, (step) => callModel(round, new CallIds(p, suffix), step), options);
   } catch (thrown) {
     // A retry of the run counts attempts from 1, so its first one would not take back the words of the last.
     if (!p.signal.aborted && isOutcome(thrown)) await announce(p, [{ type: "reset-step" }], { name: agentSteps.reset });

@@ -4,10 +4,10 @@
  * Every reading gives the same chunks in the same order, so a page can continue by their number.
  */
 import { readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
-import { approvalInbox } from "../../protocol/agent.js";
 import { inboxChannel } from "../../protocol/names.js";
 import type { RunOut } from "../../protocol/runs.js";
 import type { Client } from "../client.js";
+import { approvalInbox } from "./names.js";
 import { answerId } from "./posts.js";
 import { Progress, type Asking } from "./progress.js";
 

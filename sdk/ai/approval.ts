@@ -1,13 +1,13 @@
 /**
  * Asks a person whether a tool call may run: a select between an inbox and a timer.
  */
-import { agentSteps, approvalInbox } from "../../protocol/agent.js";
 import type { Json } from "../../protocol/answers.js";
 import type { ProcessContext } from "../process/context.js";
 import { isLimit, type Duration } from "../values/duration.js";
 import { isRecord } from "../values/options.js";
 import { rememberAsked } from "./call-ids.js";
 import type { Call } from "./model.js";
+import { agentSteps, approvalInbox } from "./names.js";
 import { announce } from "./ui.js";
 
 export interface Verdict {

@@ -21,7 +21,7 @@ export interface Round {
   readonly number: number;
 }
 
-/** The result of the step. protocol/agent.ts reads `usage`. */
+/** The result of the step. */
 export interface Answer {
   readonly usage: AgentUsage;
   readonly finishReason: FinishReason;

@@ -3,14 +3,14 @@
  * it ended. Whatever the tool throws goes to the model. Only an interruption of the agent is thrown on.
  */
 import type { FlexibleSchema, Tool, ToolContent, ToolResultPart, UIMessageChunk } from "ai";
-import { agentSteps } from "../../protocol/agent.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { Failure, isSlctError } from "../values/errors.js";
 import { toJson } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
 import { askPerson } from "./approval.js";
 import { modelMessagesOf, type Call, type Round } from "./model.js";
-import { announce, plain, shown } from "./ui.js";
+import { agentSteps } from "./names.js";
+import { announce, hidden, plain, shown } from "./ui.js";
 
 /** What the model learns of an activity. */
 export interface ActivityToolOptions<Input, Output> {
@@ -129,5 +129,5 @@ async function modelOutputOf(p: ProcessContext, tool: AnyTool, call: Call, outpu
   if (tool.toModelOutput === undefined)
     return typeof output === "string" ? { type: "text", value: output } : { type: "json", value: plain(output) };
   const convert = async () => plain(await tool.toModelOutput?.({ toolCallId, input, output }));
-  return (await p.step(agentSteps.convert, convert, { retry: noRetry })) as unknown as ModelOutput;
+  return (await p.step(agentSteps.convert, convert, { retry: noRetry, notes: hidden })) as unknown as ModelOutput;
 }

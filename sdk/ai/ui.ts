@@ -5,10 +5,11 @@
  * already, and has a step of its own: see {@link announce}.
  */
 import type { UIMessageChunk } from "ai";
-import { agentSteps } from "../../protocol/agent.js";
 import type { Json } from "../../protocol/answers.js";
+import type { StepNotes } from "../../protocol/run.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { isUnsafe } from "../values/excerpt.js";
+import { agentSteps } from "./names.js";
 
 const stream = "ui";
 /** Characters of a tool's output or error that the stream shows. The model gets longer ones too. */
@@ -16,17 +17,23 @@ const shownLengthMax = 256 * 1024;
 
 /**
  * Publishes chunks exactly once.
- * @param step its name, and a result for the timeline
+ * @param step its name, and a result for the timeline. Without a result, the timeline leaves it out
  */
 export async function announce(
   p: ProcessContext,
   chunks: readonly UIMessageChunk[],
   step: { readonly name: string; readonly result?: unknown } = { name: agentSteps.ui },
 ): Promise<void> {
-  await p.step(step.name, ({ publish }) => {
+  const run = ({ publish }: StepContext): unknown => {
     for (const chunk of chunks) void publish(stream, plain(chunk), { withResult: true });
     return step.result;
-  });
+  };
+  await p.step(step.name, run, "result" in step ? {} : { notes: hidden });
+}
+
+/** The notes of a step that only serves the agent itself. */
+export function hidden(): StepNotes {
+  return { hidden: true };
 }
 
 /** Publishes a chunk of a model call. It waits only if the model is far ahead of the service. */

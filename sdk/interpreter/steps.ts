@@ -8,8 +8,9 @@
  * ```
  */
 import type { Json } from "../../protocol/answers.js";
-import { readAs, errorOf } from "../../protocol/format.js";
-import { retrySelect, type JournalEntry, type StepRetry, type Stored, type WrittenError } from "../../protocol/run.js";
+import { readAs, errorOf, writeStepNotes } from "../../protocol/format.js";
+import { retrySelect } from "../../protocol/run.js";
+import type { JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from "../../protocol/run.js";
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
@@ -101,17 +102,19 @@ export interface AttemptEnd {
   readonly isFinal?: boolean;
   /** Absent: the result was known. */
   readonly span?: Span | undefined;
+  /** What the code notes about the result. */
+  readonly notes?: StepNotes | undefined;
 }
 
 /**
  * Decides what follows an attempt. The end of one that nobody waits for any more is ignored.
  * @returns the journal entry of the step, unless it will be tried again
  */
-export function endAttempt(run: Run, { op, result, isFinal, span }: AttemptEnd): JournalEntry | undefined {
+export function endAttempt(run: Run, { op, result, isFinal, span, notes }: AttemptEnd): JournalEntry | undefined {
   const step = run.open.get(op);
   if (step?.kind !== "step" || step.state === "sleeping" || isOver(run)) return undefined;
   const { is } = step;
-  if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span) };
+  if ("value" in result) return { op, is, ...result, ...stepNotes(run, op, span), ...writeStepNotes(is, notes) };
   const { thrown, error = writeError(thrown), details, next } = result;
   const tried = { seed: run.data.seed, op, is, backoff: backoffOf(step.policy) };
   const after = afterAttempt(tried, run.retries.get(op), {

@@ -10,7 +10,7 @@ import type { Channel, ChannelLike, EndOf, StandardSchema } from "../values/chan
 import type { Duration } from "../values/duration.js";
 import type { Failure } from "../values/errors.js";
 import type { Topic } from "../values/topics.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
+import type { ProcessHeaders, StepNotes } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
 import type { RunOptions } from "../values/start.js";
 import type * as web from "../values/web.js";
@@ -88,6 +88,12 @@ export interface StepOptions {
   readonly timeout?: Duration;
   /** The longest time between two calls of {@link StepContext.heartbeat}. After it the attempt has failed. */
   readonly heartbeat?: Duration;
+}
+
+/** The options of `p.step`. */
+export interface NotedStepOptions<T> extends StepOptions {
+  /** Says how the timeline shows the result. It runs when the step has returned. If it throws, the worker warns and stores no notes. */
+  readonly notes?: (result: T) => StepNotes;
 }
 
 /** Limits of a part of a process. */
@@ -218,7 +224,11 @@ export interface ProcessContext {
    * after everything before it is stored. If it throws, it is retried as `options.retry` says, except for a {@link
    * Failure}.
    */
-  step<T>(name: string, run: (step: StepContext) => Promise<T> | T, options?: StepOptions): Promise<T> & Running<T>;
+  step<T>(
+    name: string,
+    run: (step: StepContext) => Promise<T> | T,
+    options?: NotedStepOptions<T>,
+  ): Promise<T> & Running<T>;
 
   /** Starts a process. It begins when this one is put back. */
   spawn<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Child<Output>;

@@ -38,7 +38,7 @@ import { readError, SlctError } from "../values/errors.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { causedBy, causesOf } from "./thrown.js";
-import type { LoopContext, StepOptions } from "./context.js";
+import type { LoopContext } from "./context.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Settings } from "./settings.js";
 import { never, valueOf, type StepCode } from "./step.js";
@@ -148,7 +148,12 @@ export class Instance {
     return answer;
   }
 
-  async step(scope: Scope, name: string, run: StepCode["run"], options: StepOptions): Promise<Json | undefined> {
+  async step(
+    scope: Scope,
+    name: string,
+    run: StepCode["run"],
+    options: StepCode["options"],
+  ): Promise<Json | undefined> {
     if (mustStop(this.run, scope)) return never();
     const named = this.name(scope, { kind: "step", name }, { code: run });
     tell(this.run, scope.thread);

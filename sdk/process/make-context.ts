@@ -30,7 +30,7 @@ import { channels, processes } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
-import { scopeKinds, stepKinds } from "./options.js";
+import { notedStepKinds, scopeKinds } from "./options.js";
 import { running, waiting } from "./waiting.js";
 
 export function makeContext(scope: Scope, instance: Instance): OwnContext {
@@ -113,7 +113,7 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
     },
     step: (name, code, options = {}) => {
       const label = labelOf({ kind: "step", name });
-      check(instance, label, options, stepKinds);
+      check(instance, label, options, notedStepKinds);
       const result = instance.step(scope, name, code, options) as Promise<never>;
       const op = lastOp(scope);
       if (isWaiting(run, op)) instance.newSteps.push(label);

@@ -5,7 +5,7 @@ import { runKinds } from "../values/start.js";
 import { anyText, anything, atLeast, callable, count, duration, either, group, kind } from "../values/options.js";
 import { flag, isRecord, listOf, oneOf, required, text, timeLimit, whole } from "../values/options.js";
 import type { Kind, KindsOf } from "../values/options.js";
-import type { RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
+import type { NotedStepOptions, RetryPolicy, ScopeOptions, SpawnOptions, StepOptions } from "./context.js";
 
 const version = required(kind("a number or a text", (value) => Number.isFinite(value) || text.fits(value)));
 const keep = oneOf("timeline", "result");
@@ -38,6 +38,7 @@ const policyKinds: KindsOf<RetryPolicy> = {
 };
 
 export const stepKinds: KindsOf<StepOptions> = { retry: group(policyKinds), timeout: timeLimit, heartbeat: timeLimit };
+export const notedStepKinds: KindsOf<NotedStepOptions<never>> = { ...stepKinds, notes: callable };
 
 export const activityKinds = {
   ...stepKinds,

@@ -15,6 +15,7 @@ import {
   withoutValue,
   type Commit,
   type Delivery,
+  type OpenStep,
   type Rewind,
   type Run,
   type Span,
@@ -22,7 +23,7 @@ import {
   type Turn,
 } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
-import type { WrittenError } from "../../protocol/run.js";
+import type { StepNotes, Stored, WrittenError } from "../../protocol/run.js";
 import { readError, SlctError, writeError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { inputOf } from "../values/json.js";
@@ -32,7 +33,7 @@ import { compensate } from "./compensations.js";
 import { Instance } from "./instance.js";
 import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
-import { isNeverRetried } from "./step.js";
+import { isNeverRetried, notesOf } from "./step.js";
 
 export class Runner {
   readonly run: Run;
@@ -88,7 +89,8 @@ export class Runner {
       "thrown" in result &&
       mayRetry(this.run, open, result.thrown) &&
       isNeverRetried(this.instance.codeOf(open), result.thrown);
-    step(this.run, { kind: "attemptEnded", op, result, isFinal, span });
+    const notes = "thrown" in result ? undefined : this.#notesOf(open, result);
+    step(this.run, { kind: "attemptEnded", op, result, isFinal, span, notes });
     const isRetried = open.state === "sleeping";
     await this.#takeTurns();
     return isRetried;
@@ -99,6 +101,18 @@ export class Runner {
     step(this.run, { kind: "stored", commit });
     step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
     this.instance.settings.log.stored();
+  }
+
+  /** A mistake in the notes must not fail or repeat a step that has done its work. */
+  #notesOf(open: OpenStep, result: Stored): StepNotes | undefined {
+    const { settings } = this.instance;
+    try {
+      return notesOf(this.instance.codeOf(open), result);
+    } catch (error) {
+      const { name } = settings.process;
+      settings.warn(`${open.is} of ${name}: its \`notes\` are ignored: ${writeError(error).message}`, `${name} notes`);
+      return undefined;
+    }
   }
 
   async #takeTurns(): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
-import { tokensText } from "../../../protocol/agent.js";
+import { tokensText } from "../../../protocol/timeline-tokens.js";
 import { inboxPrefix, isInboxOf, resultOwner } from "../../../protocol/names.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../protocol/trace.js";

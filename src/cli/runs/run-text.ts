@@ -1,11 +1,11 @@
 /**
  * The answer of `slct run show`: the facts of a run, its timeline, and how it has ended or why it does not go on.
  */
-import { tokensOf, tokensText } from "../../../protocol/agent.js";
 import { problemPhrase } from "../../../protocol/explanation.js";
 import { countText } from "../../../protocol/phrase.js";
 import type { ErrorOut, RunOut } from "../../../protocol/runs.js";
 import { childOf, timeSpent, withAwaited, type Span } from "../../../protocol/time-spent.js";
+import { tokensOf, tokensText } from "../../../protocol/timeline-tokens.js";
 import { traceLinesIn } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
 import type { Suggest } from "../suggestions.js";

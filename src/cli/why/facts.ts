@@ -3,7 +3,7 @@
  *
  * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
  */
-import { approvalInbox, askedCall } from "../../../protocol/agent.js";
+import { approvalInbox, askedCall } from "../../../sdk/ai/names.js";
 import type { WaitersOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
 import { inboxName, inboxPrefix, isInboxOf } from "../../../protocol/names.js";
 import type { RunOut } from "../../../protocol/runs.js";

@@ -4,7 +4,7 @@ import { Output, tool, type ModelMessage, type ToolSet, type UIMessageChunk } fr
 import { MockLanguageModelV4 } from "ai/test";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { tokensOf } from "../../../protocol/agent.js";
+import { tokensOf } from "../../../protocol/timeline-tokens.js";
 import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
 import type { Json } from "../../../sdk/client.js";
 import { activity, Failure, implement } from "../../../sdk/sdk.js";
@@ -264,6 +264,34 @@ test("the timeline has the calls, and none of the steps that only publish", asyn
     { Tokens: { Input: 10, Output: 3 }, Output: { calls: [{ tool: "refund", input: { n: 30 } }] } },
     { Output: { n: 30 } },
   ]);
+});
+
+test("an agent that 0.3.0 has stored without notes has the same timeline, and the notes repeat no answer", async () => {
+  const thought: Part[] = [
+    { type: "reasoning-start", id: "r" },
+    { type: "reasoning-delta", id: "r", delta: "hm" },
+    { type: "reasoning-end", id: "r" },
+  ];
+  const model = scripted([...thought, ...say("One, "), call("c", "refund", { n: 30 }), ...say("two")], say("ok"));
+  const tools = { refund: doing(() => "paid") };
+  const { client, id, result } = await started((p) => runAgent(p, { model, prompt: "hi", tools }));
+  await result();
+  const stored = JSON.stringify((await client.getState(id)).Data);
+  const notes: unknown[] = [];
+  const isNote = (name: string) => ["hidden", "summary", "counts"].includes(name);
+  const Data = JSON.parse(stored, (name, value: unknown) => (isNote(name) ? void notes.push(value) : value)) as Json;
+  await client.putState("agent/old", { Data });
+  const stepsOf = async (run: string) =>
+    (await client.getTimeline(run, { values: "full" })).Records.filter(({ Kind }) => Kind === "step");
+  const steps = await stepsOf(id);
+  expect(steps.map(({ Output }) => Output)).toEqual([
+    { text: "One, two", calls: [{ tool: "refund", input: { n: 30 } }], reasoning: "hm" },
+    "paid",
+    { text: "ok" },
+  ]);
+  expect(await stepsOf("agent/old")).toEqual(steps);
+  expect(notes).toContain(true);
+  expect(JSON.stringify(notes)).not.toContain("One");
 });
 
 test("`slct why` tells which call waits, and `slct run show` the tokens, also of finished turns and long answers", async () => {

@@ -1,0 +1,33 @@
+/**
+ * The names of the steps and inboxes of an agent. Runs that are under way replay them, so they must not change.
+ *
+ * `slct why` uses this file too, so it must not import the optional package `ai`.
+ */
+import type { RecordOut } from "../../protocol/runs.js";
+
+/** Names of steps. Those with `~` only serve the agent itself. */
+export const agentSteps = {
+  model: "model",
+  /** The name of the tool follows. */
+  tool: "tool ",
+  /** The name of the tool follows. The result is the input of the call that waits for its approval. */
+  ask: "ask to run ",
+  convert: "~toModelOutput",
+  ui: "~ui",
+  // These follow an error. With their own names, a retry of the run does not take them for the steps that come instead.
+  reset: "~ui reset",
+  error: "~ui error",
+  abort: "~ui abort",
+} as const;
+
+/** The ID of the tool call follows. */
+export const approvalInbox = "approve-";
+
+/** The tool call for which the wait `op` expects an approval. The step before the wait has asked for it. */
+export function askedCall(records: readonly RecordOut[], op: string): { tool: string; input: string } | undefined {
+  const before = op.replace(/\d+$/, (last) => String(Number(last) - 1));
+  const { Name, Output, Cut } = records.find(({ Op }) => Op === before) ?? {};
+  if (!Name?.startsWith(agentSteps.ask)) return undefined;
+  const input = Cut !== undefined && typeof Output === "string" ? Output : JSON.stringify(Output ?? null);
+  return { tool: Name.slice(agentSteps.ask.length), input };
+}
