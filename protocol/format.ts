@@ -185,6 +185,9 @@ export interface LeftEntry {
   readonly kind: "left";
 }
 
+/** The members that an entry must keep when it loses its values, so that it is still read as what it is. */
+export const kindMembers: readonly string[] = ["at", "case", "closed", "chan", "did", "calls", "hidden"];
+
 export function readEntry(entry: PastEntry): Entry {
   if ("left" in entry) return { kind: "left" };
   if ("at" in entry) {

@@ -6,7 +6,7 @@
  * A retry or a fork keeps or drops a stretch as a whole.
  */
 import type { StateOut } from "../protocol/answers.js";
-import { errorOf, factsOf, readRun, readAs, isOperation } from "../protocol/format.js";
+import { errorOf, factsOf, readRun, readAs, isOperation, kindMembers } from "../protocol/format.js";
 import { labelOf } from "../protocol/operation.js";
 import { marks, type JournalEntry, type RunningData, type StoredData } from "../protocol/run.js";
 import { shortError } from "../protocol/shorten.js";
@@ -189,21 +189,7 @@ function isSelectResult(entry: JournalEntry): boolean {
 }
 
 /** What a plan reads of an entry, besides its error and whether it has a value. */
-const plannedMembers = [
-  "op",
-  "is",
-  "t",
-  "ms",
-  "child",
-  "activity",
-  "at",
-  "case",
-  "closed",
-  "chan",
-  "did",
-  "calls",
-  "hidden",
-];
+const plannedMembers = ["op", "is", "t", "ms", "child", "activity", ...kindMembers];
 
 function withoutValues(entry: JournalEntry, position: number): Outlined {
   const members = Object.entries(entry).filter(([name]) => plannedMembers.includes(name));
