@@ -3,13 +3,14 @@
  */
 import { runPath } from "../../protocol/paths.js";
 import type { Json } from "../../protocol/answers.js";
-import { partOf } from "../../protocol/names.js";
+import { partOf, resultChannel, streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch } from "../../protocol/run.js";
-import { valuesIn } from "../../protocol/streams.js";
+import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../protocol/streams.js";
 import type { Provenance, StreamOut, StreamValueOut } from "../../protocol/streams.js";
+import { recv } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";
 import { decode } from "../values/codec.js";
-import { SlctError } from "../values/errors.js";
+import { SlctError, unless } from "../values/errors.js";
 import { topicName, type Topic } from "../values/topics.js";
 import type { Access } from "./access.js";
 import type { CallOptions } from "./request.js";
@@ -86,9 +87,12 @@ export async function streamLength(
 
 /** It may begin before `from`: only a node can begin within a batch, and only if it is not encoded. */
 async function* valuesFrom(access: Access, first: Question): AsyncGenerator<StreamValueOut> {
-  let question = access.codecs.length === 0 ? first : { ...first, from: first.from - (first.from % batchMax) };
+  // No URL can have these names.
+  const hasRoute = first.name !== "." && first.name !== "..";
+  let question =
+    hasRoute && access.codecs.length === 0 ? first : { ...first, from: first.from - (first.from % batchMax) };
   for (let seen = 0; ;) {
-    const page = await readPage(access, question);
+    const page = await (hasRoute ? readPage : receiveBatch)(access, question);
     const run = question.run ?? page.Run;
     const values = [...page.Values];
     for (const { Offset, Encoded } of page.Batches ?? [])
@@ -101,8 +105,29 @@ async function* valuesFrom(access: Access, first: Question): AsyncGenerator<Stre
 }
 
 function readPage({ requester }: Access, { id, name, from, run, waitMs, options }: Question): Promise<StreamOut> {
-  if (name === "." || name === "..")
-    throw new SlctError("bad_request", `A URL cannot name the stream "${name}". Publish under another name.`);
   const path = runPath(id, `/stream/${encodeURIComponent(partOf(name))}`);
   return requester.call("GET", path, options, { query: { from, run }, waitMs: waitMs || undefined });
+}
+
+/** One batch of a stream that the route cannot name. A closed channel gives its value to every receiver, but each receive is a write. */
+async function receiveBatch({ calls, codecs }: Access, question: Question): Promise<StreamOut> {
+  const { id, name, from, waitMs, options } = question;
+  const runNow = async (expected: string | undefined) => {
+    const Run = runMark((await calls.getState(id, { ...options, journal: false })).CreatedAt);
+    if (expected === undefined || isSameRun(expected, Run)) return Run;
+    throw new SlctError("not_found", replacedText(id), { status: 404, details: { Run } });
+  };
+  const expected = question.run ?? (await runNow(undefined));
+  const at = (offset: number) => recv(streamChannel(id, name, offset));
+  const cases = { batch: at(from), afterGap: at(offsetAfterGap(from)), ended: recv(resultChannel(id)) };
+  const next = (wait: number) => calls.select(cases, { ...options, choice: "order", wait }).catch(unless("not_ready"));
+  let found = await next(waitMs);
+  // A close wakes many readers in several steps, so a later one can overtake the batch.
+  if (found && found.tag !== "batch") found = await next(0);
+  const Run = await runNow(expected);
+  if (found === undefined || found.tag === "ended")
+    return { Run, Values: [], Next: from, More: false, Ended: found !== undefined };
+  const first = found.tag === "batch" ? from : offsetAfterGap(from);
+  const Values = valuesIn(((await decode(codecs, found.value)) ?? []) as unknown as Batch, first, Run);
+  return { Run, Values, Next: first + Values.length, More: true, Ended: false };
 }

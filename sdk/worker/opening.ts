@@ -140,7 +140,7 @@ export function originOf(
 
 /** Workers can share a queue without sharing its activities, and a backlog can be older than any deployment. */
 async function isServedElsewhere({ ID }: StateOut, { data }: Found, { client, signal }: Holder): Promise<boolean> {
-  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(unless("not_ready", "forbidden"));
+  const asked = client?.listWorkers({ prefix: prefixOf(typeOf(ID)), signal }).catch(unless("forbidden"));
   const offers = ((await asked)?.Workers ?? []).flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves));
   return isServed(offers, taskOf(data)?.activity ?? "");
 }

@@ -125,8 +125,12 @@ test("so it does for a task, and for a reader of 0.2.0", async () => {
   await expect(resumed).rejects.toMatchObject({ code: "not_found" });
 });
 
-test.each([".", ".."])("the stream %s is refused, because a URL would name another route", async (name) => {
-  await expect(listOf(cluster.client.subscribe("talk/1", name))).rejects.toMatchObject({ code: "bad_request" });
+test.each([".", ".."])("the stream %s can be read, although no URL can name it", async (name) => {
+  const talk = process("talk", { version: 1 }, (p) => p.step("say", (step) => step.publish(name, "hello")));
+  quietWorker({ processes: [talk] });
+  const { id } = await cluster.client.start(talk);
+  const values = await cluster.complete(listOf(cluster.client.subscribe(id, name)));
+  expect(values.map(({ value }) => value)).toEqual(["hello"]);
 });
 
 test("a worker of 0.2.0 goes on behind a gap, and loses nothing", async () => {
