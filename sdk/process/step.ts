@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import { codeOf, SlctError } from "../values/errors.js";
 import { restore, toPlainJson } from "../values/json.js";
 import { readAs } from "../../protocol/format.js";
-import type { JournalEntry, StepNotes, Stored } from "../../protocol/run.js";
+import type { JournalEntry, StepNotes, StepSummary, Stored } from "../../protocol/run.js";
 import { summarize } from "../../protocol/step-summary.js";
 import { readLoopError, causedBy } from "./thrown.js";
 import type { NotedStepOptions, StepContext } from "./context.js";
@@ -27,8 +27,7 @@ export function notesOf({ options }: StepCode, result: Stored): StepNotes | unde
   if (options.notes === undefined) return undefined;
   const given = options.notes(restore(structuredClone(result)) as never);
   const { hidden, summary, counts } = toPlainJson(given ?? {}, "the notes") as StepNotes;
-  // This throws if the summary has another form.
-  if (summary) summarize(null, summary);
+  if (summary) checkSummary(summary);
   const { inputTokens = 0, outputTokens = 0 } = counts ?? {};
   if (!Number.isInteger(inputTokens) || !Number.isInteger(outputTokens))
     throw new TypeError("`counts` needs the whole numbers `inputTokens` and `outputTokens`");
@@ -37,6 +36,14 @@ export function notesOf({ options }: StepCode, result: Stored): StepNotes | unde
     ...(summary && { summary }),
     ...(counts && { counts: { inputTokens, outputTokens } }),
   };
+}
+
+function checkSummary(summary: StepSummary): void {
+  try {
+    summarize(null, summary);
+  } catch {
+    throw new TypeError('`summary` needs `path`, `join`, `list` or `fields`, such as `{ path: ["score"] }`');
+  }
 }
 
 /** What the code gets when a step or a loop has ended. @throws Failure */

@@ -90,14 +90,16 @@ test("a codec covers the notes", async () => {
   expect(JSON.stringify(await cluster.client.getState("main/1"))).not.toMatch(/score|inputTokens/);
 });
 
-test.each<[string, () => unknown]>([
-  ["throw", () => JSON.parse("{") as unknown],
-  ["have a summary of another form", () => ({ summary: "short" })],
-  ["have counts that are no whole numbers", () => ({ counts: { inputTokens: "3" } })],
-])("notes that %s cause a warning, and the step keeps its result", async (_, notes) => {
+test.each<[string, () => unknown, string]>([
+  ["throw", () => JSON.parse("{") as unknown, "JSON"],
+  ["have a summary of another form", () => ({ summary: "short" }), "`summary` needs `path`"],
+  ["have a summary with an unknown member", () => ({ summary: { at: ["score"] } }), "`summary` needs `path`"],
+  ["have counts that are no whole numbers", () => ({ counts: { inputTokens: "3" } }), "`counts` needs"],
+])("notes that %s cause a warning, and the step keeps its result", async (_, notes, cause) => {
   const warnings = await start((p) => p.step("rate", () => answer, { notes: notes as () => StepNotes }));
   expect(await steps()).toEqual([{ Name: "rate", Output: answer }]);
   expect(warnings).toEqual([expect.stringContaining("step rate of main: its `notes` are ignored")]);
+  expect(warnings[0]).toContain(cause);
 });
 
 test("a summary has only parts of its value, and cannot multiply them", () => {
