@@ -129,7 +129,10 @@ export interface MinuteOut {
   readonly Ended: number;
 }
 
-/** A page of states. With `Cursor` the next page can be asked for; `null`: there is none. */
+/**
+ * A page of states. With `Cursor` the next page can be asked for; `null`: there is none.
+ * @jsonFirst States Cursor
+ */
 export interface StatesOut extends Partial<CountsOut> {
   readonly States: readonly StateOut[];
   readonly Cursor: string | null;
@@ -151,7 +154,10 @@ export interface ResumedOut {
 /** What became of a state that was to be created: it is new, or its ID existed. */
 export type SpawnedOut = StateAnswerOut | { readonly ID: string; readonly Code: "exists" };
 
-/** The answer to a PUT or PATCH of a state. */
+/**
+ * The answer to a PUT or PATCH of a state.
+ * @jsonFirst ID Status Version CreatedAt UpdatedAt JournalLength
+ */
 export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly CreatedAt: number;
   readonly UpdatedAt: number;

@@ -321,13 +321,16 @@ export interface RetryOut {
   readonly Again: readonly AgainOut[];
   /** Work that ended after the failure. It runs again only if the code did it because of the failure. */
   readonly MaybeAgain: readonly AgainOut[];
-  /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
-  readonly Owed?: readonly string[];
   /** False: the lists were cut. */
   readonly Complete: boolean;
+  /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
+  readonly Owed?: readonly string[];
 }
 
-/** A step or a child that a retry runs again. */
+/**
+ * A step or a child that a retry runs again.
+ * @jsonFirst ID
+ */
 export interface AgainOut extends Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child"> {
   /** The run that it belongs to. */
   readonly ID: string;
@@ -413,7 +416,10 @@ export interface TaskOut {
   readonly HeartbeatMs?: number;
 }
 
-/** The answer to a heartbeat. */
+/**
+ * The answer to a heartbeat.
+ * @jsonFirst Cancelled Reason
+ */
 export interface HeartbeatOut extends Pick<TaskOut, "LockUntil" | "LeaseMs"> {
   /** Nobody needs the result any more. */
   readonly Cancelled: boolean;

@@ -2,11 +2,13 @@
  * Generates api/openapi/answer-schemas.ts from the types that api/contract.ts lists. test/api/answer-schemas.test.ts runs it.
  *
  * Users generate clients from /openapi.json, so its schemas must keep their form.
- * Two tags on a type or a member choose that form:
+ * Tags on a type or a member choose that form:
  *
  * - `@jsonType` gives the `type`. Without this tag, a number is an integer, and an `enum` or `const` has no `type`.
  *   `@jsonType object` leaves out the `additionalProperties` of an index signature.
  * - `@jsonAnyOf` writes a union such as `string | null` as `anyOf`, and not as a list in `type`.
+ * - `@jsonFirst` lists the members that come first. Generated constructors take their arguments in the order of the members,
+ *   and without this tag the inherited ones lead.
  */
 import { join } from "node:path";
 import { format, resolveConfig } from "prettier";
@@ -43,11 +45,13 @@ interface Schema {
   readonly description?: string | undefined;
   readonly type?: string | readonly string[] | undefined;
   readonly properties?: Schemas | undefined;
+  readonly required?: readonly string[] | undefined;
   readonly additionalProperties?: Schema | true | undefined;
   readonly items?: Schema | undefined;
   readonly anyOf?: readonly Schema[] | undefined;
   readonly jsonType?: string | readonly string[] | undefined;
   readonly jsonAnyOf?: true | undefined;
+  readonly jsonFirst?: string | undefined;
 }
 type Schemas = Readonly<Record<string, Schema>>;
 
@@ -72,7 +76,7 @@ function generate(): Schemas {
     skipTypeCheck: true,
     sortProps: false,
     additionalProperties: true,
-    extraTags: ["jsonType", "jsonAnyOf"],
+    extraTags: ["jsonType", "jsonAnyOf", "jsonFirst"],
   });
   const generated = generator.createSchema("Answers").definitions as Schemas;
   // `Json` is recursive, and a schema without keywords allows the same values.
@@ -93,7 +97,8 @@ function convert(schema: Schema, definitions: Schemas): Schema {
     if (component === undefined) return convert(expand(schema, definitions), definitions);
     return { ...schema, $ref: `#/components/schemas/${component}` };
   }
-  const { jsonType, jsonAnyOf, description, properties, additionalProperties, items, anyOf, ...keywords } = schema;
+  const { jsonType, jsonAnyOf, jsonFirst, description, additionalProperties, items, anyOf, ...keywords } = schema;
+  const properties = schema.properties && inOrder(schema.properties, jsonFirst?.split(" ") ?? []);
   const inner = (part: Schema): Schema => convert(part, definitions);
   const type = jsonType ?? defaultType(schema);
   if (jsonAnyOf && typeof type === "object") return { description, anyOf: type.map((one) => ({ type: one })) };
@@ -101,12 +106,17 @@ function convert(schema: Schema, definitions: Schemas): Schema {
   return {
     description,
     ...keywords,
+    ...(properties && { properties: mapValues(properties, inner) }),
+    required: schema.required && Object.keys(properties ?? {}).filter((name) => schema.required?.includes(name)),
     type,
-    properties: properties && mapValues(properties, inner),
     additionalProperties: hasOthers ? inner(additionalProperties) : undefined,
     items: items && inner({ ...items, jsonAnyOf }),
     anyOf: anyOf?.map(inner),
   };
+}
+
+function inOrder(properties: Schemas, first: readonly string[]): Schemas {
+  return { ...Object.fromEntries(first.map((name) => [name, {}])), ...properties };
 }
 
 function defaultType(schema: Schema): Schema["type"] {

@@ -10,7 +10,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
   CaseOut: {
     description: "One case of a select. Absolute times replace `After`.",
     type: "object",
-    required: ["Op"],
     properties: {
       Op: { enum: [1, 2, 3, 4] },
       Chan: { type: ["string", "number", "null"] },
@@ -18,11 +17,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       At: { type: "integer" },
       NotBefore: { type: "integer" },
     },
+    required: ["Op"],
   },
   Result: {
     description: "The result of a select.",
     type: "object",
-    required: ["Select", "Case", "Op", "Ok", "At", "Index"],
     properties: {
       Select: { description: "The ID of the select.", type: "string" },
       Case: { description: "The position of the case that was chosen.", type: "integer" },
@@ -35,22 +34,22 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       At: { type: "integer" },
       Index: { description: "The log index at which the case was chosen.", type: "integer" },
     },
+    required: ["Select", "Case", "Op", "Ok", "At", "Index"],
   },
   SelectOut: {
     description: "A select of a state. It has a `Result` once a case was chosen.",
     type: "object",
-    required: ["ID", "Cases", "Choice"],
     properties: {
       ID: { type: "string" },
       Cases: { type: "array", items: { $ref: "#/components/schemas/CaseOut" } },
       Choice: { enum: ["random", "order"] },
       Result: { $ref: "#/components/schemas/Result" },
     },
+    required: ["ID", "Cases", "Choice"],
   },
   State: {
     description: "A state, without its lock.",
     type: "object",
-    required: ["ID", "Selects", "Results", "Status", "Version", "CreatedAt", "UpdatedAt"],
     properties: {
       ID: { type: "string" },
       Data: { description: "Any JSON." },
@@ -81,22 +80,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
     },
+    required: ["ID", "Selects", "Results", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },
   HandOut: {
     description: "A state that was handed out, with its lock.",
     type: "object",
-    required: [
-      "Attempt",
-      "CreatedAt",
-      "ID",
-      "Lock",
-      "LockUntil",
-      "Results",
-      "Selects",
-      "Status",
-      "UpdatedAt",
-      "Version",
-    ],
     properties: {
       ID: { type: "string" },
       Data: { description: "Any JSON." },
@@ -130,16 +118,28 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LockUntil: { type: "integer" },
       Attempt: { description: "The number of this hand-out since the last put-back.", type: "integer" },
     },
+    required: [
+      "ID",
+      "Selects",
+      "Results",
+      "Status",
+      "Version",
+      "CreatedAt",
+      "UpdatedAt",
+      "Lock",
+      "LockUntil",
+      "Attempt",
+    ],
   },
   HandOuts: { type: "array", items: { $ref: "#/components/schemas/HandOut" } },
   States: {
     description: "A page of states. With `Cursor` the next page can be asked for; `null`: there is none.",
     type: "object",
-    required: ["States", "Cursor"],
     properties: {
+      States: { type: "array", items: { $ref: "#/components/schemas/State" } },
+      Cursor: { type: ["string", "null"] },
       Counts: {
         type: "object",
-        required: ["waiting", "pending", "running", "done", "failed", "paused"],
         properties: {
           waiting: { type: "integer" },
           pending: { type: "integer" },
@@ -148,6 +148,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           failed: { type: "integer" },
           paused: { type: "integer" },
         },
+        required: ["waiting", "pending", "running", "done", "failed", "paused"],
       },
       Complete: { description: "False: a limit ended the count, and there may be more.", type: "boolean" },
       Minutes: {
@@ -156,19 +157,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "How many of the existing states were created, and how many ended, in the minute from `At`.",
           type: "object",
-          required: ["At", "Started", "Ended"],
           properties: { At: { type: "integer" }, Started: { type: "integer" }, Ended: { type: "integer" } },
+          required: ["At", "Started", "Ended"],
         },
       },
-      States: { type: "array", items: { $ref: "#/components/schemas/State" } },
-      Cursor: { type: ["string", "null"] },
     },
+    required: ["States", "Cursor"],
   },
   JournalOut: {
     description:
       "A page of the journal of a state. It was the last one if `From` and its entries reach `JournalLength`.",
     type: "object",
-    required: ["ID", "From", "Entries", "JournalLength", "JournalID", "Version"],
     properties: {
       ID: { type: "string" },
       From: { type: "integer" },
@@ -177,14 +176,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       JournalID: { type: "integer" },
       Version: { type: "integer" },
     },
+    required: ["ID", "From", "Entries", "JournalLength", "JournalID", "Version"],
   },
   PutAnswer: {
     description: "The answer to a PUT or PATCH of a state.",
     type: "object",
-    required: ["CreatedAt", "ID", "Status", "UpdatedAt", "Version"],
     properties: {
-      Lock: { type: "string" },
-      LockUntil: { type: "integer" },
       ID: { type: "string" },
       Status: {
         description: "What happens to a state now. The transitions: docs/api/reference.md.",
@@ -195,9 +192,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       CreatedAt: { type: "integer" },
       UpdatedAt: { type: "integer" },
       JournalLength: { description: "Entries of its journal, if it has one.", type: "integer" },
+      Lock: { type: "string" },
+      LockUntil: { type: "integer" },
       Attempt: { type: "integer" },
       Spawned: { type: "array", items: { $ref: "#/components/schemas/Spawned" } },
     },
+    required: ["ID", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },
   PutOrHandOut: {
     description: "With `wait`, the state as by poll if it became pending in that time.",
@@ -209,7 +209,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       {
         description: "The answer to a change of a state.",
         type: "object",
-        required: ["ID", "Status", "Version"],
         properties: {
           ID: { type: "string" },
           Status: {
@@ -219,14 +218,14 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           },
           Version: { type: "integer" },
         },
+        required: ["ID", "Status", "Version"],
       },
-      { type: "object", required: ["ID", "Code"], properties: { ID: { type: "string" }, Code: { const: "exists" } } },
+      { type: "object", properties: { ID: { type: "string" }, Code: { const: "exists" } }, required: ["ID", "Code"] },
     ],
   },
   StateAnswer: {
     description: "The answer to a change of a state.",
     type: "object",
-    required: ["ID", "Status", "Version"],
     properties: {
       ID: { type: "string" },
       Status: {
@@ -236,45 +235,45 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       },
       Version: { type: "integer" },
     },
+    required: ["ID", "Status", "Version"],
   },
   Resumed: {
     description: "Repeat the request with the cursor until it is null.",
     type: "object",
-    required: ["Resumed", "Cursor"],
     properties: { Resumed: { type: "integer" }, Cursor: { type: ["string", "null"] } },
+    required: ["Resumed", "Cursor"],
   },
   StateDeleted: {
     type: "object",
-    required: ["ID", "Deleted"],
     properties: { ID: { type: "string" }, Deleted: { type: "boolean" } },
+    required: ["ID", "Deleted"],
   },
   Lease: {
     description: "How long the lock lasts.",
     type: "object",
-    required: ["Lock", "LockUntil"],
     properties: { Lock: { type: "string" }, LockUntil: { type: "integer" } },
+    required: ["Lock", "LockUntil"],
   },
   Leases: {
     description: "A page of the leases of one worker.",
     type: "object",
-    required: ["Leases", "Cursor"],
     properties: {
       Leases: {
         type: "array",
         items: {
           type: "object",
-          required: ["ID", "Lock", "LockUntil"],
           properties: { ID: { type: "string" }, Lock: { type: "string" }, LockUntil: { type: "integer" } },
+          required: ["ID", "Lock", "LockUntil"],
         },
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Leases", "Cursor"],
   },
   LeaseOrHandOut: { anyOf: [{ $ref: "#/components/schemas/HandOut" }, { $ref: "#/components/schemas/Lease" }] },
   Channel: {
     description: "A channel: its buffer, how many wait, whether it is closed.",
     type: "object",
-    required: ["Chan", "Buffer", "Values", "Senders", "Receivers", "Closed", "OldestWaiter"],
     properties: {
       Chan: { type: "string" },
       Buffer: { type: "integer" },
@@ -290,45 +289,45 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: { type: "string" },
       },
     },
+    required: ["Chan", "Buffer", "Values", "Senders", "Receivers", "Closed", "OldestWaiter"],
   },
   Channels: {
     description: "A page of channels. With `Cursor` the next page can be asked for; `null`: there is none.",
     type: "object",
-    required: ["Channels", "Cursor"],
     properties: {
       Channels: { type: "array", items: { $ref: "#/components/schemas/Channel" } },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Channels", "Cursor"],
   },
   ChannelsDeleted: {
     description: "Repeat the request with the cursor until it is null.",
     type: "object",
-    required: ["Deleted", "Cursor"],
     properties: { Deleted: { type: "integer" }, Cursor: { type: ["string", "null"] } },
+    required: ["Deleted", "Cursor"],
   },
   ChannelDeleted: {
     type: "object",
-    required: ["Chan", "Deleted"],
     properties: { Chan: { type: "string" }, Deleted: { type: "boolean" } },
+    required: ["Chan", "Deleted"],
   },
   BatchAnswer: {
     type: "object",
-    required: ["Answers"],
     properties: {
       Answers: {
         type: "array",
         items: {
           type: "object",
-          required: ["Status", "Index", "Body"],
           properties: { Status: { type: "integer" }, Index: { type: "integer" }, Body: {} },
+          required: ["Status", "Index", "Body"],
         },
       },
     },
+    required: ["Answers"],
   },
   Event: {
     description: "A change of a state or channel, at a log index.",
     type: "object",
-    required: ["Index", "At", "Type"],
     properties: {
       Index: { type: "integer" },
       At: { type: "integer" },
@@ -358,37 +357,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       },
       Version: { type: "integer" },
     },
+    required: ["Index", "At", "Type"],
   },
   Events: {
     description: "A page of events.",
     type: "object",
-    required: ["Events"],
     properties: { Events: { type: "array", items: { $ref: "#/components/schemas/Event" } } },
+    required: ["Events"],
   },
   Node: {
     description: "A member of the cluster, as the node that answers knows it.",
     type: "object",
-    required: [
-      "ID",
-      "Address",
-      "Peer",
-      "Role",
-      "Voter",
-      "Instance",
-      "Term",
-      "Leader",
-      "LastIndex",
-      "CommitIndex",
-      "AppliedIndex",
-      "FlushedIndex",
-      "LagMs",
-      "DBBytes",
-      "ClockSkewMs",
-      "Reachable",
-      "At",
-      "Version",
-      "Alarms",
-    ],
     properties: {
       ID: { type: "string" },
       Address: { type: "string" },
@@ -417,8 +396,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Version: { type: "string" },
       StateHash: {
         type: "object",
-        required: ["Index", "Hash"],
         properties: { Index: { type: "integer" }, Hash: { type: "string" } },
+        required: ["Index", "Hash"],
       },
       DiskFreeBytes: {
         description: "Bytes that may still be written to the disk with the data directory.",
@@ -426,17 +405,37 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       },
       Alarms: { type: "array", items: { $ref: "#/components/schemas/Alarm" } },
     },
+    required: [
+      "ID",
+      "Address",
+      "Peer",
+      "Role",
+      "Voter",
+      "Instance",
+      "Term",
+      "Leader",
+      "LastIndex",
+      "CommitIndex",
+      "AppliedIndex",
+      "FlushedIndex",
+      "LagMs",
+      "DBBytes",
+      "ClockSkewMs",
+      "Reachable",
+      "At",
+      "Version",
+      "Alarms",
+    ],
   },
   Alarm: {
     description: "A problem of a node. The kinds: docs/operations.md.",
     type: "object",
-    required: ["Kind", "Since", "About"],
     properties: { Kind: { type: "string" }, Since: { type: "integer" }, About: { type: "string" } },
+    required: ["Kind", "Since", "About"],
   },
   Cluster: {
     description: "The cluster and its members.",
     type: "object",
-    required: ["ID", "ClusterVersion", "Nodes", "Removed", "Changing"],
     properties: {
       ID: { type: "string" },
       ClusterVersion: { description: "What members write: docs/upgrades.md.", type: "integer" },
@@ -448,20 +447,21 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       },
       Changing: { description: "A change of the members is not committed yet.", type: "boolean" },
     },
+    required: ["ID", "ClusterVersion", "Nodes", "Removed", "Changing"],
   },
   Member: {
     type: "object",
-    required: ["ID", "Peer", "API"],
     properties: { ID: { type: "string" }, Peer: { type: "string" }, API: { type: "string" } },
+    required: ["ID", "Peer", "API"],
   },
   MemberRemoved: {
     type: "object",
-    required: ["ID", "Removed"],
     properties: { ID: { type: "string" }, Removed: { type: "boolean" } },
+    required: ["ID", "Removed"],
   },
-  Leader: { type: "object", required: ["Leader"], properties: { Leader: { type: "string" } } },
-  Alive: { type: "object", required: ["Alive"], properties: { Alive: { type: "boolean" } } },
-  Ready: { type: "object", required: ["Ready"], properties: { Ready: { type: "boolean" } } },
+  Leader: { type: "object", properties: { Leader: { type: "string" } }, required: ["Leader"] },
+  Alive: { type: "object", properties: { Alive: { type: "boolean" } }, required: ["Alive"] },
+  Ready: { type: "object", properties: { Ready: { type: "boolean" } }, required: ["Ready"] },
   MetricsText: { type: "string" },
   BatchLines: {
     description: "A line of JSON for each request: Request, Status, Index, Warning, Body.",
@@ -475,7 +475,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     description:
       "An error as in RFC 9457. Some codes add members: `reason`, `Version`, `LockUntil`, `Selects`, `Result`.",
     type: "object",
-    required: ["type", "title", "status", "code"],
     properties: {
       type: { type: "string", format: "uri-reference" },
       title: { type: "string" },
@@ -518,11 +517,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       instance: { type: "string" },
       reason: { description: "Why there is no lock, or what exists.", type: "string" },
     },
+    required: ["type", "title", "status", "code"],
   },
   Why: {
     description: "What a state waits for, and who could serve it.",
     type: "object",
-    required: ["ID", "Status", "Since", "Attempt", "Waits", "Links", "KnownSince", "Complete"],
     properties: {
       ID: { type: "string" },
       Status: {
@@ -543,7 +542,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A case of a select that has no result.",
           type: "object",
-          required: ["Select", "Case", "Op", "Partners"],
           properties: {
             Select: { type: "string" },
             Case: { type: "integer" },
@@ -566,7 +564,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               items: {
                 description: "A party that could serve a waiting case, and the evidence for it.",
                 type: "object",
-                required: ["Because", "Kind"],
                 properties: {
                   Kind: { enum: ["state", "request", "hidden"] },
                   ID: { type: "string" },
@@ -579,9 +576,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   At: { description: "When it last used the channel.", type: "integer" },
                   Count: { type: "integer" },
                 },
+                required: ["Kind", "Because"],
               },
             },
           },
+          required: ["Select", "Case", "Op", "Partners"],
         },
       },
       Links: {
@@ -590,7 +589,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "The state `ID` waits at `Chan` for the state `For`.",
           type: "object",
-          required: ["ID", "Op", "Chan", "For", "Because"],
           properties: {
             ID: { type: "string" },
             Op: { enum: ["recv", "send"] },
@@ -598,12 +596,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             For: { type: "string" },
             Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
           },
+          required: ["ID", "Op", "Chan", "For", "Because"],
         },
       },
       Circle: {
         description: "It is a member of this circle, or waits for one.",
         type: "object",
-        required: ["Kind", "Since", "Members"],
         properties: {
           Kind: {
             enum: [
@@ -633,7 +631,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             items: {
               description: "The state `ID` waits at `Chan` for the state `For`.",
               type: "object",
-              required: ["ID", "Op", "Chan", "For", "Because"],
               properties: {
                 ID: { type: "string" },
                 Op: { enum: ["recv", "send"] },
@@ -641,6 +638,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 For: { type: "string" },
                 Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
               },
+              required: ["ID", "Op", "Chan", "For", "Because"],
             },
           },
           Until: { description: "The first timer that may end a circle.", type: "integer" },
@@ -662,15 +660,16 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             ],
           },
         },
+        required: ["Kind", "Since", "Members"],
       },
       KnownSince: { description: "The node remembers all traffic from this time on.", type: "integer" },
       Complete: { description: "False: a limit or the rights of the token ended the search.", type: "boolean" },
     },
+    required: ["ID", "Status", "Since", "Attempt", "Waits", "Links", "KnownSince", "Complete"],
   },
   History: {
     description: "The last changes of a state, the newest first.",
     type: "object",
-    required: ["ID", "Changes", "Total", "Cursor"],
     properties: {
       ID: { type: "string" },
       Changes: {
@@ -679,7 +678,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "One row of a history.",
           type: "object",
-          required: ["Kind", "At", "Index"],
           properties: {
             Kind: {
               description: "What has happened to a state.",
@@ -709,7 +707,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Other: {
               description: "A state, a plain request, or a state that the token may not read.",
               type: "object",
-              required: ["Kind"],
               properties: {
                 Kind: { enum: ["state", "request", "hidden"] },
                 ID: { type: "string" },
@@ -719,20 +716,22 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                 },
               },
+              required: ["Kind"],
             },
             Worker: { type: "string" },
             Reason: { type: "string" },
           },
+          required: ["Kind", "At", "Index"],
         },
       },
       Total: { description: "With those that are no longer kept.", type: "integer" },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["ID", "Changes", "Total", "Cursor"],
   },
   Traffic: {
     description: "The users of a channel, as far as this node remembers.",
     type: "object",
-    required: ["Chan", "Senders", "Receivers", "HandOvers", "Minutes", "KnownSince"],
     properties: {
       Chan: { type: "string" },
       Senders: {
@@ -740,7 +739,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A party that could serve a waiting case, and the evidence for it.",
           type: "object",
-          required: ["Because", "Kind"],
           properties: {
             Kind: { enum: ["state", "request", "hidden"] },
             ID: { type: "string" },
@@ -753,6 +751,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             At: { description: "When it last used the channel.", type: "integer" },
             Count: { type: "integer" },
           },
+          required: ["Kind", "Because"],
         },
       },
       Receivers: {
@@ -760,7 +759,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A party that could serve a waiting case, and the evidence for it.",
           type: "object",
-          required: ["Because", "Kind"],
           properties: {
             Kind: { enum: ["state", "request", "hidden"] },
             ID: { type: "string" },
@@ -773,6 +771,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             At: { description: "When it last used the channel.", type: "integer" },
             Count: { type: "integer" },
           },
+          required: ["Kind", "Because"],
         },
       },
       HandOvers: {
@@ -780,13 +779,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "array",
         items: {
           type: "object",
-          required: ["At", "To", "WaitedMs"],
           properties: {
             At: { type: "integer" },
             From: {
               description: "A state, a plain request, or a state that the token may not read.",
               type: "object",
-              required: ["Kind"],
               properties: {
                 Kind: { enum: ["state", "request", "hidden"] },
                 ID: { type: "string" },
@@ -796,11 +793,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                 },
               },
+              required: ["Kind"],
             },
             To: {
               description: "A state, a plain request, or a state that the token may not read.",
               type: "object",
-              required: ["Kind"],
               properties: {
                 Kind: { enum: ["state", "request", "hidden"] },
                 ID: { type: "string" },
@@ -810,38 +807,38 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                 },
               },
+              required: ["Kind"],
             },
             WaitedMs: { type: "integer" },
           },
+          required: ["At", "To", "WaitedMs"],
         },
       },
       Minutes: {
         type: "array",
         items: {
           type: "object",
-          required: ["At", "Sent", "Received"],
           properties: { At: { type: "integer" }, Sent: { type: "integer" }, Received: { type: "integer" } },
+          required: ["At", "Sent", "Received"],
         },
       },
       KnownSince: { type: "integer" },
     },
+    required: ["Chan", "Senders", "Receivers", "HandOvers", "Minutes", "KnownSince"],
   },
   Waiters: {
     description: "A page of the queues of a channel: senders, then receivers.",
     type: "object",
-    required: ["Waiters", "Cursor"],
     properties: {
       Waiters: {
         type: "array",
         items: {
           type: "object",
-          required: ["Op", "Who", "Since"],
           properties: {
             Op: { enum: ["recv", "send"] },
             Who: {
               description: "A state, a plain request, or a state that the token may not read.",
               type: "object",
-              required: ["Kind"],
               properties: {
                 Kind: { enum: ["state", "request", "hidden"] },
                 ID: { type: "string" },
@@ -851,32 +848,32 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                 },
               },
+              required: ["Kind"],
             },
             Since: { type: "integer" },
           },
+          required: ["Op", "Who", "Since"],
         },
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Waiters", "Cursor"],
   },
   Values: {
     description: "A page of the values in a buffer.",
     type: "object",
-    required: ["Values", "Cursor"],
     properties: {
       Values: {
         description: "`Text`: the beginning of the JSON text, which has `Bytes` in all.",
         type: "array",
         items: {
           type: "object",
-          required: ["Text", "Bytes"],
           properties: {
             Text: { type: "string" },
             Bytes: { type: "integer" },
             From: {
               description: "A state, a plain request, or a state that the token may not read.",
               type: "object",
-              required: ["Kind"],
               properties: {
                 Kind: { enum: ["state", "request", "hidden"] },
                 ID: { type: "string" },
@@ -886,24 +883,25 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   enum: ["waiting", "pending", "running", "done", "failed", "paused"],
                 },
               },
+              required: ["Kind"],
             },
           },
+          required: ["Text", "Bytes"],
         },
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Values", "Cursor"],
   },
   Findings: {
     description: "A page of findings.",
     type: "object",
-    required: ["Findings", "KnownSince", "Complete", "Cursor"],
     properties: {
       Findings: {
         type: "array",
         items: {
           description: "Something that needs a person: a circle, a wait without a partner, a full buffer or a failure.",
           type: "object",
-          required: ["Kind", "Since", "Members"],
           properties: {
             Kind: {
               enum: [
@@ -933,7 +931,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               items: {
                 description: "The state `ID` waits at `Chan` for the state `For`.",
                 type: "object",
-                required: ["ID", "Op", "Chan", "For", "Because"],
                 properties: {
                   ID: { type: "string" },
                   Op: { enum: ["recv", "send"] },
@@ -941,6 +938,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   For: { type: "string" },
                   Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
                 },
+                required: ["ID", "Op", "Chan", "For", "Because"],
               },
             },
             Until: { description: "The first timer that may end a circle.", type: "integer" },
@@ -962,6 +960,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               ],
             },
           },
+          required: ["Kind", "Since", "Members"],
         },
       },
       KnownSince: { type: "integer" },
@@ -971,18 +970,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Findings", "KnownSince", "Complete", "Cursor"],
   },
   Groups: {
     description: "The groups of one page of waiting states. Add up all pages for the totals.",
     type: "object",
-    required: ["Groups", "Complete", "Cursor"],
     properties: {
       Groups: {
         type: "array",
         items: {
           description: "Waiting cases with similar names.",
           type: "object",
-          required: ["States", "Op", "Chans", "Count", "Oldest", "Since", "Partners"],
           properties: {
             States: { type: "string" },
             Op: { enum: ["recv", "send"] },
@@ -996,7 +994,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               items: {
                 description: "A party that could serve a waiting case, and the evidence for it.",
                 type: "object",
-                required: ["Because", "Kind"],
                 properties: {
                   Kind: { enum: ["state", "request", "hidden"] },
                   ID: { type: "string" },
@@ -1009,48 +1006,49 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   At: { description: "When it last used the channel.", type: "integer" },
                   Count: { type: "integer" },
                 },
+                required: ["Kind", "Because"],
               },
             },
           },
+          required: ["States", "Op", "Chans", "Count", "Oldest", "Since", "Partners"],
         },
       },
       Complete: { type: "boolean" },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Groups", "Complete", "Cursor"],
   },
   Timers: {
     description: "A page of timers, the next first.",
     type: "object",
-    required: ["Timers", "Cursor"],
     properties: {
       Timers: {
         type: "array",
         items: {
           description: "A time at which something happens to a state.",
           type: "object",
-          required: ["At", "Kind", "ID"],
           properties: {
             At: { type: "integer" },
             Kind: { enum: ["time", "notBefore", "lease", "delay"] },
             ID: { type: "string" },
             Select: { type: "string" },
           },
+          required: ["At", "Kind", "ID"],
         },
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["Timers", "Cursor"],
   },
   Workers: {
     description: "The workers that this node has seen.",
     type: "object",
-    required: ["Workers", "KnownSince", "Complete"],
     properties: {
       Workers: {
         type: "array",
         items: {
           description: "A worker that has polled in the last five minutes.",
           type: "object",
-          required: ["Name", "LastPollAt", "Active", "Types", "Leases"],
           properties: {
             Name: { type: "string" },
             LastPollAt: { type: "integer" },
@@ -1065,29 +1063,29 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               type: "array",
               items: {
                 type: "object",
-                required: ["Type"],
                 properties: { Type: { type: "string" }, Serves: { type: "array", items: { type: "string" } } },
+                required: ["Type"],
               },
             },
             Leases: { description: "How many runs it holds.", type: "integer" },
           },
+          required: ["Name", "LastPollAt", "Active", "Types", "Leases"],
         },
       },
       KnownSince: { description: "The node knows all polls from this time on.", type: "integer" },
       Complete: { description: "False: a limit has cut the list.", type: "boolean" },
     },
+    required: ["Workers", "KnownSince", "Complete"],
   },
   Queues: {
     description: "The types that have workers, or pending or running runs.",
     type: "object",
-    required: ["Queues", "KnownSince", "Complete"],
     properties: {
       Queues: {
         type: "array",
         items: {
           description: "The runs of one type that wait for a worker or have one.",
           type: "object",
-          required: ["Type", "Pending", "Running", "Workers"],
           properties: {
             Type: { type: "string" },
             Pending: { type: "integer" },
@@ -1095,16 +1093,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Running: { type: "integer" },
             Workers: { description: "How many active workers poll for it.", type: "integer" },
           },
+          required: ["Type", "Pending", "Running", "Workers"],
         },
       },
       KnownSince: { type: "integer" },
       Complete: { description: "False: a limit has cut the list.", type: "boolean" },
     },
+    required: ["Queues", "KnownSince", "Complete"],
   },
   Token: {
     description: "The name and the rights of the token that asks.",
     type: "object",
-    required: ["Name", "Read", "Write", "Metrics", "Admin"],
     properties: {
       Name: { description: "Null: the node needs no tokens.", anyOf: [{ type: "string" }, { type: "null" }] },
       Read: { description: "Prefixes. The empty one stands for all names.", type: "array", items: { type: "string" } },
@@ -1112,11 +1111,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Metrics: { type: "boolean" },
       Admin: { type: "boolean" },
     },
+    required: ["Name", "Read", "Write", "Metrics", "Admin"],
   },
   Run: {
     description: "A run.",
     type: "object",
-    required: ["CreatedAt", "ID", "Now", "Status", "Type", "UpdatedAt", "Version"],
     properties: {
       ID: { type: "string" },
       Type: { description: "The workflow, or the queue of a task.", type: "string" },
@@ -1142,7 +1141,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Problem: {
         description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
         type: "object",
-        required: ["Code", "Message", "Since"],
         properties: {
           Code: {
             type: "string",
@@ -1168,6 +1166,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           },
           NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
         },
+        required: ["Code", "Message", "Since"],
       },
       Limit: { $ref: "#/components/schemas/RunLimit" },
       PausedReason: { type: "string" },
@@ -1188,11 +1187,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: { $ref: "#/components/schemas/RunRecord" },
       },
     },
+    required: ["ID", "Type", "Status", "CreatedAt", "UpdatedAt", "Version", "Now"],
   },
   RunError: {
     description: "An error of a run or a step.",
     type: "object",
-    required: ["Message"],
     properties: {
       Message: { type: "string" },
       Code: { type: "string" },
@@ -1208,12 +1207,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: { type: "string" },
       },
     },
+    required: ["Message"],
   },
   RunLimit: {
     description:
       "The limit that a run waits for. A list, and a token that may not read `slct.limit/`, get only its name, kind and key.",
     type: "object",
-    required: ["Name", "Kind", "Message"],
     properties: {
       Name: { description: "The workflow, `queue:activity`, or the name of a shared limit.", type: "string" },
       Kind: {
@@ -1240,14 +1239,14 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Holders: {
         description: "Up to ten of the runs that hold it.",
         type: "array",
-        items: { type: "object", required: ["ID"], properties: { ID: { type: "string" } } },
+        items: { type: "object", properties: { ID: { type: "string" } }, required: ["ID"] },
       },
     },
+    required: ["Name", "Kind", "Message"],
   },
   RunRecord: {
     description: "One thing that a run has done, or does now.",
     type: "object",
-    required: ["Op", "Kind", "Status"],
     properties: {
       Op: {
         description:
@@ -1295,7 +1294,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "An attempt of a step that has failed.",
           type: "object",
-          required: ["Attempt", "Error"],
           properties: {
             Attempt: { type: "integer" },
             StartedAt: { type: "integer" },
@@ -1303,6 +1301,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Worker: { type: "string" },
             Error: { $ref: "#/components/schemas/RunError" },
           },
+          required: ["Attempt", "Error"],
         },
       },
       Worker: { type: "string" },
@@ -1313,12 +1312,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A case of a wait.",
           type: "object",
-          required: ["Op"],
           properties: {
             Op: { enum: ["recv", "send", "time", "default"] },
             Chan: { description: "Null: the nil channel.", anyOf: [{ type: "string" }, { type: "null" }] },
             Inbox: { description: "The name of the inbox, if `Chan` has only its fingerprint.", type: "string" },
           },
+          required: ["Op"],
         },
       },
       Case: { description: "The position of the case that has won.", type: "integer" },
@@ -1338,8 +1337,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Tokens: {
         description: "Of a model call of an agent. Its `Output` has the text and the tool calls.",
         type: "object",
-        required: ["Input", "Output"],
         properties: { Input: { type: "integer" }, Output: { type: "integer" } },
+        required: ["Input", "Output"],
       },
       Error: { $ref: "#/components/schemas/RunError" },
       Past: {
@@ -1369,18 +1368,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         description: "Of the start, or of the next attempt of a task, while it waits for a limit.",
       },
     },
+    required: ["Op", "Kind", "Status"],
   },
   Runs: {
     description: "A page of runs. A page can be short or empty although `Cursor` is not null.",
     type: "object",
-    required: ["Runs", "Cursor"],
     properties: {
       Runs: {
         type: "array",
         items: {
           description: "A run in a list.",
           type: "object",
-          required: ["ID", "Type", "Status", "CreatedAt", "UpdatedAt", "Version"],
           properties: {
             ID: { type: "string" },
             Type: { description: "The workflow, or the queue of a task.", type: "string" },
@@ -1412,7 +1410,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Problem: {
               description: "Why a run does not go on. A run that has ended can only have the problem `owed`.",
               type: "object",
-              required: ["Code", "Message", "Since"],
               properties: {
                 Code: {
                   type: "string",
@@ -1438,11 +1435,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 },
                 NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
               },
+              required: ["Code", "Message", "Since"],
             },
             Limit: { $ref: "#/components/schemas/RunLimit" },
             PausedReason: { type: "string" },
             Codec: { description: "The codec that hides the data of this run from the nodes.", type: "string" },
           },
+          required: ["ID", "Type", "Status", "CreatedAt", "UpdatedAt", "Version"],
         },
       },
       Cursor: { type: ["string", "null"] },
@@ -1450,17 +1449,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         description:
           "Only with `counts`. The retrying and owed runs also count for their status. `owed` is absent if it is 0.",
         type: "object",
-        required: [
-          "pending",
-          "running",
-          "waiting",
-          "paused",
-          "completed",
-          "failed",
-          "cancelled",
-          "terminated",
-          "retrying",
-        ],
         properties: {
           pending: { type: "integer" },
           running: { type: "integer" },
@@ -1473,14 +1461,25 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           retrying: { type: "integer" },
           owed: { type: "integer" },
         },
+        required: [
+          "pending",
+          "running",
+          "waiting",
+          "paused",
+          "completed",
+          "failed",
+          "cancelled",
+          "terminated",
+          "retrying",
+        ],
       },
       Complete: { description: "False: a limit ended the count, and there may be more.", type: "boolean" },
     },
+    required: ["Runs", "Cursor"],
   },
   Timeline: {
     description: "A page of the timeline of a run. Its records are in the order of their start.",
     type: "object",
-    required: ["ID", "Records", "Version", "Cursor"],
     properties: {
       ID: { type: "string" },
       Records: { type: "array", items: { $ref: "#/components/schemas/RunRecord" } },
@@ -1490,7 +1489,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "array",
         items: {
           type: "object",
-          required: ["Name", "Count", "Ms"],
           properties: {
             Name: { type: "string" },
             Count: { type: "integer" },
@@ -1498,21 +1496,22 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Tokens: {
               description: "What a model has read and written, as its provider has counted it.",
               type: "object",
-              required: ["Input", "Output"],
               properties: { Input: { type: "integer" }, Output: { type: "integer" } },
+              required: ["Input", "Output"],
             },
           },
+          required: ["Name", "Count", "Ms"],
         },
       },
       Missing: { description: "What the run has not kept.", type: "array", items: { enum: ["times", "steps"] } },
       Version: { description: "The `Version` of the run.", type: "integer" },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["ID", "Records", "Version", "Cursor"],
   },
   Stream: {
     description: "A page of a stream. It has values or batches, never both.",
     type: "object",
-    required: ["Run", "Values", "Next", "More", "Ended"],
     properties: {
       Run: { description: "Tells this run from others with its ID. Pass it as `run`.", type: "string" },
       Values: {
@@ -1520,7 +1519,6 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A value of a stream.",
           type: "object",
-          required: ["Offset", "Value", "Step", "StepName", "Attempt", "Run"],
           properties: {
             Offset: { type: "integer" },
             Value: { description: "Any JSON." },
@@ -1547,6 +1545,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               items: { type: "string" },
             },
           },
+          required: ["Offset", "Value", "Step", "StepName", "Attempt", "Run"],
         },
       },
       Batches: {
@@ -1554,40 +1553,29 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A batch of values that a codec hides.",
           type: "object",
-          required: ["Offset", "Encoded"],
           properties: {
             Offset: { description: "Of the first value.", type: "integer" },
             Encoded: {
               description: "A value that a codec has written.",
               type: "object",
-              required: ["codec", "bytes"],
               properties: { codec: { type: "string" }, bytes: { description: "Base64.", type: "string" } },
+              required: ["codec", "bytes"],
             },
           },
+          required: ["Offset", "Encoded"],
         },
       },
       Next: { description: "The `from` of the next request.", type: "integer" },
       More: { description: "The page is full, and more is stored.", type: "boolean" },
       Ended: { description: "The run has ended, and this is the last page.", type: "boolean" },
     },
+    required: ["Run", "Values", "Next", "More", "Ended"],
   },
   Tasks: {
     type: "array",
     items: {
       description: "An attempt of a task, for a worker that has only HTTP.",
       type: "object",
-      required: [
-        "ID",
-        "Activity",
-        "Input",
-        "Attempt",
-        "IdempotencyKey",
-        "LastDetails",
-        "Headers",
-        "Lock",
-        "LockUntil",
-        "LeaseMs",
-      ],
       properties: {
         ID: { type: "string" },
         Activity: { type: "string" },
@@ -1608,23 +1596,34 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         },
         HeartbeatMs: { type: "number" },
       },
+      required: [
+        "ID",
+        "Activity",
+        "Input",
+        "Attempt",
+        "IdempotencyKey",
+        "LastDetails",
+        "Headers",
+        "Lock",
+        "LockUntil",
+        "LeaseMs",
+      ],
     },
   },
   Heartbeat: {
     description: "The answer to a heartbeat.",
     type: "object",
-    required: ["Cancelled", "LeaseMs", "LockUntil"],
     properties: {
-      LockUntil: { type: "integer" },
-      LeaseMs: { description: "How long the lease lasts from now, for a worker whose clock differs.", type: "integer" },
       Cancelled: { description: "Nobody needs the result any more.", type: "boolean" },
       Reason: { type: "string" },
+      LockUntil: { type: "integer" },
+      LeaseMs: { description: "How long the lease lasts from now, for a worker whose clock differs.", type: "integer" },
     },
+    required: ["Cancelled", "LockUntil", "LeaseMs"],
   },
   TaskEnd: {
     description: "A task after the end of an attempt.",
     type: "object",
-    required: ["ID", "Status"],
     properties: {
       ID: { type: "string" },
       Status: {
@@ -1634,16 +1633,16 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         enum: ["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"],
       },
     },
+    required: ["ID", "Status"],
   },
   Told: {
     type: "object",
-    required: ["ID", "Inbox"],
     properties: { ID: { type: "string" }, Inbox: { type: "string" }, Created: { type: "boolean" } },
+    required: ["ID", "Inbox"],
   },
   Retried: {
     description: "What a retry does, or would do.",
     type: "object",
-    required: ["ID", "DryRun", "Again", "MaybeAgain", "Complete"],
     properties: {
       ID: { type: "string" },
       DryRun: { type: "boolean" },
@@ -1653,8 +1652,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A step or a child that a retry runs again.",
           type: "object",
-          required: ["ID", "Keys", "Kind", "Op", "Status"],
           properties: {
+            ID: { description: "The run that it belongs to.", type: "string" },
             Op: {
               description:
                 "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
@@ -1701,12 +1700,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               description: "The run that was started or awaited, or that a message was sent to.",
               type: "string",
             },
-            ID: { description: "The run that it belongs to.", type: "string" },
             Keys: {
               description: "With the same idempotency keys, a receiver can tell that it has done the work already.",
               enum: ["same", "new"],
             },
           },
+          required: ["ID", "Op", "Kind", "Status", "Keys"],
         },
       },
       MaybeAgain: {
@@ -1715,8 +1714,8 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: {
           description: "A step or a child that a retry runs again.",
           type: "object",
-          required: ["ID", "Keys", "Kind", "Op", "Status"],
           properties: {
+            ID: { description: "The run that it belongs to.", type: "string" },
             Op: {
               description:
                 "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
@@ -1763,27 +1762,27 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               description: "The run that was started or awaited, or that a message was sent to.",
               type: "string",
             },
-            ID: { description: "The run that it belongs to.", type: "string" },
             Keys: {
               description: "With the same idempotency keys, a receiver can tell that it has done the work already.",
               enum: ["same", "new"],
             },
           },
+          required: ["ID", "Op", "Kind", "Status", "Keys"],
         },
       },
+      Complete: { description: "False: the lists were cut.", type: "boolean" },
       Owed: {
         description:
           "Runs that have a failed compensation. The retry only finishes that, and they end with their first error again.",
         type: "array",
         items: { type: "string" },
       },
-      Complete: { description: "False: the lists were cut.", type: "boolean" },
     },
+    required: ["ID", "DryRun", "Again", "MaybeAgain", "Complete"],
   },
   RunsChanged: {
     description: "One page of an action by filter. Repeat the request with the cursor until it is null.",
     type: "object",
-    required: ["DryRun", "Changed", "Refused", "Cursor"],
     properties: {
       DryRun: { type: "boolean" },
       Changed: { description: "The runs that were changed, or would be.", type: "array", items: { type: "string" } },
@@ -1792,11 +1791,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "array",
         items: {
           type: "object",
-          required: ["ID", "Error"],
           properties: { ID: { type: "string" }, Error: { $ref: "#/components/schemas/RunError" } },
+          required: ["ID", "Error"],
         },
       },
       Cursor: { type: ["string", "null"] },
     },
+    required: ["DryRun", "Changed", "Refused", "Cursor"],
   },
 };
