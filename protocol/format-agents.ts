@@ -22,6 +22,11 @@ export function isAgentLabel(label: string): boolean {
   return label === modelLabel || hiddenLabels.has(label);
 }
 
+/** Whether an agent hides its steps with this label. */
+export function isHiddenAgentLabel(label: string): boolean {
+  return hiddenLabels.has(label);
+}
+
 /** The notes that such an entry would have today. */
 export function agentNotes(label: string, value: Json): StepNotes {
   if (label !== modelLabel) return { hidden: true };

@@ -16,7 +16,7 @@
  * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
  */
 import type { Json } from "./answers.js";
-import { agentNotes, isAgentLabel } from "./format-agents.js";
+import { agentNotes, isAgentLabel, isHiddenAgentLabel } from "./format-agents.js";
 import { parseLabel, stepNameIn, caseOps } from "./operation.js";
 import type { DoneData, FailedIteration, JournalChange, JournalEntry, Layout, PastEntry } from "./run.js";
 import type { ProcessData, RunningData, StepNotes, Stored, StoredData, WrittenError } from "./run.js";
@@ -259,6 +259,11 @@ export function closedChannelOf(entry: JournalEntry): string | undefined {
 export function readStepNotes(entry: PastEntry): StepNotes {
   if (!("value" in entry)) return {};
   return hasStepNotes(entry) || !isAgentLabel(entry.is) ? entry : agentNotes(entry.is, entry.value);
+}
+
+/** Whether the entry is a hidden step that only serves an agent itself, such as `~ui`. */
+export function isInternalStep(entry: PastEntry): boolean {
+  return isHiddenAgentLabel(entry.is) && readStepNotes(entry).hidden === true;
 }
 
 /** The members for the entry of a step with a result. `hidden: false` tells a step of a user from one of an agent of 0.3.0. */

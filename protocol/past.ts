@@ -11,6 +11,8 @@ const entriesMax = 20;
 const lengthMax = 2048;
 /** Names of steps with a total. */
 const totalsMax = 20;
+/** The steps with further names share this total, so that the sums stay right. No step has such a label. */
+const othersLabel = "(other steps)";
 /** A loop whose last entries are so close would spend a quarter of its time on storing them. Its checkpoints have fewer. */
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
@@ -20,11 +22,11 @@ export function withPast(past: Past | undefined, dropped: readonly PastEntry[]):
   for (const entry of added) {
     const { is, ms = 0 } = entry;
     if (stepNameIn(is) === undefined) continue;
-    const [count, sum, input = 0, output = 0] = totals[is] ?? [0, 0];
-    if (count === 0 && Object.keys(totals).length >= totalsMax) continue;
+    const label = is in totals || Object.keys(totals).length < totalsMax ? is : othersLabel;
+    const [count, sum, input = 0, output = 0] = totals[label] ?? [0, 0];
     const { inputTokens = 0, outputTokens = 0 } = readStepNotes(entry).counts ?? {};
     const tokens = [input + inputTokens, output + outputTokens] as const;
-    totals[is] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
+    totals[label] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
   }
   const entries = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
   return { entries, totals };

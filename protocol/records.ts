@@ -24,8 +24,12 @@ export type Draft = Pick<RecordOut, "Op" | "Kind" | "Status"> & {
   readonly [K in keyof RecordOut]?: RecordOut[K] | undefined;
 };
 
-/** None for an entry that only the SDK cares about, and several for a loop that has failed. */
-export function recordsOf(entry: PastEntry, place: Place): Draft[] {
+/**
+ * None for an entry that only the SDK cares about, and several for a loop that has failed.
+ *
+ * @param isLeftOut which steps get no record. Default: the hidden ones
+ */
+export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden): Draft[] {
   const { op: Op, is, t, child, activity } = entry;
   const operation = parseLabel(is);
   const cancellation = Op === cancelSelect && readAs(entry, "wait");
@@ -43,10 +47,11 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     case "select":
       return [waitRecord(entry, operation.cases, place)];
     case "step":
-      return readStepNotes(entry).hidden ? [] : [stepRecord(entry, operation.name)];
+      return isLeftOut(entry) ? [] : [stepRecord(entry, operation.name)];
     case "loop": {
       const last = readAs(entry, "loop")?.failedIteration?.journal ?? [];
-      return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...last.flatMap((one) => recordsOf(one, place))];
+      const inner = last.flatMap((one) => recordsOf(one, place, isLeftOut));
+      return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...inner];
     }
     case "spawn": {
       const Name = activity === undefined ? operation.name : `${operation.name}.${activity}`;
@@ -62,6 +67,10 @@ export function recordsOf(entry: PastEntry, place: Place): Draft[] {
     case undefined:
       return [];
   }
+}
+
+function isHidden(entry: PastEntry): boolean {
+  return readStepNotes(entry).hidden === true;
 }
 
 export function instant(at: number | undefined): Pick<Draft, "StartedAt" | "EndedAt"> {

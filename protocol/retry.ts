@@ -1,7 +1,7 @@
 /**
  * The retry of a failed run, without its requests. runs/retry.ts makes them.
  */
-import { errorOf, withFacts, readAs, closedChannelOf } from "./format.js";
+import { isInternalStep, errorOf, withFacts, readAs, closedChannelOf } from "./format.js";
 import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
 import { nearest } from "./near.js";
 import { stepNameIn, nameIn, caseOps } from "./operation.js";
@@ -142,7 +142,8 @@ export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<
   const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
   const starts = new Map(spawns.map((record) => [record.Child, record]));
   const listed = (entries: readonly JournalEntry[]) => {
-    const records = entries.flatMap((entry) => recordsOf(entry, seen));
+    // A step that the timeline hides runs again like any other.
+    const records = entries.flatMap((entry) => recordsOf(entry, seen, isInternalStep));
     const started = new Set(records.flatMap(({ Kind, Child }) => (Kind === "spawn" && Child) || []));
     return records.flatMap(({ Kind, Status, Child, ...own }): AgainOut[] => {
       // As in the timeline, a call has the operation and the name of its start.

@@ -159,7 +159,7 @@ export interface Begun extends Pick<Notes, "t" | "n" | "w"> {
 export interface Past {
   /** The last entries of iterations that have ended, and waits that were interrupted. They have no values. */
   readonly entries: readonly PastEntry[];
-  /** The steps of those iterations, by label. Those with `counts` also have their tokens. */
+  /** The steps of those iterations, by label. Those with `counts` also have their tokens. Above 20 labels, the others share one total. */
   readonly totals: { readonly [is: string]: readonly [count: number, ms: number, input?: number, output?: number] };
 }
 

@@ -4,9 +4,18 @@
 import type { Json } from "./answers.js";
 import type { Path, StepSummary } from "./run.js";
 
-/** A summary that picks more than the size of `value` gives `value` itself. So a small entry cannot make a huge response. */
+/** The parts of a summary may have this many times the size of the result. So a small entry cannot make a huge response. */
+export const summaryCopiesMax = 4;
+
+/** Workers store no summary above {@link summaryCopiesMax}. If an entry has one, a notice replaces it. */
 export function summarize(value: Json, summary: StepSummary): Json {
-  let lengthLeft = JSON.stringify(value).length;
+  const built = summarizeWithinLimit(value, summary);
+  return built === undefined ? "(the summary is too large)" : built;
+}
+
+/** Undefined above {@link summaryCopiesMax}. @throws TypeError if `summary` has an unknown form */
+export function summarizeWithinLimit(value: Json, summary: StepSummary): Json | undefined {
+  let lengthLeft = summaryCopiesMax * JSON.stringify(value).length;
   const pick = (path: Path): Json => {
     const part = lengthLeft < 0 ? undefined : path.reduce(memberOf, value);
     if (part === undefined) return null;
@@ -14,7 +23,7 @@ export function summarize(value: Json, summary: StepSummary): Json {
     return part;
   };
   const built = build(summary, pick);
-  return lengthLeft < 0 ? value : built;
+  return lengthLeft < 0 ? undefined : built;
 }
 
 function build(summary: StepSummary, pick: (path: Path) => Json): Json {

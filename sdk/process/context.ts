@@ -92,7 +92,7 @@ export interface StepOptions {
 
 /** The options of `p.step`. */
 export interface NotedStepOptions<T> extends StepOptions {
-  /** Says how the timeline shows the result. It runs when the step has returned. If it throws, the worker warns and stores no notes. */
+  /** Says how the timeline shows the result. It runs when the step has returned, and must not be async. If it throws, the worker warns and stores no notes. */
   readonly notes?: (result: T) => StepNotes;
 }
 

@@ -33,7 +33,8 @@ import { compensate } from "./compensations.js";
 import { Instance } from "./instance.js";
 import { makeContext } from "./make-context.js";
 import type { Settings } from "./settings.js";
-import { isNeverRetried, notesOf } from "./step.js";
+import { notesOf, notesWarning } from "./step-notes.js";
+import { isNeverRetried } from "./step.js";
 
 export class Runner {
   readonly run: Run;
@@ -109,8 +110,8 @@ export class Runner {
     try {
       return notesOf(this.instance.codeOf(open), result);
     } catch (error) {
-      const { name } = settings.process;
-      settings.warn(`${open.is} of ${name}: its \`notes\` are ignored: ${writeError(error).message}`, `${name} notes`);
+      const { text, key } = notesWarning(settings.process, { label: open.is, reason: writeError(error).message });
+      settings.warn(text, key);
       return undefined;
     }
   }

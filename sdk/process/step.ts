@@ -3,10 +3,9 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { codeOf, SlctError } from "../values/errors.js";
-import { restore, toPlainJson } from "../values/json.js";
+import { restore } from "../values/json.js";
 import { readAs } from "../../protocol/format.js";
-import type { JournalEntry, StepNotes, StepSummary, Stored } from "../../protocol/run.js";
-import { summarize } from "../../protocol/step-summary.js";
+import type { JournalEntry } from "../../protocol/run.js";
 import { readLoopError, causedBy } from "./thrown.js";
 import type { NotedStepOptions, StepContext } from "./context.js";
 
@@ -20,30 +19,6 @@ export function isNeverRetried({ options }: StepCode, error: unknown): boolean {
   if (typeof never === "function") return never(error);
   const code = codeOf(error);
   return code !== undefined && never.includes(code);
-}
-
-/** What the option `notes` says about a result. @throws what that function throws, and if no timeline could read its notes */
-export function notesOf({ options }: StepCode, result: Stored): StepNotes | undefined {
-  if (options.notes === undefined) return undefined;
-  const given = options.notes(restore(structuredClone(result)) as never);
-  const { hidden, summary, counts } = toPlainJson(given ?? {}, "the notes") as StepNotes;
-  if (summary) checkSummary(summary);
-  const { inputTokens = 0, outputTokens = 0 } = counts ?? {};
-  if (!Number.isInteger(inputTokens) || !Number.isInteger(outputTokens))
-    throw new TypeError("`counts` needs the whole numbers `inputTokens` and `outputTokens`");
-  return {
-    ...(hidden && { hidden: true }),
-    ...(summary && { summary }),
-    ...(counts && { counts: { inputTokens, outputTokens } }),
-  };
-}
-
-function checkSummary(summary: StepSummary): void {
-  try {
-    summarize(null, summary);
-  } catch {
-    throw new TypeError('`summary` needs `path`, `join`, `list` or `fields`, such as `{ path: ["score"] }`');
-  }
 }
 
 /** What the code gets when a step or a loop has ended. @throws Failure */

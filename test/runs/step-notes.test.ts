@@ -1,6 +1,7 @@
 /** What a step notes for the timeline, and that its name has no meaning there. */
 import { expect, test } from "vitest";
 import { summarize } from "../../protocol/step-summary.js";
+import { tokensOf } from "../../protocol/timeline-tokens.js";
 import { activity, encrypted, implement, process, type ProcessContext, type StepNotes } from "../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, startWorker } from "./fixture.js";
@@ -8,6 +9,8 @@ import { pass, startWorker } from "./fixture.js";
 useTestCluster();
 
 const answer = { score: 0.93, usage: { inputTokens: 3, outputTokens: 4 }, content: [{ type: "text", text: "hi" }] };
+
+const copies = (length: number) => ({ list: Array.from({ length }, () => ({ path: [] })) });
 
 type Code = (p: ProcessContext) => Promise<unknown>;
 
@@ -65,14 +68,36 @@ test("an activity with such a name shows its step", async () => {
   expect(await steps(task?.ID)).toEqual([{ Name: "~ui", Output: "drawn" }]);
 });
 
-test("the preview of a retry names such a step, and no hidden one", async () => {
+test("the preview of a retry names such a step and a hidden one, but not what an agent hides", async () => {
   await start(async (p) => {
     await likeAnAgent(p);
     await withNotes(p);
+    await p.step("~ui reset", () => null, { notes: () => ({ hidden: true }) });
     await p.step("fail", () => Promise.reject(new Error("no")), { retry: { attempts: 1 } });
   });
   const { Again } = await cluster.client.previewRetry("main/1", { from: "model" });
-  expect(Again.map(({ Name }) => Name)).toEqual(["model", "~ui", "rate", "fail"]);
+  expect(Again.map(({ Name }) => Name)).toEqual(["model", "~ui", "log", "rate", "fail"]);
+});
+
+test("the preview names a hidden step of the iteration that has failed", async () => {
+  await start((p) =>
+    p.loop(0, async (_, p) => {
+      await withNotes(p);
+      return p.step<number>("fail", () => Promise.reject(new Error("no")), { retry: { attempts: 1 } });
+    }),
+  );
+  const { Again } = await cluster.client.previewRetry("main/1", { from: "log" });
+  expect(Again.flatMap(({ Name }) => Name ?? [])).toEqual(["log", "rate", "fail"]);
+});
+
+test("a loop with more step names than totals still sums all tokens", async () => {
+  const notes = () => ({ counts: { inputTokens: 10, outputTokens: 1 } });
+  await start((p) =>
+    p.loop(0, (n, p) => (n < 30 ? p.step(`ask ${n}`, () => n + 1, { notes }) : p.inbox<number>("next"))),
+  );
+  const timeline = await cluster.client.getTimeline("main/1");
+  expect(tokensOf(timeline)).toEqual({ Input: 300, Output: 30 });
+  expect(timeline.Totals?.slice(20)).toMatchObject([{ Name: "(other steps)", Count: 10 }]);
 });
 
 test.each(["timeline", "result"] as const)("any step can be hidden, or have a summary and counts: %s", async (keep) => {
@@ -95,6 +120,16 @@ test.each<[string, () => unknown, string]>([
   ["have a summary of another form", () => ({ summary: "short" }), "`summary` needs `path`"],
   ["have a summary with an unknown member", () => ({ summary: { at: ["score"] } }), "`summary` needs `path`"],
   ["have counts that are no whole numbers", () => ({ counts: { inputTokens: "3" } }), "`counts` needs"],
+  ["have a count that is NaN", () => ({ counts: { inputTokens: NaN } }), "`counts` needs"],
+  ["have a negative count", () => ({ counts: { outputTokens: -1 } }), "`counts` needs"],
+  ["have counts with other names", () => ({ counts: { input_tokens: 5 } }), "`counts` needs"],
+  ["have one number as counts", () => ({ counts: 5 }), "`counts` needs"],
+  ["have an unknown field", () => ({ hiden: true }), "`hiden` is not a note"],
+  ["are a number", () => 5, "must return an object"],
+  ["have a string as hidden", () => ({ hidden: "yes" }), "`hidden` must be true or false"],
+  ["are async", () => Promise.resolve({ hidden: true }), "must not be async"],
+  ["are async and reject", () => Promise.reject(new Error("late")), "must not be async"],
+  ["repeat the result too often", () => ({ summary: copies(5) }), "more than 4 times the size of the result"],
 ])("notes that %s cause a warning, and the step keeps its result", async (_, notes, cause) => {
   const warnings = await start((p) => p.step("rate", () => answer, { notes: notes as () => StepNotes }));
   expect(await steps()).toEqual([{ Name: "rate", Output: answer }]);
@@ -102,10 +137,31 @@ test.each<[string, () => unknown, string]>([
   expect(warnings[0]).toContain(cause);
 });
 
-test("a summary has only parts of its value, and cannot multiply them", () => {
+test("each step name with wrong notes warns once, up to a limit", async () => {
+  const notes = () => ({ counts: { inputTokens: -1 } });
+  const warnings = await start(async (p) => {
+    for (let n = 0; n < 60; n++) await p.step(`ask ${Math.floor(n / 2)}`, () => n, { notes });
+  });
+  const names = Array.from({ length: 20 }, (_, n) => `step ask ${n} of main`);
+  expect(warnings.map((line) => /step ask \d+ of main/.exec(line)?.[0])).toEqual([...names, "step ask 20 of main"]);
+  expect(warnings.at(-1)).toContain("Further steps of main with wrong notes are not reported");
+});
+
+test("a summary may name a part twice", async () => {
+  const text = { path: ["text"] };
+  const notes = () => ({ summary: { fields: { title: text, body: text } } });
+  const warnings = await start((p) => p.step("write", () => ({ text: "most of the result", pin: 7 }), { notes }));
+  expect(await steps()).toEqual([
+    { Name: "write", Output: { title: "most of the result", body: "most of the result" } },
+  ]);
+  expect(warnings).toEqual([]);
+});
+
+test("a summary has only parts of its value, and at most four times its size", () => {
   const value = { words: ["a", 1, "b"] };
   const join = [0, 1, 2, 3].map((at) => ["words", at]);
   const fields = { text: { join }, rest: { list: [{ path: ["constructor"] }] } };
   expect(summarize(value, { fields })).toEqual({ text: "ab", rest: [null] });
-  expect(summarize(value, { list: [{ path: [] }, { path: [] }] })).toBe(value);
+  expect(summarize(value, copies(4))).toEqual([value, value, value, value]);
+  expect(summarize(value, copies(5))).toBe("(the summary is too large)");
 });
