@@ -9,10 +9,12 @@ import type {
   CallbackBody,
   CaseBody,
   CloseItem,
+  IfBody,
   JournalBody,
   MakeBody,
   RetryBody,
   SelectBody,
+  SendItem,
   SpawnBody,
 } from "../protocol/requests.js";
 import { Type, type Schema, type Static } from "./schema.js";
@@ -36,6 +38,15 @@ function maybeList<T extends Schema>(items: T, description?: string) {
   const about = description === undefined ? {} : { description };
   const schema = { type: ["array", "null"], items, ...about };
   return Type.Optional(Type.Unsafe<readonly Static<T>[] | null | undefined>(schema));
+}
+
+/** A member that has the schema with this name in the components, and may be null or left out. */
+function maybeRef<T>(name: string) {
+  return Type.Optional(Type.Unsafe<T | null | undefined>({ anyOf: [{ type: "null" }, ref(name)] }));
+}
+
+function maybeOneOf<const T extends string>(values: readonly T[], description: string) {
+  return Type.Optional(Type.Unsafe<T | null | undefined>({ enum: [...values, null], description }));
 }
 
 function json(description = "Any JSON; kept as text, given back exactly.") {
@@ -85,12 +96,45 @@ const makeOptions = {
 
 const Make = Type.Object({ Chan: name, Buffer: maybe(["integer"]), ...makeOptions });
 
-const CloseItem = Type.Object({ Chan: name, Value: json() });
+const CloseItem = Type.Object({
+  Chan: name,
+  Value: json(),
+  IfOpen: maybe(["boolean"], { description: "A channel that is closed already is no reason to refuse the request." }),
+});
+
+const closeItem = Type.Union([name, ref<CloseItem>("CloseItem")]);
+
+/** A name that is ignored could be meant to narrow the change. */
+const strict = { additionalProperties: false };
+
+const If = Type.Object(
+  {
+    Life: maybe(["integer"], { minimum: 0, description: "As in the answers. A state without Life has 0." }),
+    Is: maybeOneOf(["open", "ended", "failed"], "ended is done or failed, and open is any other status."),
+  },
+  strict,
+);
+
+const SendItem = Type.Object({
+  Chan: name,
+  Data: json(),
+  Buffer: maybe(["integer"], {
+    description: "If nobody has made the channel, it gets this buffer and belongs to the state.",
+  }),
+});
+
+const endTraits = {
+  AtEnd: maybeList(
+    closeItem,
+    "The change that ends or deletes the state closes these channels. It stays if it is left out.",
+  ),
+  ResumeOn: maybe(["string"], { description: "A result of this select ends a pause. It stays if it is left out." }),
+};
 
 const content = {
   Data: json(),
   Vars: json("A small JSON object."),
-  Callback: Type.Optional(Type.Unsafe<CallbackBody | null | undefined>({ anyOf: [{ type: "null" }, ref("Callback")] })),
+  Callback: maybeRef<CallbackBody>("Callback"),
   Labels: json("An object of at most 16 strings, by which lists find the state. It stays if it is left out."),
   Priority: maybe(["integer"], {
     description: "Higher ones are handed out first; default 0. It stays if it is left out.",
@@ -115,6 +159,7 @@ const Spawn = Type.Object({
   Selects: maybeList(ref<SelectBody>("Select")),
   Own: ownedNames,
   Lock: Type.Optional(Type.Null({ description: "Only a new state can be spawned, and it has no lock." })),
+  ...endTraits,
 });
 
 const Extras = Type.Object({
@@ -124,17 +169,35 @@ const Extras = Type.Object({
   Failed: maybe(["boolean"], { description: "The state has no selects any more, and is failed instead of done." }),
   Cancel: maybeList(name),
   Make: maybeList(ref<MakeBody>("Make")),
-  Close: maybeList(Type.Union([name, ref<CloseItem>("CloseItem")])),
-  Journal: Type.Optional(Type.Unsafe<JournalBody | null | undefined>({ anyOf: [{ type: "null" }, ref("Journal")] })),
+  Close: maybeList(closeItem),
+  Journal: maybeRef<JournalBody>("Journal"),
   Own: ownedNames,
   Disown: maybeList(name),
   Spawn: maybeList(ref<SpawnBody>("Spawn")),
   Strict: maybe(["boolean"], { description: "A spawned state that exists refuses the whole request." }),
+  ...endTraits,
+  If: maybeRef<IfBody>("If"),
+  Reopen: maybeList(name, "Channels to delete first, if they are closed."),
 });
 
-const PutBody = Type.Object({ ...content, Selects: maybeList(ref<SelectBody>("Select")), ...Extras.properties });
+const PutBody = Type.Object({
+  ...content,
+  Selects: maybeList(ref<SelectBody>("Select")),
+  ...Extras.properties,
+  Send: maybeRef<SendItem>("SendItem"),
+  IfEnded: maybeOneOf(["replace"], "The new state takes the place of one that has ended."),
+  Inherit: maybe(["string"], {
+    description: "If the replaced state had failed, the new one keeps its channels under this prefix.",
+  }),
+});
 
-const PatchBody = Type.Object({ ...content, Add: maybeList(ref<SelectBody>("Select")), ...Extras.properties });
+const PatchBody = Type.Object({
+  ...content,
+  Add: maybeList(ref<SelectBody>("Select")),
+  ...Extras.properties,
+  Force: maybe(["boolean"], { description: "Needs no lock. Ends the lease and the pause, and removes all selects." }),
+  Nest: maybe(["string"], { description: "The old Data becomes the member with this name of the new Data." }),
+});
 
 const addresses = {
   Peer: Type.String({ description: "host:port where the other members reach it." }),
@@ -160,8 +223,6 @@ const headers = json("An object of strings, which goes with the run to all that 
 const reason = maybe(["string"], { maxLength: 1024 });
 const taskLock = maybe(["string"], { description: "From the poll." });
 const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
-/** A name that is ignored could be meant to narrow the change. */
-const strict = { additionalProperties: false };
 
 const selection = {
   Type: Type.Optional(Type.String({ description: "The workflow or queue. This or Prefix is needed." })),
@@ -249,6 +310,8 @@ export const bodySchemas = {
   Callback,
   Make,
   CloseItem,
+  If,
+  SendItem,
   Journal,
   Spawn,
   PutBody,

@@ -3,13 +3,38 @@
  */
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
-import { features, has, type RefusedFeature } from "../protocol/features.js";
+import { defaultVersion, features, has, type RefusedFeature } from "../protocol/features.js";
+import type { Command, PatchCommand, PutCommand, Traits } from "../select/command.js";
 
 /** @throws SlctError `not_ready` */
 export async function checkFeature(node: Node, feature: RefusedFeature): Promise<void> {
   if (has(node.clusterVersion, feature)) return;
   // Another node may know already that the version has risen.
   await node.fresh({ stale: false, minIndex: 0 });
-  if (!has(node.clusterVersion, feature))
-    throw new SlctError("not_ready", `${features[feature].refusal} when all nodes run the same release.`);
+  if (!has(node.clusterVersion, feature)) throw new SlctError("not_ready", refusalOf(feature));
+}
+
+function refusalOf(feature: RefusedFeature): string {
+  const { refusal, since } = features[feature];
+  const option = has(defaultVersion, feature) ? "" : ` with --cluster-version-max ${since}`;
+  return `${refusal} when all nodes run the same release${option}.`;
+}
+
+/**
+ * The engine applies these fields in any cluster version, so every request and every answer of a callback must pass here.
+ * @throws SlctError `not_ready`
+ */
+export async function checkNewFields(node: Node, command: Command): Promise<void> {
+  if (command.kind !== "put" && command.kind !== "patch") return;
+  if (isAtomic(command)) await checkFeature(node, "atomicChanges");
+  if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
+}
+
+function isAtomic(command: PutCommand | PatchCommand): boolean {
+  const own = command.kind === "put" ? (command.send ?? command.ifEnded) : (command.force ?? command.nest);
+  return (own ?? command.if ?? command.reopen) !== undefined || (command.close ?? []).some(({ ifOpen }) => ifOpen);
+}
+
+function hasEndTraits({ atEnd, resumeOn }: Traits): boolean {
+  return (atEnd ?? resumeOn) != null;
 }

@@ -101,6 +101,12 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly LastDetails?: Json;
   /** The number of this hand-out since the last put-back. */
   readonly Attempt?: number;
+  /** Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it. */
+  readonly Life?: number;
+  /** Channels that close when the state ends or is deleted. A hand-out does not have it. */
+  readonly AtEnd?: readonly { readonly Chan: string; readonly Value: Json }[];
+  /** The select whose result ends a pause. A hand-out does not have it. */
+  readonly ResumeOn?: string;
 }
 
 /** A page of the journal of a state. It was the last one if `From` and its entries reach `JournalLength`. */
@@ -165,6 +171,10 @@ export interface PutAnswerOut extends StateAnswerOut, Partial<LeaseOut> {
   readonly JournalLength?: number;
   readonly Attempt?: number;
   readonly Spawned?: readonly SpawnedOut[];
+  /** From cluster version 3 on. */
+  readonly Life?: number;
+  /** With `Send`: whether the request has created the state. A repetition gets the same value. */
+  readonly Created?: boolean;
 }
 
 // ------------------------------------------------------------------------------------------------------- channels

@@ -11,7 +11,9 @@
 /** That of release 0.1.0, which stores no version. */
 export const firstVersion = 1;
 /** The newest one that this program knows. */
-export const newestVersion = 2;
+export const newestVersion = 3;
+/** The newest one to which a cluster rises unless its nodes are told otherwise. The formats of later ones can still change. */
+export const defaultVersion = 2;
 
 export type FeatureRow = {
   /** The first cluster version that has it. */
@@ -140,6 +142,24 @@ export const features = {
     without: "`slct member move` is refused, but only while the leader runs an older release.",
   },
   storedVersion: { since: 2, before: "off", without: "The settings in the log do not name the cluster version." },
+
+  atomicChanges: {
+    since: 3,
+    before: "refuse",
+    fields: ["If", "Force", "Nest", "Reopen", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
+    refusal: "A state can be changed without its lock",
+  },
+  endTraits: {
+    since: 3,
+    before: "refuse",
+    fields: ["AtEnd", "ResumeOn"],
+    refusal: "A state can have AtEnd or ResumeOn",
+  },
+  ownWaitFirst: {
+    since: 3,
+    before: "off",
+    without: "An older poll gets a state before the commit that waits for it, so a worker replays the run more often.",
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof features;

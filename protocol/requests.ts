@@ -56,6 +56,24 @@ export interface MakeBody {
 export interface CloseItem {
   readonly Chan: string;
   readonly Value?: unknown;
+  /** A channel that is closed already is no reason to refuse the request. */
+  readonly IfOpen?: boolean | null | undefined;
+}
+
+/** What a state must be for a change. It must exist. */
+export interface IfBody {
+  /** As in its answers. A state without `Life` has 0. */
+  readonly Life?: number | null | undefined;
+  /** `ended` is `done` or `failed`, and `open` is any other status. */
+  readonly Is?: "open" | "ended" | "failed" | null | undefined;
+}
+
+/** A value for the state of a PUT. */
+export interface SendItem {
+  readonly Chan: string;
+  readonly Data?: unknown;
+  /** If nobody has made the channel, it gets this buffer and belongs to the state. */
+  readonly Buffer?: number | null | undefined;
 }
 
 /** What a state has besides its selects. */
@@ -70,6 +88,10 @@ export interface ContentBody {
   readonly Priority?: number | null | undefined;
   /** Hand-outs without a put-back until the state is paused; 0: it never is. */
   readonly AttemptsMax?: number | null | undefined;
+  /** The change that ends or deletes the state closes those of these channels that are open. */
+  readonly AtEnd?: readonly (string | CloseItem)[] | null | undefined;
+  /** The ID of a select whose result ends a pause. */
+  readonly ResumeOn?: string | null | undefined;
 }
 
 /** A new state that another one creates. */
@@ -109,6 +131,9 @@ export interface ExtrasBody {
   readonly Spawn?: readonly SpawnBody[] | null | undefined;
   /** A spawned state that exists refuses the whole request. */
   readonly Strict?: boolean | null | undefined;
+  readonly If?: IfBody | null | undefined;
+  /** Channels to delete first, if they are closed. */
+  readonly Reopen?: readonly string[] | null | undefined;
 }
 
 /** A state to store, at most 4 MiB. Members: docs/api/reference.md. */
@@ -116,9 +141,19 @@ export interface ExtrasBody {
 export interface PutBody<Data = any> extends ContentBody, ExtrasBody {
   readonly Data?: Data;
   readonly Selects?: readonly SelectBody[] | null | undefined;
+  /** An open state only gets this value. A missing one is created first. */
+  readonly Send?: SendItem | null | undefined;
+  /** The new state takes the place of one that has ended. */
+  readonly IfEnded?: "replace" | null | undefined;
+  /** If the replaced state had failed, the new one keeps its channels under this prefix. */
+  readonly Inherit?: string | null | undefined;
 }
 
 /** Missing members stay as they are. `null` removes `Vars` and `Callback`; for `Data` it is a value. */
 export interface PatchBody extends ContentBody, ExtrasBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
+  /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
+  readonly Force?: boolean | null | undefined;
+  /** The old `Data` becomes the member with this name of the new `Data`. */
+  readonly Nest?: string | null | undefined;
 }

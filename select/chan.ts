@@ -9,7 +9,7 @@
 
 import { invariant } from "../protocol/invariant.js";
 import type { Feature } from "../protocol/features.js";
-import { lifeOf, type DraftTxn } from "./draft.js";
+import { peekState, type DraftTxn, type OpenState } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm, disarm, type TimerTxn } from "./timer.js";
 import type { Chan, ChanId, Meta, Owner, Raw, SoleWaiter, State, ValueCounts, Waiter, WaitQueue } from "./types.js";
@@ -54,7 +54,7 @@ export interface ChanTxn extends DraftTxn, TimerTxn {
 /** Every name is a channel: without a record, or if its owners are gone, it is empty and has no buffer. */
 export function openChan(txn: ChanTxn, id: ChanId): ChanDraft {
   const chan = txn.chans.get(id) ?? draftOf(txn, id);
-  if (chan.owners.length > 0 && isAbandoned(chan, (one) => isOwner(txn, one))) clearChan(txn, chan);
+  if (chan.owners.length > 0 && isAbandoned(chan, (one) => isOwner(txn, id, one))) clearChan(txn, chan);
   return chan;
 }
 
@@ -80,8 +80,14 @@ function draftOf(txn: ChanTxn, id: ChanId): ChanDraft {
 }
 
 /** Whether the state is still there, and has the channel. */
-export function isOwner(txn: DraftTxn, { state, life, untilMs = Infinity }: Owner): boolean {
-  return txn.nowMs < untilMs && lifeOf(txn, state) === life;
+export function isOwner(txn: DraftTxn, chan: ChanId, owner: Owner): boolean {
+  return txn.nowMs < (owner.untilMs ?? Infinity) && standsFor(peekState(txn, owner.state), chan, owner);
+}
+
+/** Whether the state that has the ID of the owner now is that owner, or has inherited the channel from it. */
+function standsFor(state: State | OpenState | undefined, chan: ChanId, { life }: Owner): boolean {
+  if (state?.life === life) return true;
+  return state?.inherits !== undefined && life >= state.inherits.sinceLife && chan.startsWith(state.inherits.prefix);
 }
 
 /** Whether the last owner is gone. A closed channel first wakes those who wait there. */
@@ -93,9 +99,9 @@ function isAbandoned({ owners, closed, sendq, recvq }: Chan | ChanDraft, isThere
 /** A stored channel as everybody sees it: without what it had from owners that are gone. */
 export function chanSeen(chan: Chan, get: (key: string) => unknown): Chan | undefined {
   const { nowMs } = get(keys.meta) as Meta;
-  const lifeIn = (id: string) => (get(keys.state(id)) as State | undefined)?.life;
-  if (!isAbandoned(chan, ({ state, life, untilMs = Infinity }) => nowMs < untilMs && lifeIn(state) === life))
-    return chan;
+  const isThere = (owner: Owner) =>
+    nowMs < (owner.untilMs ?? Infinity) && standsFor(get(keys.state(owner.state)) as State | undefined, chan.id, owner);
+  if (!isAbandoned(chan, isThere)) return chan;
   const { id, first, sendq, recvq } = chan;
   if (sendq.count + recvq.count === 0) return undefined;
   return { id, explicit: false, buffer: 0, first, count: 0, sendq, recvq };

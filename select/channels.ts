@@ -74,9 +74,9 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
  * Resolves all selects that wait there, if there are many in several entries: no other work waits for long. An unknown
  * name becomes a closed channel, so no close is lost.
  */
-export function applyClose(txn: Txn, { chan: id, value }: CloseSpec, by?: StateId): Refusal | undefined {
+export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?: StateId): Refusal | undefined {
   const chan = openChan(txn, id);
-  if (chan.closed) return refuse("closed", `channel ${id} is closed already`, { Chan: id });
+  if (chan.closed) return ifOpen ? undefined : refuse("closed", `channel ${id} is closed already`, { Chan: id });
   chan.closed = {
     ...(value !== undefined && { value }),
     ...(txn.has("closedAt") && { atMs: txn.nowMs, ...(by && { by }) }),
@@ -87,6 +87,12 @@ export function applyClose(txn: Txn, { chan: id, value }: CloseSpec, by?: StateI
   txn.effects.push({ kind: "chan", type: "chan.closed", id });
   if (!releaseWaiters(txn, chan)) postpone(txn, id);
   return undefined;
+}
+
+/** Selects that the close has not woken yet go on waiting. */
+export function reopenChan(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  if (chan.closed) clearChan(txn, chan);
 }
 
 /** Resolves the next selects that need not wait any longer. The channel may have been dropped, and be in use again. */

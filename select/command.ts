@@ -3,7 +3,8 @@
  *
  * The log stores them as they are here, so their kinds and property names cannot change.
  */
-import type { Callback, CaseSpec, ChanId, Choice, Raw, Ref, SelectId, SelectSpec, Settings, StateId } from "./types.js";
+import type { Callback, CaseSpec, ChanId, Choice, Closing, Raw, Ref } from "./types.js";
+import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
 
 export interface MakeSpec {
   readonly chan: ChanId;
@@ -14,9 +15,22 @@ export interface MakeSpec {
   readonly owner?: StateId;
 }
 
-export interface CloseSpec {
+export interface CloseSpec extends Closing {
+  /** A closed channel is no reason to refuse. From cluster version 3 on. */
+  readonly ifOpen?: true;
+}
+
+/** A value for a state. If nobody has made the channel, it gets this buffer and belongs to the state. */
+export interface SendSpec {
   readonly chan: ChanId;
-  readonly value?: Raw;
+  readonly data?: Raw;
+  readonly buffer: number;
+}
+
+/** The state must exist, and be as described. A state without a life counts as life 0. */
+export interface Condition {
+  readonly life?: number;
+  readonly is?: "open" | "ended" | "failed";
 }
 
 /** Keeps the first entries of the journal of a state (default: all), and appends others. */
@@ -26,7 +40,7 @@ export interface JournalChange {
 }
 
 /**
- * What PUT and PATCH can do besides storing the state, in this order: cancel, make, close, own, register selects,
+ * What PUT and PATCH can do besides storing the state, in this order: cancel, reopen, make, close, own, register selects,
  * spawn, disown.
  */
 export interface Extras {
@@ -36,6 +50,8 @@ export interface Extras {
   /** Absent: it stays as it is. From cluster version 2 on. */
   readonly journal?: JournalChange;
   readonly cancel?: readonly SelectId[];
+  /** Channels to delete if they are closed. From cluster version 3 on. */
+  readonly reopen?: readonly ChanId[];
   readonly make?: readonly MakeSpec[];
   readonly close?: readonly CloseSpec[];
   /** Channels that belong to the state, or no longer do. From cluster version 2 on. */
@@ -50,6 +66,9 @@ export interface Traits {
   readonly attemptsMax?: number | null;
   readonly labels?: readonly string[] | null;
   readonly priority?: number | null;
+  /** These two: from cluster version 3 on. */
+  readonly atEnd?: readonly Closing[] | null;
+  readonly resumeOn?: SelectId | null;
 }
 
 export interface SpawnSpec extends Traits {
@@ -89,6 +108,14 @@ export interface PutCommand extends Mutation, Extras, Traits {
   readonly wait?: StateWait;
   /** The node that put back the answer of a callback takes the state again, if it is pending. From cluster version 2 on. */
   readonly again?: { readonly leaseMs: number };
+  /** This and all below: from cluster version 3 on. */
+  readonly if?: Condition;
+  /** Without a lock: an open state only gets this value, and a new one gets it after its creation. */
+  readonly send?: SendSpec;
+  /** Without a lock: the new state takes the place of one that has ended. */
+  readonly ifEnded?: "replace";
+  /** If the replaced state had failed, the new one keeps its channels under this prefix. */
+  readonly inherit?: string;
 }
 
 export interface PatchCommand extends Mutation, Extras, Traits {
@@ -102,6 +129,12 @@ export interface PatchCommand extends Mutation, Extras, Traits {
   readonly callback?: Callback | null;
   readonly add?: readonly SelectSpec[];
   readonly wait?: StateWait;
+  /** This and all below: from cluster version 3 on. */
+  readonly if?: Condition;
+  /** It needs no lock. The lease, the pause and all selects end. */
+  readonly force?: true;
+  /** The old data becomes the member with this name of `data`, which is an object. */
+  readonly nest?: string;
 }
 
 export type Command =

@@ -5,6 +5,8 @@
 
 import type { Draft } from "./draft.js";
 import { keys } from "./keys.js";
+import { depthOf, withMember } from "./json.js";
+import { refuse, type Refusal } from "./outcome.js";
 import type { Raw, StateId } from "./types.js";
 import type { Txn } from "./txn.js";
 import type { View } from "./view.js";
@@ -18,6 +20,18 @@ export function writeData(txn: Txn, { id, before, now }: Draft, data: Raw | unde
   if (isApart) txn.put(keys.data(id), data);
   else if (before !== undefined && now.data === undefined) txn.del(keys.data(id));
   now.data = isApart ? undefined : (data ?? null);
+}
+
+/** Data that is nested again and again would grow beyond what readers can parse. One request is far below these limits. */
+const nested = { bytesMax: 16 * 1024 * 1024, depthMax: 128 } as const;
+
+/** Stores the object `data`, with the old data as its member `name`. */
+export function nestData(txn: Txn, draft: Draft, data: Raw, name: string): Refusal | undefined {
+  const whole = withMember(data, name, dataOf(txn, draft.now));
+  if (whole.length > nested.bytesMax) return refuse("too_large", `nested data has at most ${nested.bytesMax} bytes`);
+  if (depthOf(whole) > nested.depthMax) return refuse("too_deep", `nested data has at most ${nested.depthMax} levels`);
+  writeData(txn, draft, whole);
+  return undefined;
 }
 
 export function dataOf(

@@ -23,6 +23,8 @@ export interface Draft {
   quiet: boolean;
   removed: boolean;
   woken: boolean;
+  /** It has changed without its holder: it loses its place among the pending states, and requests stop waiting for it. */
+  isForced: boolean;
   /** The final record, after {@link sealedState}. */
   record: State | undefined;
 }
@@ -58,15 +60,14 @@ export function newState(txn: DraftTxn, id: StateId): Draft {
 }
 
 export function stateExists(txn: DraftTxn, id: StateId): boolean {
-  const known = txn.states.get(id);
-  return known ? !known.removed : txn.get(keys.state(id)) !== undefined;
+  return peekState(txn, id) !== undefined;
 }
 
-/** Undefined for a state that owns no channel, or is not there. */
-export function lifeOf(txn: DraftTxn, id: StateId): number | undefined {
+/** The state as it is at this point of the entry, without opening it. */
+export function peekState(txn: DraftTxn, id: StateId): State | OpenState | undefined {
   const known = txn.states.get(id);
-  if (known) return known.removed ? undefined : known.now.life;
-  return txn.get<State>(keys.state(id))?.life;
+  if (known) return known.removed ? undefined : known.now;
+  return txn.get<State>(keys.state(id));
 }
 
 /** The event of an entry is the one with most weight: what a client did says more than what followed from it. */
@@ -103,6 +104,12 @@ export function isEnded(status: Status): boolean {
   return status === "done" || status === "failed";
 }
 
+/** Whether this entry deletes an open state, or leaves it without selects and without a lease. A pause makes no difference. */
+export function endsNow({ before, now, removed }: Draft): boolean {
+  const isOver = (state: State | OpenState) => state.selects.length === 0 && state.lock === undefined;
+  return (removed || isOver(now)) && (before === undefined || !isOver(before));
+}
+
 /** Whether the state can be handed out now. */
 export function canHandOut(draft: Draft): boolean {
   const { now } = draft;
@@ -116,7 +123,17 @@ export function sealedState(draft: Draft): State {
 }
 
 function draftOf(id: StateId, before: State | undefined, now: OpenState): Draft {
-  return { id, before, now, event: undefined, quiet: false, removed: false, woken: false, record: undefined };
+  return {
+    id,
+    before,
+    now,
+    event: undefined,
+    quiet: false,
+    removed: false,
+    woken: false,
+    isForced: false,
+    record: undefined,
+  };
 }
 
 function blank(id: StateId, nowMs: number): OpenState {
@@ -148,6 +165,9 @@ function blank(id: StateId, nowMs: number): OpenState {
     retainKey: undefined,
     failed: undefined,
     life: undefined,
+    inherits: undefined,
+    atEnd: undefined,
+    resumeOn: undefined,
     journal: undefined,
     history: undefined,
   };
@@ -187,5 +207,8 @@ function recordOf(now: OpenState): State {
   if (now.life !== undefined) state.life = now.life;
   if (now.journal) state.journal = now.journal;
   if (now.history) state.history = now.history;
+  if (now.inherits) state.inherits = now.inherits;
+  if (now.atEnd) state.atEnd = now.atEnd;
+  if (now.resumeOn !== undefined) state.resumeOn = now.resumeOn;
   return state;
 }

@@ -2,7 +2,7 @@
  * What PUT and PATCH do besides storing the state: make and close channels, register selects, create other states.
  */
 
-import { applyClose, applyMake } from "./channels.js";
+import { applyClose, applyMake, reopenChan } from "./channels.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
@@ -23,8 +23,9 @@ export function applyExtras(
   draft: Draft,
   { extras, selects }: { extras: Extras; selects: readonly SelectSpec[] },
 ): Reports | undefined {
-  const { make = [], close = [], spawn, strict = false } = extras;
+  const { reopen = [], make = [], close = [], spawn, strict = false } = extras;
   const { own = [], disown = [] } = txn.has("owners") ? extras : {};
+  for (const one of reopen) txn.parts.push(() => reopenChan(txn, one));
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
   for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));
@@ -48,6 +49,7 @@ export interface NewState extends Traits {
 export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
   const { id, data, vars, callback } = spec;
   const draft = newState(txn, id);
+  if (txn.has("atomicChanges")) draft.now.life = txn.nextSeq();
   writeTraits(txn, draft, spec);
   draft.now.vars = vars;
   draft.now.callback = callback;
@@ -58,11 +60,14 @@ export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
   return draft;
 }
 
-export function writeTraits(txn: Txn, { now }: Draft, { attemptsMax, labels, priority }: Traits): void {
+export function writeTraits(txn: Txn, { now }: Draft, traits: Traits): void {
+  const { attemptsMax, labels, priority, atEnd, resumeOn } = traits;
   if (attemptsMax !== undefined && txn.has("attemptsMax")) now.attemptsMax = attemptsMax ?? undefined;
   if (!txn.has("labels")) return;
   if (labels !== undefined) now.labels = labels ?? undefined;
   if (priority !== undefined) now.priority = priority ?? undefined;
+  if (atEnd !== undefined) now.atEnd = atEnd ?? undefined;
+  if (resumeOn !== undefined) now.resumeOn = resumeOn ?? undefined;
 }
 
 /** The draft is absent if the state exists already. */

@@ -2,10 +2,10 @@
  * Commands about leases: take one by ID, extend it (heartbeat), give it back, end it after a failed callback.
  */
 
+import { checkVersion, missing } from "./condition.js";
 import { openState, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { abandonLease, checkLock, extendLease, lockRefusal, pause, setDelay, takeLease } from "./lock.js";
-import { checkVersion, missing } from "./put.js";
 import { handOutOf } from "./settle.js";
 import type { CommandOf } from "./command.js";
 import type { Txn } from "./txn.js";

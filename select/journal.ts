@@ -7,7 +7,7 @@
 
 import { invariant } from "../protocol/invariant.js";
 import { removedMax } from "./chan.js";
-import type { Draft } from "./draft.js";
+import { peekState, type Draft } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm } from "./timer.js";
 import type { JournalChange } from "./command.js";
@@ -60,8 +60,7 @@ export function removeEntries(txn: Txn, { owner, from, to }: EntryRange): void {
 }
 
 function lengthNow(txn: Txn, { state, life }: Owner): number {
-  const draft = txn.states.get(state);
-  const now = draft === undefined ? txn.get<State>(keys.state(state)) : draft.removed ? undefined : draft.now;
+  const now = peekState(txn, state);
   return now?.life === life ? (now.journal?.length ?? 0) : 0;
 }
 

@@ -1,8 +1,5 @@
 /**
- * Tells whether two JSON texts have the same value.
- *
- * A client that reads a value and writes it back may change its text: each JSON library has its own way with numbers,
- * escapes and the order of keys. So numbers are compared as doubles, and the order of keys does not count.
+ * The little that the engine does with JSON text of users: it compares two values, and puts one into an object.
  */
 
 import type { Raw } from "./types.js";
@@ -12,6 +9,10 @@ interface JsonObject {
   readonly [key: string]: Json;
 }
 
+/**
+ * A client that reads a value and writes it back may change its text: each JSON library has its own way with numbers,
+ * escapes and the order of keys. So numbers are compared as doubles, and the order of keys does not count.
+ */
 export function isSameJson(one: Raw, other: Raw): boolean {
   return isSameText(one, other) || isSameValue(parse(one), parse(other));
 }
@@ -40,4 +41,39 @@ function isSameObject(one: JsonObject, other: JsonObject): boolean {
 
 function isList(value: readonly Json[] | JsonObject): value is readonly Json[] {
   return Array.isArray(value);
+}
+
+const encoder = new TextEncoder();
+
+export function rawOf(value: Json): Raw {
+  return encoder.encode(JSON.stringify(value));
+}
+
+/** The object with one more member. Both texts stay as they are. */
+export function withMember(object: Raw, name: string, value: Raw = rawOf(null)): Raw {
+  const isEmpty = object.length === "{}".length;
+  const key = encoder.encode(`${isEmpty ? "" : ","}${JSON.stringify(name)}:`);
+  const whole = new Uint8Array(object.length + key.length + value.length);
+  let at = 0;
+  for (const part of [object.subarray(0, -1), key, value, object.subarray(-1)]) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  return whole;
+}
+
+const bytes = { quote: 0x22, backslash: 0x5c, openList: 0x5b, closeList: 0x5d, openObject: 0x7b, closeObject: 0x7d };
+
+/** The levels of objects and lists. */
+export function depthOf(text: Raw): number {
+  let [depth, deepest, isInString] = [0, 0, false];
+  for (let at = 0; at < text.length; at++) {
+    const byte = text[at];
+    if (byte === bytes.backslash) at++;
+    else if (byte === bytes.quote) isInString = !isInString;
+    else if (isInString) continue;
+    else if (byte === bytes.openList || byte === bytes.openObject) deepest = Math.max(deepest, ++depth);
+    else if (byte === bytes.closeList || byte === bytes.closeObject) depth--;
+  }
+  return deepest;
 }

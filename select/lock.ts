@@ -95,3 +95,17 @@ export function pause(txn: Txn, draft: Draft, reason: string): void {
   draft.now.paused = { reason };
   touch(draft, "state.paused");
 }
+
+/** Ends the pause, and forgets the failures that may have caused it. */
+export function resume(txn: Txn, draft: Draft): void {
+  const { now } = draft;
+  now.paused = undefined;
+  now.lastError = undefined;
+  now.lastErrorAtMs = undefined;
+  now.failingSinceMs = undefined;
+  now.attempt = 0;
+  clearDelay(txn, draft);
+  touch(draft, "state.resumed");
+  note(txn, draft, "resumed");
+  wake(txn, draft);
+}

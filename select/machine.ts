@@ -12,6 +12,7 @@ import { runAnonymous } from "./anonymous.js";
 import { sealChan } from "./chan.js";
 import { closeChan, dropChan, makeChan } from "./channels.js";
 import { Demands } from "./demand.js";
+import { closeAtEnd } from "./end.js";
 import { expireDeadlines } from "./expire.js";
 import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./holder.js";
@@ -130,6 +131,10 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
   for (const part of txn.parts) {
     const refusal = part();
     if (refusal) return refusal;
+    if (txn.endsStep()) yield;
+  }
+  for (const draft of txn.states.values()) {
+    closeAtEnd(txn, draft);
     if (txn.endsStep()) yield;
   }
   for (const draft of txn.woken.sort(byPriority)) {

@@ -7,7 +7,7 @@
  */
 
 import { clearChan, isOwner, openChan } from "./chan.js";
-import type { Draft } from "./draft.js";
+import { peekState, type Draft } from "./draft.js";
 import { arm, disarm, wholeMs } from "./timer.js";
 import type { Refusal } from "./outcome.js";
 import type { ChanId, Owner, StateId } from "./types.js";
@@ -26,8 +26,10 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   const owner: Owner = { state: draft.id, life: draft.now.life };
   if (chan.owners.some((one) => isSame(one, owner) && one.untilMs === undefined)) return undefined;
   // Earlier owners are kept as long as there is room: they tell a new state with their ID what was theirs.
-  const known = chan.owners.filter((one) => !isSame(one, owner));
-  const others = known.length < ownersMax ? known : known.filter((one) => isOwner(txn, one));
+  const known = chan.owners.filter(
+    (one) => !isSame(one, owner) && !(one.state === draft.id && isInherited(txn, id, one)),
+  );
+  const others = known.length < ownersMax ? known : known.filter((one) => isOwner(txn, id, one));
   if (others.length >= ownersMax)
     return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
   chan.owners = [...others, owner];
@@ -51,7 +53,8 @@ export function disownChan(txn: Txn, draft: Draft, id: ChanId): void {
 /** A state begins. If the channel belonged to an earlier one with its ID, it is deleted, though others own it too. */
 export function freeChan(txn: Txn, id: ChanId, state: StateId): void {
   const chan = openChan(txn, id);
-  if (chan.owners.some((one) => one.state === state)) clearChan(txn, chan);
+  const earlier = chan.owners.filter((one) => one.state === state);
+  if (earlier.length > 0 && !earlier.some((one) => isInherited(txn, id, one))) clearChan(txn, chan);
 }
 
 /** An `owned` deadline of the channel was due, and is deleted. To open a channel without owners has deleted it too. */
@@ -63,6 +66,10 @@ export function checkOwners(
   if (chan.ownedKey === undefined || txn.get(chan.ownedKey) !== undefined) return;
   chan.ownedKey = armCheck(txn, id, Math.min(2 * afterMs, checkMs.max));
   chan.changed = true;
+}
+
+function isInherited(txn: Txn, chan: ChanId, owner: Owner): boolean {
+  return peekState(txn, owner.state)?.life !== owner.life && isOwner(txn, chan, owner);
 }
 
 function armCheck(txn: Txn, chan: ChanId, afterMsMin: number): string {

@@ -84,6 +84,11 @@ export function planPatch(specs: readonly SelectSpec[], held: Held): Plan | Refu
   return { ok: true, kept, cancelled, added: specs };
 }
 
+/** A forced PATCH replaces all selects, also those with a result that nobody has seen. */
+export function planForced(specs: readonly SelectSpec[], { selects }: Held): Plan | Refusal {
+  return checkNew(specs, Infinity) ?? { ok: true, kept: [], cancelled: selects, added: specs };
+}
+
 export function tooMany(selectsMax: number): Refusal {
   return refuse("too_many", `a state has at most ${selectsMax} selects`);
 }

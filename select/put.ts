@@ -1,27 +1,33 @@
 /**
- * PUT and PATCH of a state: create it, or put it back under its lock.
+ * PUT and PATCH of a state: put it back under its lock, or change it by force. start.ts has the PUT without a lock.
  */
 
-import { clearDelay, checkLock, dropLease, lockRefusal, renewLease } from "./lock.js";
-import { writeData } from "./data.js";
-import { openState, touch, type Draft } from "./draft.js";
+import { clearDelay, checkLock, dropLease, renewLease, resume } from "./lock.js";
+import { checkCondition, checkVersion, missing } from "./condition.js";
+import { nestData, writeData } from "./data.js";
+import { openState, touch, wake, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
-import { applyExtras, createState, writeTraits, type Reports } from "./extras.js";
-import { checkNew, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
+import { applyExtras, writeTraits, type Reports } from "./extras.js";
+import { planForced, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
 import { withdrawSelects } from "./select.js";
 import { handOutOf } from "./settle.js";
+import { startState } from "./start.js";
 import type { PatchCommand, PutCommand } from "./command.js";
 import type { Answer, Refusal } from "./outcome.js";
 import type { PutAnswer } from "./types.js";
 import type { Txn } from "./txn.js";
-import { accept, refuse, type Handled } from "./outcome.js";
+import { accept, type Handled } from "./outcome.js";
 
 type PutBack = PutCommand | PatchCommand;
 
 export function putState(txn: Txn, command: PutCommand): Handled {
   const draft = openState(txn, command.id);
-  if (!draft) return command.lock === undefined ? create(txn, command) : missing(command);
+  if (command.lock === undefined) {
+    const started = checkConditions(draft, command) ?? startState(txn, command, draft);
+    return started.ok ? finish(txn, started.draft, { command, ...started }) : started;
+  }
+  if (!draft) return missing(command);
   return repeat(txn, draft, command) ?? putBack(txn, draft, command);
 }
 
@@ -49,72 +55,63 @@ function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   return finish(txn, draft, { command, reports: undefined, created: false });
 }
 
-export function missing({ id }: { readonly id: string }): Refusal {
-  return refuse("not_found", `there is no state ${id}`);
-}
-
-/** `If-Match`, which every mutation of a state may carry. It never matches version 0: there is no state. */
-export function checkVersion(version: number, ifVersion: number | undefined): Refusal | undefined {
-  if (ifVersion === undefined || (ifVersion === version && version > 0)) return undefined;
-  return refuse("version_mismatch", `the version is ${version}`, { Version: version });
-}
-
-function create(txn: Txn, command: PutCommand): Handled {
-  const mismatch = checkVersion(0, command.ifVersion) ?? checkNew(command.selects, txn.settings.selectsMax);
-  if (mismatch) return mismatch;
-  const [unknown] = command.cancel ?? [];
-  if (unknown !== undefined) return refuse("bad_request", `select ${unknown} is cancelled but unknown`);
-  if (command.hold) return refuse("bad_request", "a state that is created has no lock to hold");
-  const journal = txn.has("journal") ? command.journal : undefined;
-  const refusal = journal && checkJournal(0, journal);
-  if (refusal) return refusal;
-  const draft = createState(txn, command);
-  noteEnd(txn, draft, command);
-  if (journal) writeJournal(txn, draft, journal);
-  const reports = applyExtras(txn, draft, { extras: command, selects: command.selects });
-  return finish(txn, draft, { command, reports, created: true });
-}
-
 function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   const journal = txn.has("journal") ? command.journal : undefined;
+  const isForced = command.kind === "patch" && command.force === true;
   const refusal =
-    checkVersion(draft.now.version, command.ifVersion) ??
-    checkHolder(txn, draft, command) ??
+    checkConditions(draft, command) ??
+    (isForced ? undefined : checkLock(txn, draft, command.lock)) ??
     (journal && checkJournal(draft.now.journal?.length ?? 0, journal));
   if (refusal) return refusal;
-  const held: Held = {
-    selects: draft.now.selects,
-    delivered: draft.now.lock?.delivered ?? [],
-    hold: command.hold ?? false,
-    cancel: command.cancel ?? [],
-    nowMs: txn.nowMs,
-  };
-  const plan = command.kind === "put" ? planPut(command.selects, held) : planPatch(command.add ?? [], held);
+  const plan = planOf(txn, draft, command);
   if (!plan.ok) return plan;
   const { selectsMax } = txn.settings;
   if (plan.added.length > 0 && plan.kept.length + plan.added.length > selectsMax) return tooMany(selectsMax);
-  store(txn, draft, command);
+  const unstored = store(txn, draft, command);
+  if (unstored) return unstored;
   if (journal) writeJournal(txn, draft, journal);
-  applyPlan(txn, draft, plan, held.hold);
-  if (!held.hold) noteEnd(txn, draft, command);
+  applyPlan(txn, draft, plan, command.hold ?? false);
+  if (isForced) takeOver(txn, draft);
+  if (!command.hold) noteEnd(txn, draft, command);
   const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
   return finish(txn, draft, { command, reports, created: false });
 }
 
-/** A PUT without a lock creates a state, so it is refused if the state exists. */
-function checkHolder(txn: Txn, draft: Draft, { kind, lock }: PutBack): Refusal | undefined {
-  if (kind === "put" && lock === undefined) return lockRefusal(draft.now, "exists", "the state exists");
-  return checkLock(txn, draft, lock);
+function checkConditions(draft: Draft | undefined, command: PutBack): Refusal | undefined {
+  return checkVersion(draft?.now.version ?? 0, command.ifVersion) ?? checkCondition(draft?.now, command.if);
+}
+
+function planOf(txn: Txn, { now }: Draft, command: PutBack): Plan | Refusal {
+  const held: Held = {
+    selects: now.selects,
+    delivered: now.lock?.delivered ?? [],
+    hold: command.hold ?? false,
+    cancel: command.cancel ?? [],
+    nowMs: txn.nowMs,
+  };
+  if (command.kind === "put") return planPut(command.selects, held);
+  return command.force ? planForced(command.add ?? [], held) : planPatch(command.add ?? [], held);
+}
+
+/** What a forced change does besides a put-back. */
+function takeOver(txn: Txn, draft: Draft): void {
+  if (draft.now.paused) resume(txn, draft);
+  draft.isForced = true;
+  wake(txn, draft);
 }
 
 /** PUT replaces everything but the traits. PATCH replaces what it names; `null` removes it. */
-function store(txn: Txn, draft: Draft, command: PutBack): void {
+function store(txn: Txn, draft: Draft, command: PutBack): Refusal | undefined {
   const { now } = draft;
   const whole = command.kind === "put";
-  if (whole || command.data !== undefined) writeData(txn, draft, command.data ?? undefined);
+  if (!whole && command.nest !== undefined && command.data) {
+    const refusal = nestData(txn, draft, command.data, command.nest);
+    if (refusal) return refusal;
+  } else if (whole || command.data !== undefined) writeData(txn, draft, command.data ?? undefined);
   if (whole || command.vars !== undefined) now.vars = command.vars ?? undefined;
   if (whole || command.callback !== undefined) now.callback = command.callback ?? undefined;
   writeTraits(txn, draft, command);
+  return undefined;
 }
 
 function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {
@@ -160,6 +157,7 @@ function finish(txn: Txn, draft: Draft, { command, reports, created }: Finish): 
     if (command.hold && now.lock) {
       put.lease = { token: now.lock.token, untilMs: now.lock.untilMs, attempt: now.attempt };
     }
+    if (now.life !== undefined && txn.has("atomicChanges")) put.life = now.life;
     if (now.journal) put.journalLength = now.journal.length;
     if (reports) put.spawned = reports();
     if (command.lock !== undefined) now.lastPut = { lock: command.lock, digest: digestOf(command), answer: put };

@@ -7,6 +7,7 @@
 
 import { dataOf } from "./data.js";
 import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
+import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
 import { keys } from "./keys.js";
 import { takeLease } from "./lock.js";
@@ -24,7 +25,26 @@ export function byPriority(a: Draft, b: Draft): number {
 
 /** The state may have become ready to be handed out. */
 export function settleWoken(txn: Txn, draft: Draft): void {
+  if (draft.isForced) startAfresh(txn, draft);
+  resumeIfDue(txn, draft);
   if (draft !== txn.ownWait?.draft && draft.now.pendingSeq === undefined && canHandOut(draft)) place(txn, draft);
+}
+
+/** The last holder no longer knows the state, so its wait ends without it. The priority or the callback may be new. */
+function startAfresh(txn: Txn, draft: Draft): void {
+  leavePending(txn, draft);
+  for (const seq of txn.demands.onState(draft.id)) {
+    const parked = txn.demands.get(seq);
+    if (parked) txn.demands.dequeue(parked);
+    txn.grants.set(seq, []);
+  }
+}
+
+function leavePending(txn: Txn, { id, now }: Draft): void {
+  if (now.pendingSeq === undefined) return;
+  txn.del(keys.pending(now.pendingSeq));
+  txn.pending.remove(id);
+  now.pendingSeq = undefined;
 }
 
 /** Gives the state to a parked demand. Its effect follows in {@link sealGrant}. */
@@ -47,7 +67,7 @@ export function handOutOf(txn: Txn, draft: Draft): HandOut {
 
 /** Gives a state that became pending to the oldest demand that takes it, else adds it to the pending states. */
 function place(txn: Txn, draft: Draft): void {
-  const demand = txn.demands.match(draft.now);
+  const demand = txn.demands.match(draft.now, txn.has("ownWaitFirst"));
   if (demand) return grant(txn, demand.demand.seq, draft);
   const seq = txn.nextSeq();
   draft.now.pendingSeq = seq;
@@ -79,11 +99,7 @@ export function serveOwnWait(txn: Txn, own: OwnWait): void {
 export function settleState(txn: Txn, draft: Draft): void {
   const { now, before } = draft;
   if (draft.event === undefined || now.anonymous) return;
-  if (now.pendingSeq !== undefined && !canHandOut(draft)) {
-    txn.del(keys.pending(now.pendingSeq));
-    txn.pending.remove(draft.id);
-    now.pendingSeq = undefined;
-  }
+  if (now.pendingSeq !== undefined && !canHandOut(draft)) leavePending(txn, draft);
   if (draft.removed) return;
   now.status = statusOf(now);
   now.version = (before?.version ?? 0) + 1;
@@ -143,7 +159,7 @@ export function sealGrant(txn: Txn, seq: number, drafts: readonly Draft[]): void
   txn.effects.push({ kind: "granted", demand, handOuts });
 }
 
-/** Without hand-outs the state was deleted: the PUT keeps its answer. */
+/** Without hand-outs the state was deleted or changed by force: the PUT keeps its answer. */
 function servedAnswer(put: Answer | undefined, handOuts: readonly HandOut[]): Answer {
   if (put?.kind !== "put") return { kind: "handOuts", handOuts };
   return handOuts.length === 0 ? put : { kind: "handOuts", handOuts, put };

@@ -2,13 +2,13 @@
  * Commands about a whole state: delete, pause, resume.
  */
 
+import { checkVersion, missing } from "./condition.js";
 import { writeData } from "./data.js";
-import { openState, touch, wake, type Draft } from "./draft.js";
-import { historyKeys, note } from "./history.js";
+import { openState, touch, type Draft } from "./draft.js";
+import { historyKeys } from "./history.js";
 import { stateAnswer } from "./holder.js";
 import { removeEntries } from "./journal.js";
-import { checkLock, clearDelay, lockRefusal, pause } from "./lock.js";
-import { checkVersion, missing } from "./put.js";
+import { checkLock, clearDelay, lockRefusal, pause, resume } from "./lock.js";
 import { withdrawSelects } from "./select.js";
 import { disarm } from "./timer.js";
 import type { CommandOf } from "./command.js";
@@ -48,16 +48,7 @@ export function resumeState(txn: Txn, command: CommandOf<"resume">): Handled {
       return refuse("busy", "the state is not paused: its callback cannot change", { Version: draft.now.version });
     if (draft.now.paused) draft.now.callback = callback ?? undefined;
   }
-  if (!draft.now.paused) return stateAnswer(draft);
-  draft.now.paused = undefined;
-  draft.now.lastError = undefined;
-  draft.now.lastErrorAtMs = undefined;
-  draft.now.failingSinceMs = undefined;
-  draft.now.attempt = 0;
-  clearDelay(txn, draft);
-  touch(draft, "state.resumed");
-  note(txn, draft, "resumed");
-  wake(txn, draft);
+  if (draft.now.paused) resume(txn, draft);
   return stateAnswer(draft);
 }
 

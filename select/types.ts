@@ -141,12 +141,33 @@ export interface State {
   readonly retainKey?: string;
   /** Its last put-back said that it ends as `failed`. From cluster version 2 on. */
   readonly failed?: true;
-  /** Of a state with channels or a journal: tells it apart from others that have its ID before or after it. */
+  /**
+   * Tells it apart from others that have its ID before or after it: a later one has a higher number. Before cluster version 3,
+   * a state gets it with its first channel or its journal.
+   */
   readonly life?: number;
+  /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
+  readonly inherits?: Inheritance;
+  /** The entry that ends or deletes the state closes these channels (end.ts). From cluster version 3 on. */
+  readonly atEnd?: readonly Closing[];
+  /** A result of this select ends a pause (end.ts). From cluster version 3 on. */
+  readonly resumeOn?: SelectId;
   /** Its journal (journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
   /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */
   readonly history?: { readonly count: number; readonly tail: string };
+}
+
+/** A channel to close, and the value for its receivers. */
+export interface Closing {
+  readonly chan: ChanId;
+  readonly value?: Raw;
+}
+
+/** The channels under `prefix` of all lives from `sinceLife` on. */
+export interface Inheritance {
+  readonly prefix: string;
+  readonly sinceLife: number;
 }
 
 /** A state to which a channel belongs. */
@@ -286,6 +307,8 @@ export interface PutAnswer {
   readonly version: number;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
+  /** From cluster version 3 on. */
+  readonly life?: number;
   /** Entries of its journal, if it has one. */
   readonly journalLength?: number;
   /** With `Hold`: the lease that goes on. */

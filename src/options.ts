@@ -5,7 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../api/rules.js";
-import { firstVersion, newestVersion } from "../protocol/features.js";
+import { defaultVersion, firstVersion, newestVersion } from "../protocol/features.js";
 import {
   address,
   bytes,
@@ -46,7 +46,7 @@ export const options = {
       "how many of `--members` must meet to found the cluster. With `all`, which `slct init` sets, nodes that lost their disks cannot found an empty cluster while one with the data is away",
   }),
   clusterVersionMax: integer("version", {
-    default: newestVersion,
+    default: defaultVersion,
     min: firstVersion,
     max: newestVersion,
     about:

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { urlHost } from "../api/addresses.js";
+import { checkNewFields } from "../api/features.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
@@ -72,7 +73,11 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
       return renderHandOut(handOut);
     },
     onRemoved: () => removal.abort(),
-    parseReturned: async (state, body) => tokens.checkAnswer(parseReturned(state, body, rules), state, await starting),
+    parseReturned: async (state, body) => {
+      const [command, node] = [parseReturned(state, body, rules), await starting];
+      await checkNewFields(node, command);
+      return tokens.checkAnswer(command, state, node);
+    },
   };
   const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));
   const node = await starting;

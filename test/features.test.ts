@@ -24,12 +24,15 @@ describe("the API", () => {
     labels: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", Priority: 1 }] }],
     callbackCorrection: ["ops", "POST /state/resume", { Callback }],
     callbackTokens: ["writer", "PUT /state/a", { Callback }],
+    atomicChanges: ["ops", "PUT /state/a", { IfEnded: "replace" }],
+    endTraits: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", AtEnd: ["c"] }] }],
   } satisfies Record<RefusedFeature, [token: string, request: string, body: object]>;
 
   test.each(Object.keys(requests) as RefusedFeature[])("refuses %s until the cluster has it", async (feature) => {
     api.use({ writer: "write a" });
     const [token, request, body] = requests[feature];
-    const detail = `${features[feature].refusal} when all nodes run the same release.`;
+    const start = `${features[feature].refusal} when all nodes run the same release`;
+    const detail = expect.stringContaining(start) as unknown;
     expect(await api.ask(token, request, body)).toMatchObject({ status: 409, body: { code: "not_ready", detail } });
 
     // The version has risen, and this node learns it with its next fresh read.

@@ -16,7 +16,7 @@ import type { AnswerOf } from "../select/outcome.js";
 import type { Meta, Settings } from "../select/types.js";
 import { SlctError } from "../protocol/errors.js";
 import { versionOf } from "../select/version.js";
-import { newestVersion } from "../protocol/features.js";
+import { defaultVersion } from "../protocol/features.js";
 import { MapView } from "../select/view.js";
 import { Sorted } from "./sorted.js";
 
@@ -37,7 +37,7 @@ const defaultSettings: Settings = {
   requestMemoryMs: 86_400_000,
   selectsMax: 1024,
   callbackLeaseMs: 30_000,
-  version: newestVersion,
+  version: defaultVersion,
 };
 const eventsMax = 100_000;
 const waitsMax = 10_000;

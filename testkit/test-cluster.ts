@@ -36,6 +36,8 @@ export interface TestClusterOptions {
   readonly alwaysReplay?: boolean;
   /** Clients and workers work in this namespace, with a token that may write only there. Default: no tokens. */
   readonly namespace?: string | undefined;
+  /** The cluster version (docs/upgrades.md). Default: that of a new cluster. */
+  readonly clusterVersion?: number | undefined;
 }
 
 /** `drop` loses a request, `lose` its answer, and `kill` ends its worker after the request has arrived. */
@@ -95,9 +97,9 @@ export class TestCluster {
   #isClosed = false;
 
   constructor(options: TestClusterOptions = {}) {
-    const { seed = 1, attemptsMax, namespace } = options;
+    const { seed = 1, attemptsMax, namespace, clusterVersion: version } = options;
     this.#options = options;
-    const settings = attemptsMax === undefined ? {} : { attemptsMax };
+    const settings = { ...(attemptsMax !== undefined && { attemptsMax }), ...(version !== undefined && { version }) };
     this.#node = new MemoryNode({ seed, settings, time: this.time, pollTime: this.time.pollTime });
     const tokens = new TokenList();
     if (namespace !== undefined) tokens.use(parseTokens(`test write ${namespace}: ${hashOf(token)}`));

@@ -33,7 +33,14 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
     return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
   }
   if (hasCallback(command) && !token.rights.admin) await checkFeature(node, "callbackTokens");
-  return (await budget.create(token, createdBy(command), node)) ? {} : { ifVersion: 0 };
+  const created = createdBy(command) - Number(await usesExistingId(command, node));
+  return (await budget.create(token, created, node)) ? {} : { ifVersion: 0 };
+}
+
+/** A value for an open state, and a state in place of an ended one, need no room. */
+async function usesExistingId(command: Command, node: Node): Promise<boolean> {
+  if (command.kind !== "put" || (command.send ?? command.ifEnded) === undefined) return false;
+  return (await node.state(command.id, { stale: false, minIndex: 0 })).record !== undefined;
 }
 
 /**

@@ -47,9 +47,12 @@ export function namesIn(command: Command): readonly string[] {
   switch (command.kind) {
     case "put":
     case "patch": {
-      const { id, make = [], close = [], own = [], disown = [], spawn = [] } = command;
+      const { id, make = [], close = [], own = [], disown = [], spawn = [], reopen = [] } = command;
       const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
-      const names = [id, ...own, ...disown];
+      const names = [id, ...own, ...disown, ...reopen];
+      if (command.kind === "put" && command.send) names.push(command.send.chan);
+      if (command.kind === "put" && command.inherit !== undefined) names.push(command.inherit);
+      for (const { atEnd } of [command, ...spawn]) for (const { chan } of atEnd ?? []) names.push(chan);
       for (const { chan, owner = chan } of make) names.push(chan, owner);
       for (const { chan } of close) names.push(chan);
       addChans(names, selects);

@@ -26,7 +26,7 @@ import {
 } from "../exchange.js";
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { lightened } from "../memory/lightened.js";
-import { checkFeature } from "../features.js";
+import { checkFeature, checkNewFields } from "../features.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
@@ -48,6 +48,7 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
   if (command.journal) await checkFeature(api.node, "journal");
   if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
     await checkFeature(api.node, "labels");
+  await checkNewFields(api.node, command);
   const leaseMs = msOf(query, "lease");
   const waitMs = waitMsOf(exchange);
   await reachMinIndex(exchange);
@@ -62,18 +63,24 @@ async function write(exchange: Exchange, command: PutCommand | PatchCommand): Pr
         signal: signalOf(exchange),
       })
     : await submit(exchange, command);
-  const reply = putReply(accepted(committed), committed.index);
+  const reply = putReply(command, accepted(committed), committed.index);
   await ownEarlySignals(api.node, command);
   return reply;
 }
 
 /** The state, if it was handed out during the wait; otherwise what was stored. */
-function putReply({ answer, repeated }: Acceptance<AnswerOf<PutCommand | PatchCommand>>, index: number): Reply {
+function putReply(
+  command: PutCommand | PatchCommand,
+  { answer, repeated }: Acceptance<AnswerOf<PutCommand | PatchCommand>>,
+  index: number,
+): Reply {
   const put = answer.kind === "put" ? answer : answer.put;
   const status = put.created && repeated !== true ? 201 : 200;
   const handOut = answer.kind === "handOuts" ? answer.handOuts[0] : undefined;
   if (handOut) return chunks(status, handOutChunks(handOut), index, etag(handOut.state.version));
-  return json(status, putAnswerOut(put), index, etag(put.version));
+  const out =
+    command.kind === "put" && command.send ? { ...putAnswerOut(put), Created: put.created } : putAnswerOut(put);
+  return json(status, out, index, etag(put.version));
 }
 
 // ---------------------------------------------------------------------------------------------------------- reading

@@ -79,6 +79,21 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
+      Life: {
+        description:
+          "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
+        type: "integer",
+      },
+      AtEnd: {
+        description: "Channels that close when the state ends or is deleted. A hand-out does not have it.",
+        type: "array",
+        items: {
+          type: "object",
+          properties: { Chan: { type: "string" }, Value: { description: "Any JSON." } },
+          required: ["Chan", "Value"],
+        },
+      },
+      ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
     },
     required: ["ID", "Selects", "Results", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },
@@ -114,6 +129,21 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
+      Life: {
+        description:
+          "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
+        type: "integer",
+      },
+      AtEnd: {
+        description: "Channels that close when the state ends or is deleted. A hand-out does not have it.",
+        type: "array",
+        items: {
+          type: "object",
+          properties: { Chan: { type: "string" }, Value: { description: "Any JSON." } },
+          required: ["Chan", "Value"],
+        },
+      },
+      ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
       Lock: { type: "string" },
       LockUntil: { type: "integer" },
       Attempt: { description: "The number of this hand-out since the last put-back.", type: "integer" },
@@ -196,6 +226,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LockUntil: { type: "integer" },
       Attempt: { type: "integer" },
       Spawned: { type: "array", items: { $ref: "#/components/schemas/Spawned" } },
+      Life: { description: "From cluster version 3 on.", type: "integer" },
+      Created: {
+        description: "With `Send`: whether the request has created the state. A repetition gets the same value.",
+        type: "boolean",
+      },
     },
     required: ["ID", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },

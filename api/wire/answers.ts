@@ -19,8 +19,20 @@ export function stateChunks(state: State, data: Raw | undefined): Chunk[] {
   const out = stateHead(state, data);
   out.push(stateTail(state));
   pushLast(out, state);
+  pushEndTraits(out, state);
   out.push("}");
   return out;
+}
+
+/** A hand-out leaves them out: they stay through its put-back, and would only make it larger. */
+function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
+  if (resumeOn !== undefined) out.push(`,"ResumeOn":${JSON.stringify(resumeOn)}`);
+  if (atEnd === undefined) return;
+  out.push(`,"AtEnd":[`);
+  atEnd.forEach(({ chan, value }, i) =>
+    out.push(`${i > 0 ? "," : ""}{"Chan":${JSON.stringify(chan)},"Value":`, value ?? "null", "}"),
+  );
+  out.push("]");
 }
 
 /** A state for its holder: with `Lock`, `LockUntil` and `Attempt`. */
@@ -61,6 +73,7 @@ function stateHead(state: State, data: Raw | undefined): Chunk[] {
 function stateTail(state: State): string {
   return (
     `,"CreatedAt":${state.createdAtMs},"UpdatedAt":${state.updatedAtMs}` +
+    (state.life === undefined ? "" : `,"Life":${state.life}`) +
     (state.paused ? `,"PausedReason":${JSON.stringify(state.paused.reason)}` : "") +
     (state.lastError === undefined ? "" : `,"LastError":${JSON.stringify(state.lastError)}`) +
     (state.lastErrorAtMs === undefined ? "" : `,"LastErrorAt":${state.lastErrorAtMs}`) +
@@ -147,6 +160,7 @@ export function putAnswerOut(answer: PutAnswer): PutAnswerOut {
     Version: answer.version,
     CreatedAt: answer.createdAtMs,
     UpdatedAt: answer.updatedAtMs,
+    ...(answer.life !== undefined && { Life: answer.life }),
     ...(answer.journalLength !== undefined && { JournalLength: answer.journalLength }),
     ...(lease && { Lock: lease.token, LockUntil: lease.untilMs, Attempt: lease.attempt }),
     ...(spawned && {

@@ -45,7 +45,9 @@ export function parseReturned({ id, lock, callback }: State, body: Buffer, rules
 function checkEnd(body: Buffer): void {
   const { anyCase } = fieldsOf("PutBody");
   const names = Object.keys(JSON.parse(new TextDecoder().decode(body)) as object);
-  const other = names.find((name) => !anyCase.has(name.toLowerCase()) || /^(failed|labels|priority)$/i.test(name));
+  const isOwn = (name: string) =>
+    anyCase.get(name.toLowerCase())?.isLenient === false && !/^(failed|labels|priority)$/i.test(name);
+  const other = names.find((name) => !isOwn(name));
   if (other === undefined) return;
   refuse(
     `The answer is no state. To end the process, add "Selects": []. Not a field of a state: ${JSON.stringify(other)}.`,

@@ -9,7 +9,9 @@ import type { Command, PatchCommand, PutCommand } from "../../select/command.js"
 import type { Raw } from "../../select/types.js";
 import type { PatchBody, PutBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
-import { isNull, parseCallback, parseContent, parseExtras, parseSelects, parseVars, rawOf } from "./parts.js";
+import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
+import { isNull, parseCallback, parseContent, parseEndTraits, parseExtras } from "./parts.js";
+import { parseSelects, parseVars, rawOf } from "./parts.js";
 import { present, type Present } from "./present.js";
 import type { Rules } from "../rules.js";
 import { parseTraits } from "./traits.js";
@@ -41,7 +43,8 @@ export function putCommand(body: PutBody, { id, given, rules }: Target): PutComm
   const content = Object.assign(parseContent(body, rules), { selects }, parseExtras(body, selects, rules));
   const lock = lockOf(body.Lock, given.lock);
   const digest = lock === undefined ? "" : digestOf(content);
-  return present({ kind: "put", id, ...mutation(given, { creates: lock === undefined }), ...content, lock, digest });
+  const conditions = { ...mutation(given, { creates: lock === undefined }), ...parseAtomicPut(body, lock) };
+  return present({ kind: "put", id, ...conditions, ...content, lock, digest });
 }
 
 export function patchCommand(body: PatchBody, { id, given, rules }: Target): PatchCommand {
@@ -53,12 +56,13 @@ export function patchCommand(body: PatchBody, { id, given, rules }: Target): Pat
     vars: vars && (isNull(vars) ? null : parseVars(vars)),
     callback: body.Callback && parseCallback(body.Callback, rules),
     ...parseTraits(body),
+    ...parseEndTraits(body),
     add: add.length > 0 ? add : undefined,
     ...parseExtras(body, add, rules),
   };
   const lock = lockOf(body.Lock, given.lock);
   const digest = lock === undefined ? "" : digestOf(content);
-  return present({ kind: "patch", id, ...mutation(given), ...content, lock, digest });
+  return present({ kind: "patch", id, ...mutation(given), ...parseAtomicPatch(body, lock), ...content, lock, digest });
 }
 
 export function lockCommand(

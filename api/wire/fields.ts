@@ -85,7 +85,11 @@ const synonyms: readonly (readonly [string, string])[] = [
  * Fields whose names release 0.3.0 ignored. The bodies that it took stay valid, so a similar name (`Causes`) and a second
  * spelling (`class` after `Class`) are ignored too.
  */
-const lenient: ReadonlySet<string> = new Set(["Error.Class", "Error.Frames", "Error.Cause"]);
+const lenient: ReadonlySet<string> = new Set([
+  ...["Error.Class", "Error.Frames", "Error.Cause"],
+  ...["If", "Force", "Nest", "Reopen", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
+  ...["AtEnd", "ResumeOn"].flatMap((trait) => [trait, `Spawn[].${trait}`]),
+]);
 
 const built = new Map<BodyName, Fields>();
 
@@ -100,7 +104,7 @@ function build(schema: Schema, path: string, answerNames: readonly AnswerName[] 
   const members = Object.entries(propertiesOf(schema)).map(([name, member]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
     const { items } = member as Outline;
-    const isLenient = lenient.has(place);
+    const isLenient = lenient.has(place.replace(/\[\]$/, ""));
     if (items !== undefined && isUnknown(items)) return { name, isLenient, inside: "opaques" };
     return { name, isLenient, inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain") };
   });

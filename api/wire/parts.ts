@@ -6,7 +6,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
-import type { Callback, Case, CaseSpec, Raw, SelectSpec } from "../../select/types.js";
+import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec } from "../../select/types.js";
 import { bufferMax } from "../bodies.js";
 import type {
   CallbackBody,
@@ -155,7 +155,7 @@ export function parseVars(vars: Raw): Raw {
 
 /** The engine decides in which order these take effect. */
 export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], rules: Rules): Extras {
-  const { Hold, Failed, Journal, Cancel, Make, Close, Own, Disown, Spawn, Strict } = body;
+  const { Hold, Failed, Journal, Cancel, Make, Close, Own, Disown, Spawn, Strict, Reopen } = body;
   if (Failed && selects.length > 0) refuse("Failed ends the state, so it can have no selects.");
   checkCount("Cancel", Cancel);
   checkCount("Close", Close);
@@ -171,6 +171,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     disown: parseNames(Disown, "Disown"),
     spawn: Spawn == null ? undefined : parseSpawns(Spawn, rules),
     strict: Strict ?? undefined,
+    reopen: parseNames(Reopen, "Reopen"),
   });
 }
 
@@ -216,7 +217,7 @@ export function parseBuffer({ Buffer, KeepWaiters, Owner }: BodyOf<"BufferBody">
 }
 
 /** As in Go, a channel has no buffer by default. */
-function bufferSize(value: number | null | undefined, where: string): number {
+export function bufferSize(value: number | null | undefined, where: string): number {
   if (value == null) return 0;
   if (!isWhole(value) || value < 0 || value > bufferMax) {
     return refuse(`${where} must be a whole number from 0 to ${bufferMax}.`);
@@ -226,7 +227,32 @@ function bufferSize(value: number | null | undefined, where: string): number {
 
 function parseClose(item: string | CloseItem, where: string): CloseSpec {
   if (typeof item === "string") return { chan: bodyChan(item, where) };
-  return { chan: bodyChan(item.Chan, `${where}.Chan`), ...closeValue(item.Value) };
+  return {
+    chan: bodyChan(item.Chan, `${where}.Chan`),
+    ...closeValue(item.Value),
+    ...(item.IfOpen && { ifOpen: true }),
+  };
+}
+
+/** The traits are part of every record of their state. */
+const atEndMax = { channels: 8, valueBytes: 1024 } as const;
+
+/** `null` and an empty list remove a trait. */
+export function parseEndTraits({ AtEnd, ResumeOn }: ContentBody): {
+  [K in "atEnd" | "resumeOn"]: Traits[K];
+} {
+  if (AtEnd != null && AtEnd.length > atEndMax.channels)
+    throw new SlctError("too_many", `AtEnd has more than ${atEndMax.channels} channels.`);
+  const closings = AtEnd?.map((item, i): Closing => {
+    const { chan, value } = parseClose(item, `AtEnd[${i}]`);
+    if (value !== undefined && value.length > atEndMax.valueBytes)
+      throw new SlctError("too_large", `AtEnd[${i}].Value has more than ${atEndMax.valueBytes} bytes.`);
+    return present({ chan, value });
+  });
+  return {
+    atEnd: AtEnd === null || closings?.length === 0 ? null : closings,
+    resumeOn: ResumeOn == null ? ResumeOn : plainText(ResumeOn, "ResumeOn", selectIdLengthMax),
+  };
 }
 
 /** Receivers of a closed channel get `null` by default. */
@@ -261,5 +287,6 @@ export function parseContent(
     vars: vars === undefined || isNull(vars) ? undefined : parseVars(vars),
     callback: body.Callback == null ? undefined : parseCallback(body.Callback, rules),
     ...parseTraits(body),
+    ...parseEndTraits(body),
   });
 }

@@ -14,7 +14,7 @@ const valueBytesMax = 256;
 const decoder = new TextDecoder();
 
 export function parseTraits({ AttemptsMax, Labels, Priority }: ContentBody): {
-  [K in keyof Required<Traits>]: Traits[K];
+  [K in "attemptsMax" | "labels" | "priority"]: Traits[K];
 } {
   if (Priority != null && !Number.isSafeInteger(Priority)) refuse("Priority must be a whole number within ±(2^53−1).");
   const labels = Labels === undefined ? undefined : parseLabels(Labels as Raw);

@@ -8,6 +8,7 @@ import { hashOf, parseTokens, writeRights } from "../../api/access/tokens.js";
 import { bodySchemas, runBodies } from "../../api/bodies.js";
 import { routes } from "../../api/routes.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
+import { newestVersion } from "../../protocol/features.js";
 import { typeOf } from "../../protocol/names.js";
 
 const rights = {
@@ -31,7 +32,7 @@ const use = (lines: Readonly<Record<string, string>>) =>
 
 let server: LocalServer;
 beforeAll(async () => {
-  server = await startLocalServer({ tokens });
+  server = await startLocalServer({ tokens }, { version: newestVersion });
 });
 afterAll(() => server.close());
 
@@ -171,11 +172,19 @@ describe("fields", () => {
     "PatchBody.Close": { Close: ["other"] },
     "PatchBody.Own": { Own: ["other"] },
     "PatchBody.Disown": { Disown: ["other"] },
+    "PutBody.AtEnd": { AtEnd: ["other"] },
+    "PutBody.Reopen": { Reopen: ["other"] },
+    "PutBody.Inherit": { IfEnded: "replace", Inherit: "other" },
+    "SendItem.Chan": { Send: { Chan: "other/in" } },
+    "Spawn.AtEnd": { Spawn: [{ ID: "shop/2", AtEnd: ["other"] }] },
+    "PatchBody.AtEnd": { AtEnd: ["other"] },
+    "PatchBody.Reopen": { Reopen: ["other"] },
   };
   /** Texts that name neither a state nor a channel, and IDs that must be those of the path. */
   const texts = [
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
+    ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
     ...["BatchItem.RequestId", "LinesItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],

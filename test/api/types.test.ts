@@ -11,6 +11,8 @@ interface Bodies {
   Callback: requests.CallbackBody;
   Make: requests.MakeBody;
   CloseItem: requests.CloseItem;
+  If: requests.IfBody;
+  SendItem: requests.SendItem;
   Journal: requests.JournalBody;
   Spawn: requests.SpawnBody;
   PutBody: requests.PutBody<unknown>;

@@ -1,7 +1,7 @@
 /**
  * The verbs of the transcript language: one line of text → one {@link Command}. Cases and selects: language.ts.
  */
-import type { Command, CloseSpec, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
+import type { Command, CloseSpec, Condition, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
 import type { Callback, Settings } from "../../select/types.js";
 import { digestOf, optional } from "../../tools/sim/model/spelling.js";
 import type { Names, Options } from "./language.js";
@@ -16,11 +16,30 @@ function parseMakes(text: string): readonly MakeSpec[] {
   });
 }
 
+/** `close=a,b:1,c?`: with a question mark, only if it is open. */
 function parseCloses(text: string): readonly CloseSpec[] {
   return list(text).map((item) => {
-    const [chan = "", value] = item.split(":");
-    return { chan, ...optional("value", value === undefined ? undefined : toRaw(value)) };
+    const [name = "", value] = item.split(":");
+    const chan = name.endsWith("?") ? { chan: name.slice(0, -1), ifOpen: true as const } : { chan: name };
+    return { ...chan, ...optional("value", value === undefined ? undefined : toRaw(value)) };
   });
+}
+
+/** `is=open life=7` */
+function parseCondition(options: Options) {
+  const [is, life] = [options.get("is") as Condition["is"], options.get("life")];
+  const condition = { ...optional("is", is), ...(life !== undefined && { life: Number(life) }) };
+  return optional("if", (is ?? life) === undefined ? undefined : condition);
+}
+
+/** `tell=chan:buffer:value replace inherit=prefix` */
+function parseStart(options: Options) {
+  const [chan, buffer, data = "null"] = options.get("tell")?.split(":") ?? [];
+  return {
+    ...(chan !== undefined && { send: { chan, buffer: Number(buffer), data: toRaw(data) } }),
+    ...(options.has("replace") && { ifEnded: "replace" as const }),
+    ...optional("inherit", options.get("inherit")),
+  };
 }
 
 function parseBody(options: Options) {
@@ -33,6 +52,8 @@ function parseBody(options: Options) {
     ...optional("vars", raw("vars")),
     ...optional("callback", callback),
     ...(attempts !== undefined && { attemptsMax: attempts === "null" ? null : Number(attempts) }),
+    ...(options.has("atend") && { atEnd: parseCloses(options.get("atend") ?? "") }),
+    ...optional("resumeOn", options.get("resumeon")),
   };
 }
 
@@ -67,6 +88,8 @@ function parseExtras(options: Options, spawn: readonly SpawnSpec[]) {
     ...optional("failed", has("failed")),
     ...optional("strict", has("strict")),
     ...optional("cancel", items("cancel", list)),
+    ...parseCondition(options),
+    ...optional("reopen", items("reopen", list)),
     ...optional("make", items("make", parseMakes)),
     ...optional("close", items("close", parseCloses)),
     ...optional("journal", parseJournal(options)),
@@ -104,6 +127,7 @@ function parsePut(words: Words, names: Names, spawnLines: readonly string[]): Co
       options,
       spawnLines.map((line) => parseSpawn(line, names)),
     ),
+    ...parseStart(options),
     selects,
   };
   return { ...command, digest: digestOf(command), ...parseWait(options, names) };
@@ -127,6 +151,8 @@ function parsePatch(words: Words, names: Names, spawnLines: readonly string[]): 
       options,
       spawnLines.map((line) => parseSpawn(line, names)),
     ),
+    ...(options.has("force") && { force: true as const }),
+    ...optional("nest", options.get("nest")),
     ...optional("add", add.length === 0 ? undefined : add),
   };
   return { ...command, digest: digestOf(command), ...parseWait(options, names) };

@@ -73,7 +73,7 @@ export class Words {
   }
 }
 
-const flags: ReadonlySet<string> = new Set(["hold", "failed", "strict", "force", "wait", "pause", "paused"]);
+const flags: ReadonlySet<string> = new Set(["hold", "failed", "strict", "force", "wait", "pause", "paused", "replace"]);
 
 export type Options = ReadonlyMap<string, string>;
 

@@ -74,6 +74,7 @@ export function printWhole(state: State, data: Raw | undefined, entries: readonl
   if (state.vars) lines.push(`vars ${fromRaw(state.vars)}`);
   if (state.callback) lines.push(`callback ${state.callback.uri}`);
   if (state.attemptsMax !== undefined) lines.push(`attempts at most ${state.attemptsMax}`);
+  if (state.atEnd) lines.push(`at its end ${state.atEnd.map(({ chan }) => chan).join(" ")}`);
   if (state.lock) lines.push(`lock until ${printTime(state.lock.untilMs, namer)}`);
   if (state.lock?.details) lines.push(`details ${fromRaw(state.lock.details)}`);
   if (state.lastDetails) lines.push(`last details ${fromRaw(state.lastDetails)}`);
@@ -105,6 +106,7 @@ export function printHandOut(handOut: HandOut, namer: Namer): string {
 function printDetails(refusal: Refusal, namer: Namer): string {
   const words = Object.entries(refusal.details ?? {}).map(([key, value]) => {
     if (key === "reason") return String(value);
+    if (key === "Life") return `life ${String(value)}`;
     if (key === "Version") return `version ${String(value)}`;
     if (key === "LockUntil") return `until ${printTime(Number(value), namer)}`;
     if (key === "Selects") return (value as readonly string[]).join(" ");

@@ -84,8 +84,8 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "heirs",
     file: "select/chan.ts",
-    find: "return txn.nowMs < untilMs && lifeOf(txn, state) === life;",
-    replace: "return txn.nowMs < untilMs && (lifeOf(txn, state) ?? 0) >= life;",
+    find: "if (state?.life === life) return true;",
+    replace: "if ((state?.life ?? 0) >= life) return true;",
     why: "a new state gets what the channels of an earlier one with its ID had",
   },
   {

@@ -1,0 +1,53 @@
+/**
+ * The members with which a PUT or PATCH changes a state in one entry, without its lock.
+ */
+import type { IfBody, PatchBody, PutBody } from "../../protocol/requests.js";
+import type { Condition, PatchCommand, PutCommand } from "../../select/command.js";
+import { bufferSize, rawOf, valueData } from "./parts.js";
+import { present } from "./present.js";
+import { bodyChan, chanBytesMax, isWhole, namePrefix, plainText, refuse } from "./values.js";
+
+const nestLengthMax = 64;
+const decoder = new TextDecoder();
+
+export function parseAtomicPut(
+  body: PutBody,
+  lock: string | undefined,
+): Pick<PutCommand, "if" | "send" | "ifEnded" | "inherit"> {
+  const { If, Send, IfEnded, Inherit } = body;
+  if (lock !== undefined && (Send ?? IfEnded) != null) refuse("Send and IfEnded are for a PUT without a Lock.");
+  if (Inherit != null && IfEnded == null) refuse('Inherit needs "IfEnded": "replace".');
+  const send = Send && {
+    chan: bodyChan(Send.Chan, "Send.Chan"),
+    buffer: bufferSize(Send.Buffer, "Send.Buffer"),
+    ...valueData(Send.Data),
+  };
+  const inherit = Inherit == null ? undefined : namePrefix(Inherit, "Inherit", chanBytesMax);
+  return present({ if: parseCondition(If), send: send ?? undefined, ifEnded: IfEnded ?? undefined, inherit });
+}
+
+export function parseAtomicPatch(
+  body: PatchBody,
+  lock: string | undefined,
+): Pick<PatchCommand, "if" | "force" | "nest"> {
+  const { If, Force, Nest, Hold, Cancel } = body;
+  if (Force && (lock !== undefined || Hold)) refuse("Force ends the lease, so it takes no Lock and no Hold.");
+  if (Force && Cancel?.length) refuse("Force removes all selects, so it takes no Cancel.");
+  const nest = Nest == null ? undefined : parseNest(Nest, body);
+  return present({ if: parseCondition(If), force: Force ? true : undefined, nest });
+}
+
+function parseCondition(body: IfBody | null | undefined): Condition | undefined {
+  if (body == null) return undefined;
+  if (body.Life != null && !isWhole(body.Life)) refuse("If.Life must be the Life of a state.");
+  return present({ life: body.Life ?? undefined, is: body.Is ?? undefined });
+}
+
+function parseNest(name: string, { Data }: PatchBody): string {
+  const text = rawOf(Data);
+  const data: unknown = text && JSON.parse(decoder.decode(text));
+  if (typeof data !== "object" || data === null || Array.isArray(data)) refuse("Nest needs an object as Data.");
+  if (Object.hasOwn(data, plainText(name, "Nest", nestLengthMax)))
+    refuse(`Data has the member ${JSON.stringify(name)} already. Choose another name for Nest.`);
+  return name;
+}
