@@ -105,14 +105,17 @@ export const tiers: readonly Tier[] = [
     paths: [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
       ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade"],
-      ...below("e2e/cli", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
+      ...["deploy/git-install", "e2e/disasters/lost-nodes"],
+      ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
       ...below("e2e/sdk", "leftovers", "places", "sdk-backend"),
     ],
   },
+  // It builds the declarations again, which the static checks read.
+  { name: "e2e:packages", runs: "alone", paths: ["deploy/packages"] },
   {
     name: "e2e",
     runs: "alone",
-    paths: ["e2e/", "deploy/packages", "api/backup", "cluster/peers/peers", "sdk/client/endpoints"],
+    paths: ["e2e/", "api/backup", "cluster/peers/peers", "sdk/client/endpoints"],
   },
   { name: "quick", runs: "shared", paths: [""] },
 ];

@@ -1,30 +1,26 @@
 /** Both packages as their users install them: in empty folders, with nothing of this repository beside them. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { pathToFileURL } from "node:url";
-import { afterAll, beforeAll, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { builtFile, projectDir } from "../../src/cli/local/project.js";
 import { waitFor } from "../e2e/harness.js";
-import { listFiles } from "../tidy/sources.js";
 import { run } from "./files.js";
-import { needs } from "../needs.js";
+import { expectModules, runIn } from "./installed.js";
 
 const names = ["slct", "slct-sdk"];
 const dir = mkdtempSync(join(tmpdir(), "slct-packages-"));
-const env = { ...process.env, NODE_EXTRA_CA_CERTS: inject("authorities") };
-const inApp = (name: string, program: string, ...args: string[]) =>
-  run(program, args, { cwd: join(dir, name), env }).then(({ stdout }) => stdout.trim());
+const inApp = (name: string, program: string, ...args: string[]) => runIn(join(dir, name), program, ...args);
 
 beforeAll(async () => {
   for (const ending of ["js", "d.ts"]) writeFileSync(builtFile(`sdk/client/orphan.${ending}`), "");
   // The build of an older release had this folder.
   mkdirSync(builtFile("cli"), { recursive: true });
   writeFileSync(builtFile("cli/orphan.js"), "");
-  await run("npm", ["run", "packages"], { cwd: projectDir, env });
+  await runIn(projectDir, "npm", "run", "packages");
   const files = readdirSync(builtFile("packages"));
   const install = async (name: string) => {
     mkdirSync(join(dir, name));
@@ -51,32 +47,7 @@ test("slct-sdk has no service and no dependencies", () => {
   expect(installed("slct-sdk").filter((file) => /\/(cli|cluster|raft|select)\/|orphan\./.test(file))).toEqual([]);
 });
 
-test.each(names)("import and require find the same modules of %s", (name) => expectModules(name, name));
-
-test.runIf(needs("git")).concurrent("slct installs from a git URL", { timeout: 600_000 }, async () => {
-  const repository = join(dir, "repository");
-  for (const path of listFiles("*")) cpSync(join(projectDir, path), join(repository, path));
-  const author = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
-  for (const args of [["init"], ["add", "."], [...author, "commit", "--message", "all"]])
-    await inApp("repository", "git", ...args);
-  mkdirSync(join(dir, "from-git"));
-  writeFileSync(join(dir, "from-git/package.json"), "{}");
-  await inApp("from-git", "npm", "install", "--prefer-offline", `git+${pathToFileURL(repository).href}`);
-  await expectModules("from-git", "slct");
-  expect(await inApp("from-git", "npx", "slct", "--version")).toMatch(/\d\.\d/);
-  for (const file of ["dist/sdk/sdk.d.ts", "commonjs/sdk/sdk.d.ts", "dist/console/index.html"])
-    expect(existsSync(join(dir, "from-git/node_modules/slct", file)), file).toBe(true);
-});
-
-async function expectModules(app: string, name: string): Promise<void> {
-  const imported = `console.log(typeof (await import("${name}/client")).createClient, typeof (await import("${name}/sdk")).worker)`;
-  const required = `console.log(typeof require("${name}/client").createClient, typeof require("${name}/sdk").worker)`;
-  expect(await inApp(app, process.execPath, "--input-type=module", "--eval", imported)).toBe("function function");
-  expect(await inApp(app, process.execPath, "--input-type=commonjs", "--eval", required)).toBe("function function");
-  // Jest and older versions of Node.js cannot require ES modules, and get the CommonJS build.
-  const older = ["--no-experimental-require-module", "--input-type=commonjs", "--eval", required];
-  expect(await inApp(app, process.execPath, ...older)).toBe("function function");
-}
+test.each(names)("import and require find the same modules of %s", (name) => expectModules(join(dir, name), name));
 
 test.concurrent("programs compile as ES modules and as CommonJS, with the declarations of both packages", async () => {
   const program = (name: string) => `
