@@ -30,8 +30,8 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
   const { from, version = old.version, request, nowMs, random } = fork;
   const placeholders = new Set(placeholdersOf(seen, old));
   const all = [...old.journal, ...placeholders];
-  if (isMessage(ownId) || ownId.startsWith("slct.") || all.some((entry) => names(entry, inboxChannel(ownId))))
-    return `${state.ID} is part of an object, a limit or a schedule, and cannot be forked.`;
+  if (isMessage(ownId) || all.some((entry) => names(entry, inboxChannel(ownId))))
+    return `${state.ID} is part of an object, and cannot be forked.`;
   const error = done && "error" in done.result ? done.result.error : { message: "" };
   const point = from === undefined ? { journal: [], loops: {} } : rollBack({ ...old, journal: all }, error, from);
   if (point === undefined) return noSuchPoint(state.ID, { ...old, journal: all }, from ?? "");

@@ -7,7 +7,7 @@ import { cancel, terminate } from "./end.js";
 import { findRuns, type RunQuery } from "./list.js";
 import { retry } from "./retry.js";
 import type { Service } from "./service.js";
-import { apart } from "./states.js";
+import { apart, checkChange } from "./states.js";
 
 export const actions = ["cancel", "terminate", "retry"] as const;
 export type Action = (typeof actions)[number];
@@ -106,6 +106,7 @@ async function change(
   ID: string,
   { DryRun, Reason, From, requestId }: Selection,
 ): Promise<boolean> {
+  checkChange(service, ID, action);
   if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun, requestId }));
   if (DryRun) return true;
   return action === "cancel" ? cancel(service, ID, Reason) : terminate(service, ID, Reason);

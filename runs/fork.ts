@@ -14,7 +14,17 @@ import type { Seen } from "../protocol/summary.js";
 import { originals, readOutline, storedLength } from "./outline.js";
 import type { Service } from "./service.js";
 import { checkId, create, taken } from "./start.js";
-import { checkReadable, encode, lockState, patchState, seeRun, unless, unlock, withRun } from "./states.js";
+import {
+  checkChange,
+  checkReadable,
+  encode,
+  lockState,
+  patchState,
+  seeRun,
+  unless,
+  unlock,
+  withRun,
+} from "./states.js";
 
 export interface ForkOptions {
   /** The ID of the new run, or only its key. Default: a random key. */
@@ -32,11 +42,12 @@ const pieceLengthMax = 96 * 1024;
  * The same fork with the same ID is made once.
  * @throws `not_found`, `encoded`, `bad_id`; `exists`; `bad_request` if the run cannot be forked there
  */
-export function fork(
+export async function fork(
   service: Service,
   id: string,
   options: ForkOptions = {},
 ): Promise<{ id: string; isCreated: boolean }> {
+  checkChange(service, id, "fork");
   const { from, version, requestId } = options;
   const key = options.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
   const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;

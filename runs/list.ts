@@ -5,8 +5,8 @@
  * of each state decides.
  */
 import type { StatesOut, Status } from "../protocol/answers.js";
-import { limitType } from "../protocol/limits.js";
-import { namespaceOf, prefixOf } from "../protocol/names.js";
+import { hiddenPrefixes, isHiddenFrom } from "../protocol/internal.js";
+import { prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
 import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
 import { isEnd, isOwing, summaryOf, type Seen } from "../protocol/summary.js";
@@ -61,10 +61,18 @@ export async function findRuns(service: Service, query: RunQuery): Promise<Page>
   const { status, cursor = amongOwed, limit = limitDefault } = query;
   if (status !== "cancelled" || !cursor.startsWith(amongOwed)) return findAmong(service, statesOf(query), query);
   const states = { ...statesOf({ ...query, status: "owed" }), status: "done" };
-  const owed = await findAmong(service, states, { status, limit, cursor: cursor.slice(amongOwed.length) || undefined });
+  const owed = await findAmong(service, states, {
+    ...query,
+    limit,
+    cursor: cursor.slice(amongOwed.length) || undefined,
+  });
   if (owed.cursor !== null) return { runs: owed.runs, cursor: amongOwed + owed.cursor };
   if (owed.runs.length === limit) return { runs: owed.runs, cursor: atStart };
-  const others = await findAmong(service, statesOf(query), { status, limit: limit - owed.runs.length });
+  const others = await findAmong(service, statesOf(query), {
+    ...query,
+    cursor: undefined,
+    limit: limit - owed.runs.length,
+  });
   return { runs: [...owed.runs, ...others.runs], cursor: others.cursor };
 }
 
@@ -75,7 +83,7 @@ async function findAmong(service: Service, states: object, query: RunQuery): Pro
     const asked = { ...states, counts: undefined, cursor, limit: limit - runs.length };
     const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
     for (const state of States) {
-      const seen = await seeState(service, state);
+      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
       if (seen && hasStatus(seen, status)) runs.push(seen);
     }
     // A page of states also ends at a size, and after a long search.
@@ -99,26 +107,29 @@ function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
   return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
 }
 
-/** The index counts states, also those that are no runs. Those of limits are taken off, in the namespace of the query. */
+/** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
 async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
-  const count = async (mark?: Mark, prefix = query.prefix) => {
-    const asked = {
-      ...statesOf({ ...query, prefix, status: mark }),
-      status: undefined,
-      cursor: undefined,
-      limit: 1,
-      data: false,
-    };
-    return (await get<StatesOut>(service, "/state", asked)) as Required<StatesOut>;
+  const ask = (mark: Mark | undefined, prefix: string | undefined) => {
+    const states = statesOf({ ...query, prefix, status: mark });
+    const asked = { ...states, status: undefined, cursor: undefined, limit: 1, data: false };
+    return get<Required<StatesOut>>(service, "/state", asked);
+  };
+  const internal = await Promise.all(
+    hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await ask(undefined, prefix) })),
+  );
+  const inUse = internal.filter(({ all }) => Object.values(all.Counts).some((count) => count > 0));
+  const count = async (mark?: Mark) => {
+    const { Counts, Complete } = await ask(mark, query.prefix);
+    const left = { ...Counts };
+    for (const { prefix, all } of inUse) {
+      const hidden = mark === undefined ? all : await ask(mark, prefix);
+      for (const status of Object.keys(left) as Status[])
+        left[status] = Math.max(0, left[status] - hidden.Counts[status]);
+    }
+    return { Counts: left, Complete };
   };
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
-  const { prefix = "", type } = query;
-  const isWhole = type === undefined && prefix === namespaceOf(prefix);
-  const limits = isWhole ? (await count(undefined, prefix + prefixOf(limitType))).Counts : undefined;
-  const states = { ...all[0].Counts };
-  for (const status of Object.keys(states) as Status[])
-    states[status] = Math.max(0, states[status] - (limits?.[status] ?? 0));
-  const [{ done, ...others }, marked] = [states, all[1].Counts];
+  const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
   const [cancelled, terminated] = [all[2].Counts.done + all[4].Counts.done, all[3].Counts.done];
   const owed = all[4].Counts.done + all[4].Counts.failed;
   const retrying = marked.waiting + marked.pending + marked.running + marked.paused;

@@ -4,6 +4,7 @@
 import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import { isDoneData } from "../protocol/format.js";
+import { objectionToChange, type Change } from "../protocol/internal.js";
 import type { PatchBody } from "../protocol/requests.js";
 import { isEnvelope, type JournalEntry } from "../protocol/run.js";
 import type { WorkerOut } from "../protocol/runs.js";
@@ -110,6 +111,12 @@ export function hasEnded({ done, state }: Seen): boolean {
 export function noRun(service: Service, id: string, state: StateOut | undefined): Error {
   const name = JSON.stringify(id);
   return service.error("not_found", state ? `The state ${name} is not a run.` : `There is no run ${name}.`);
+}
+
+/** @throws `bad_request` if the SDK keeps the run for itself, and the change would harm a limit or a schedule */
+export function checkChange(service: Pick<Service, "error">, id: string, change: Change): void {
+  const objection = objectionToChange(id, change);
+  if (objection !== undefined) throw service.error("bad_request", objection);
 }
 
 /** @throws `encoded` */

@@ -3,12 +3,13 @@
  *
  * This is the client's half. The worker's half is in schedules/scheduler.ts.
  */
+import type { StateOut, Status } from "../protocol/answers.js";
+import { queuedName } from "../protocol/internal.js";
 import { scheduleName } from "../protocol/names.js";
 import type { Client } from "./client.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { holderName } from "./library/schedules/runs.js";
 import { messages, runKey, type Plan } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
@@ -65,26 +66,42 @@ export function schedules(client: Client): Schedules {
   return {
     async set(name, target, input, options) {
       const plan = planOf(target, input, options, (text) => console.warn(`slct: schedule ${name}: ${text}`));
-      for (const one of [target.name, holderName]) processId(one, runKey(name, 0, crypto.randomUUID()));
-      await ask(client, name, "set", plan);
+      for (const one of [target.name, queuedName]) processId(one, runKey(name, 0, crypto.randomUUID()));
+      await askAnyway(client, name, "set", plan);
     },
     pause: async (name) => void (await ask(client, name, "pause")),
     resume: async (name) => void (await ask(client, name, "resume")),
     trigger: async (name) => (await ask<string | null>(client, name, "trigger")) ?? undefined,
     async remove(name) {
-      await ask(client, name, "remove");
+      await askAnyway(client, name, "remove");
       await deleteIfEmpty(client, name);
     },
     async *list() {
-      for await (const { ID, Vars = {} } of client.states({ prefix })) {
+      for await (const { ID, Status, Vars = {} } of client.states({ prefix })) {
         const { times, ...shown } = Vars as unknown as Omit<ScheduleView, "name"> & { times?: Timetable };
-        if (times !== undefined) yield { name: ID.slice(prefix.length), ...times, ...shown };
+        if (times !== undefined && !hasEnded(Status)) yield { name: ID.slice(prefix.length), ...times, ...shown };
       }
     },
   };
 }
 
 type Verb = Exclude<keyof Schedules, "list">;
+
+/** Earlier releases could cancel or terminate a schedule. Its object then refuses all messages, until it is deleted. */
+async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<void> {
+  try {
+    await ask(client, name, verb, plan);
+  } catch (error) {
+    if (codeOf(error) !== "ended") throw error;
+    const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+    if (state !== undefined && hasEnded(state.Status)) await deleteIfUnchanged(client, state);
+    await ask(client, name, verb, plan);
+  }
+}
+
+function hasEnded(status: Status): boolean {
+  return status === "done" || status === "failed";
+}
 
 async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<T> {
   if (typeof name !== "string") throw new TypeError(`The name of a schedule must be a string, not ${typeof name}.`);
@@ -109,6 +126,9 @@ async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | nul
 async function deleteIfEmpty(client: Client, name: string): Promise<void> {
   const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
   if (state?.Status !== "waiting" || Object.keys(state.Vars ?? {}).length > 0) return;
-  const limits = { force: true, ifVersion: state.Version };
-  await client.deleteState(state.ID, limits).catch(unless("version_mismatch", "not_found"));
+  await deleteIfUnchanged(client, state);
+}
+
+async function deleteIfUnchanged(client: Client, { ID, Version }: StateOut): Promise<void> {
+  await client.deleteState(ID, { force: true, ifVersion: Version }).catch(unless("version_mismatch", "not_found"));
 }

@@ -10,6 +10,7 @@ import { retry } from "../../runs/retry.js";
 import type { Service } from "../../runs/service.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
 import { newRun, startRun } from "../../runs/start.js";
+import { checkChange } from "../../runs/states.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
 import { statusFilters } from "../../protocol/runs.js";
@@ -80,6 +81,7 @@ export const tellRun: RunHandler = async (exchange, service) => {
     await tell(service, id, message);
     return answer(exchange, { ID: id, Inbox: inbox });
   }
+  if (body.IfEnded != null) checkChange(service, id, "restart");
   const start = startOf(body.Start);
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
   const how = { run: newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
@@ -88,12 +90,14 @@ export const tellRun: RunHandler = async (exchange, service) => {
 
 export const cancelRun: RunHandler = async (exchange, service) => {
   const { id } = changeOf(exchange);
+  checkChange(service, id, "cancel");
   const isChanged = await cancel(service, id, valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason"));
   return answer(exchange, await readRun(service, id), { isChanged });
 };
 
 export const terminateRun: RunHandler = async (exchange, service) => {
   const { id } = changeOf(exchange);
+  checkChange(service, id, "terminate");
   const isChanged = await terminate(service, id, textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason"));
   return answer(exchange, await readRun(service, id), { isChanged });
 };
@@ -102,6 +106,7 @@ export const retryRun: RunHandler = async (exchange, service) => {
   const { id, requestId } = changeOf(exchange);
   checkNoQuery(exchange);
   const { From, DryRun: isDryRun } = await bodyOf(exchange, "RetryRunBody");
+  checkChange(service, id, "retry");
   const retried = await retry(service, id, { from: pointOf(From), isDryRun, requestId });
   return answer(exchange, retried, { isChanged: !isDryRun });
 };

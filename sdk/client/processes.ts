@@ -36,6 +36,7 @@ import type { StateCalls } from "./states.js";
 import type { Clock } from "./clock.js";
 import type * as web from "../values/web.js";
 import { cancel } from "../../runs/end.js";
+import { checkChange } from "../../runs/states.js";
 
 /** Options of the start of a process. */
 export interface StartOptions extends RunOptions {
@@ -130,6 +131,7 @@ function starts(access: Access) {
     const headers = { ...options.headers };
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
     const limits = signal === undefined ? {} : { signal };
+    if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
     const create = async (mayRestart: boolean): Promise<Started<Output>> => {
       const plain = newStates(newSpawn(process, id, data, { ...options, headers }), called);
       const [state, ...others] = await Promise.all(plain.map((one) => encodedState(one, codecs)));
@@ -179,6 +181,7 @@ function runs(access: Access) {
       const { ahead = false, ...others } = options;
       const chan = cancelChannel(id);
       return intercept(interceptors, "client", { kind: "cancel", id, input: reason, headers: {} }, async () => {
+        checkChange(serviceOf(access, others), id, "cancel");
         const done = ahead
           ? undefined
           : await cancel(serviceOf(access, others), id, toJson(reason, "a reason")).catch(

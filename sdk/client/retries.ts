@@ -2,8 +2,10 @@
  * `client.retry`: continues failed runs, one or all that pass a filter.
  */
 import { isDoneData } from "../../protocol/format.js";
+import { isHiddenFrom } from "../../protocol/internal.js";
 import { retriedRun } from "../../protocol/owed.js";
 import { retry as retryRun } from "../../runs/retry.js";
+import { checkChange } from "../../runs/states.js";
 import { decode } from "../values/codec.js";
 import { unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
@@ -28,12 +30,11 @@ export interface RetryFilter extends StateFilter {
 
 export function retryCalls(access: Access) {
   const one = (id: string, { from, ...options }: RetryRunOptions) =>
-    intercept(
-      access.interceptors,
-      "client",
-      { kind: "retry", id, input: from, headers: {} },
-      async () => (await retryRun(serviceOf(access, options), id, { from }).catch(unless("not_failed"))) !== undefined,
-    );
+    intercept(access.interceptors, "client", { kind: "retry", id, input: from, headers: {} }, async () => {
+      const service = serviceOf(access, options);
+      checkChange(service, id, "retry");
+      return (await retryRun(service, id, { from }).catch(unless("not_failed"))) !== undefined;
+    });
 
   /**
    * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
@@ -56,6 +57,7 @@ export function retryCalls(access: Access) {
     // A process that fails again can come again in the list.
     const retried = new Set<string>();
     for await (const state of access.calls.states({ ...options, ...which, status: "failed" })) {
+      if (isHiddenFrom(which, state.ID)) continue;
       const data: unknown = await decode(access.codecs, state.Data);
       const run = isDoneData(data) ? retriedRun(data) : undefined;
       if (run === undefined || retried.has(state.ID) || (run.task && !which.prefix && !which.type)) continue;

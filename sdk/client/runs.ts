@@ -18,6 +18,7 @@ import { fork } from "../../runs/fork.js";
 import { isReached, readRun } from "../../runs/read.js";
 import { retry } from "../../runs/retry.js";
 import type { Service } from "../../runs/service.js";
+import { checkChange } from "../../runs/states.js";
 import { readTimeline } from "../../runs/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
@@ -161,8 +162,10 @@ function changes(access: Access) {
     },
 
     /** Tells what `retry` would run again, and changes nothing. @throws SlctError `not_failed`, and as `retry` */
-    previewRetry(run: RunRef, { from, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
-      return retry(serviceOf(access, options), run as string, { from, isDryRun: true });
+    async previewRetry(run: RunRef, { from, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
+      const service = serviceOf(access, options);
+      checkChange(service, run as string, "retry");
+      return retry(service, run as string, { from, isDryRun: true });
     },
 
     /**

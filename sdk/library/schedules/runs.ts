@@ -1,6 +1,7 @@
 /**
  * Process code about the runs of a schedule: looks how they stand, and holds one back until the others have ended.
  */
+import { queuedName } from "../../../protocol/internal.js";
 import { otherwise, type Json } from "../../client.js";
 import type { ProcessRef } from "../../values/reference.js";
 import type { RunOptions } from "../../values/start.js";
@@ -22,13 +23,12 @@ interface Start extends Pick<RunOptions, "labels"> {
   readonly id: string;
 }
 
-export const holderName = "slct.schedule.queued";
 /** How often a holder checks that the run for which it waits has not been deleted. */
 const lookEvery = "10m";
 
 /** Starts a run when all earlier ones have ended, and ends with its result. */
 export const holder = process(
-  holderName,
+  queuedName,
   { version: 2 },
   async (p, { earlier, run, input, id, labels }: Start & { readonly earlier: readonly Run[] }) => {
     await p.loop(null, async (_, p) => {
@@ -53,7 +53,7 @@ export const holder = process(
 
 /** For the runs that release 0.2.0 has queued. */
 export const releasedHolder = process(
-  holderName,
+  queuedName,
   { version: 1 },
   async (p, { before, run, input, id }: Start & { readonly before: string }) => {
     await p.loop(null, async (_, p) => {

@@ -6,13 +6,14 @@ import type { Json } from "../../client.js";
 import { Failure } from "../../values/errors.js";
 import { inputOf } from "../../values/json.js";
 import type { StoredInput, ProcessHeaders } from "../../../protocol/run.js";
+import { queuedName } from "../../../protocol/internal.js";
 import { scheduleName } from "../../../protocol/names.js";
 import type { RunOptions } from "../../values/start.js";
 import { unlessClosed } from "../../process/effects.js";
 import type { OwnContext } from "../../process/instance.js";
 import { object, type ObjectContext, type ObjectDefinition } from "../object.js";
 import { decide, isAlive, listedMax, watched, type Run, type Seen } from "./overlap.js";
-import { holder, holderName, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
+import { holder, lookAt, lookAtAll, releasedHolder, type Target } from "./runs.js";
 import { countedMax, countTimes, timesOf, type Replaced, type Timetable } from "./timetable.js";
 
 export interface Plan extends StoredInput, Pick<RunOptions, "labels" | "headers"> {
@@ -202,7 +203,7 @@ async function earlierRuns(o: Schedule): Promise<readonly Seen[]> {
 
 function runsOf({ state: { runs, before, last, plan } }: Schedule): readonly Run[] {
   const runOf = (id: string): Run =>
-    id.startsWith(`${holderName}/`) ? { id: plan?.process.name + id.slice(holderName.length), holder: id } : { id };
+    id.startsWith(`${queuedName}/`) ? { id: plan?.process.name + id.slice(queuedName.length), holder: id } : { id };
   return runs ?? [before, last].flatMap((id) => (id === undefined ? [] : runOf(id)));
 }
 

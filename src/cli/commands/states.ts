@@ -2,10 +2,11 @@
  * `slct state` and `slct chan`: look at states and channels, and repair them.
  */
 import type { Command } from "@commander-js/extra-typings";
-import type { ChannelOut, StateOut } from "../../../sdk/client.js";
+import { SlctError, type ChannelOut, type StateOut } from "../../../sdk/client.js";
 import type { CountsOut } from "../../../protocol/answers.js";
 import { channelPath } from "../../../sdk/client/channels.js";
 import { readJournal } from "../../../sdk/client/states.js";
+import { objectionToChange, type Change } from "../../../protocol/internal.js";
 import { statePath } from "../../../protocol/paths.js";
 import { instant, whole } from "../arguments.js";
 import { since, stateText, waitText } from "../describe.js";
@@ -42,12 +43,23 @@ export function addStates(program: Command): void {
     .command("pause <ids...>")
     .description(`nobody can take them until they are resumed. ${idsHelp}`)
     .option("--reason <text>", "shown with the state")
-    .action(act((shell, ids, { reason }) => each(shell, ids, (id) => shell.client.pauseState(id, reason))));
+    .action(
+      act((shell, ids, { reason }) => each(shell, ids, (id) => shell.client.pauseState(allowed(id, "pause"), reason))),
+    );
   state
     .command("resume <ids...>")
     .description(`let paused ones go on. ${idsHelp}`)
     .action(act((shell, ids) => each(shell, ids, (id) => shell.client.resumeState(id))));
-  addRemoval(state, statePath, { force: true });
+  addRemoval(state, statePath, (shell, id) =>
+    shell.call("DELETE", statePath(allowed(id, "delete")), { query: { force: true } }),
+  );
+}
+
+/** Refuses a change of the SDK's own states as a node would, so that the command continues with the other IDs. */
+function allowed(id: string, change: Change): string {
+  const objection = objectionToChange(id, change);
+  if (objection !== undefined) throw new SlctError("bad_request", objection, { status: 400 });
+  return id;
 }
 
 function addList(state: Command): void {
@@ -127,11 +139,15 @@ export function addChannels(program: Command): void {
     .description("make a channel with a buffer")
     .argument("[buffer]", "how many values it holds", whole(0), 0)
     .action(act(async ({ client, out }, name, buffer) => out.json(await client.makeChannel(name, buffer))));
-  addRemoval(chan, channelPath);
+  addRemoval(chan, channelPath, (shell, name) => shell.call("DELETE", channelPath(name)));
 }
 
 /** `rm`, which asks first if somebody sits at the terminal. */
-function addRemoval(group: Command, pathOf: (name: string) => string, query: Request["query"] = {}): void {
+function addRemoval(
+  group: Command,
+  pathOf: (name: string) => string,
+  remove: (shell: Shell, name: string) => Promise<unknown>,
+): void {
   group
     .command("rm <names...>")
     .description("delete them; - stands for the names in the input")
@@ -139,7 +155,7 @@ function addRemoval(group: Command, pathOf: (name: string) => string, query: Req
     .action(
       act(async (shell, names, { yes }) => {
         if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
-        return each(shell, names, (name) => shell.call("DELETE", pathOf(name), { query }), pathOf);
+        return each(shell, names, (name) => remove(shell, name), pathOf);
       }),
     );
 }
