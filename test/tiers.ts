@@ -34,7 +34,7 @@ export const tiers: readonly Tier[] = [
     paths: [
       "e2e/sdk/kill",
       "cluster/store/overlay-heap",
-      ...below("sdk", "examples/demos", "features/hooks", "worker/memory"),
+      ...below("sdk", "examples/demos", "features/hooks", "life/life", "worker/memory"),
       ...below("sdk", "programs/programs", "takeover/additions", "takeover/stored", "takeover/takeover"),
     ],
   },

@@ -82,6 +82,8 @@ export class TestCluster {
   readonly time = new VirtualTime();
   /** Called before each request is sent. It can delay the request, and return a fault. */
   onRequest: (request: SentRequest) => Fault | Promise<Fault> = () => undefined;
+  /** @internal Workers that {@link worker} has not started, such as those of earlier releases. Time waits for them too. */
+  readonly guests = new Set<Pick<Worker, "running">>();
   readonly #node: MemoryNode;
   readonly #memory: MemoryFetch;
   readonly #workers = new Set<TestWorker>();
@@ -163,7 +165,7 @@ export class TestCluster {
     const end = realMs() + quietWithinMs;
     for (let quiet = 0; quiet < quietTurns;) {
       await nextTurn();
-      const running = [...this.#workers].reduce((sum, one) => sum + one.running, 0);
+      const running = [...this.#workers, ...this.guests].reduce((sum, one) => sum + one.running, 0);
       const requests = this.#memory.active + this.#held - this.#node.parked;
       quiet = requests <= 0 && running === 0 ? quiet + 1 : 0;
       if (realMs() > end) {

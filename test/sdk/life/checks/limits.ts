@@ -1,0 +1,105 @@
+/**
+ * Invariants 1 and 3: limits hold, they hold up no run without a reason, and runs pass them in their order.
+ */
+import type { News } from "../follow.js";
+import { graceMs, type Model, type Run, type Violation } from "../model.js";
+import { isFromOutside } from "../story.js";
+import type { Slot } from "../values.js";
+import { fits, hasSurelyBegun, isWaiting, mayUse, rivalsOf, slotName, surelyUses } from "./load.js";
+import { totalWeight, weightOf } from "./load.js";
+
+/** A run may still begin under a value that has changed so long ago, unless a fault has delayed the change. */
+const staleMs = 1000;
+
+export function* checkLimits(model: Model, { begun }: News): Iterable<Violation> {
+  for (const run of begun.filter(hasSurelyBegun)) yield* checkRoom(model, run);
+  if (!model.isCalm) return;
+  const waiting = model.runs.filter(isWaiting);
+  const blocked = blockedAmong(model, waiting);
+  for (const run of waiting.filter(({ sinceMs }) => model.isPast(sinceMs))) {
+    if (!blocked.has(run)) yield { rule: "waits", run, text: `${run.name} waits, although its limits have room` };
+    yield* checkFull(model, run);
+    yield* checkOrder(model, run);
+  }
+}
+
+function* checkRoom(model: Model, run: Run): Iterable<Violation> {
+  const atMs = run.beganMs as number;
+  const fromMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
+  for (const slot of model.slotsOf(run)) {
+    const holders = rivalsOf(model, run, slot).filter((other) => surelyUses(other, slot, atMs));
+    const value = Math.max(...model.values.during(slot, { fromMs, toMs: atMs }));
+    if (fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value })) continue;
+    const names = holders.map(({ name }) => name).join(", ") || "no run";
+    yield {
+      rule: "exceeded",
+      run,
+      text: `${run.name} began while ${slotName(slot)} was ${value} and counted ${names}`,
+    };
+  }
+}
+
+/**
+ * The runs that have a reason to wait, each with the slots at which it may stand or have a claim. A run passes the limits with
+ * keys first. So while one of those holds it up, it is in nobody's way at the others.
+ */
+function blockedAmong(model: Model, waiting: readonly Run[]): Map<Run, readonly string[]> {
+  const blocked = new Map<Run, readonly string[]>();
+  const full = new Map(waiting.map((run) => [run, model.slotsOf(run).filter((slot) => mayBeFull(model, run, slot))]));
+  const claims = () => [...blocked.values()].flat().length;
+  for (let before = -1; before < claims();) {
+    before = claims();
+    for (const run of waiting) {
+      const taken = [...blocked].flatMap(([other, names]) => (other === run ? [] : names));
+      const slots = model.slotsOf(run);
+      const closed = [...(full.get(run) ?? []), ...slots.filter((slot) => taken.includes(slotName(slot)))];
+      const mayHavePassedKeys = closed.some(({ limit }) => !limit.isKeyed);
+      const reached = slots.filter(({ limit }) => limit.isKeyed || mayHavePassedKeys);
+      if (closed.length > 0) blocked.set(run, reached.map(slotName));
+    }
+  }
+  return blocked;
+}
+
+/** A paused run that has not begun blocks nobody, but it may have spent its place at a rate. */
+function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
+  const span = { fromMs: model.nowMs - graceMs, toMs: model.nowMs };
+  const mayHold = (other: Run) =>
+    other.beganMs !== undefined ||
+    other.endedMs !== undefined ||
+    (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
+  const holders = rivalsOf(model, run, slot).filter((other) => mayHold(other) && mayUse(other, slot, span));
+  const value = Math.min(...model.values.during(slot, span));
+  return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value });
+}
+
+/** A new run whose only limit drops or replaces does not wait, unless the limit was stopped or changed. */
+function* checkFull(model: Model, run: Run): Iterable<Violation> {
+  const [slot, ...others] = model.slotsOf(run);
+  if (!slot?.limit.full || others.length > 0 || run.hasPast || run.mayLoseTurn || run.hasMetRelease) return;
+  const values = model.values.during(slot, { fromMs: run.sinceMs - graceMs, toMs: model.nowMs });
+  if (values.includes(0) || new Set(values).size > 1) return;
+  const isExcuse = (other: Run) => other.endedMs === undefined && (other.hasPast || other.mayPause === true);
+  const isRecent = (other: Run) => !model.isPast(other.sinceMs) || !model.isPast(other.endedMs ?? 0);
+  if (rivalsOf(model, run, slot).some((other) => isExcuse(other) || isRecent(other))) return;
+  yield { rule: "not full", run, text: `${run.name} waits at ${slotName(slot)}, which should ${slot.limit.full}` };
+}
+
+/** No run with the same needs has overtaken this one, which still waits. */
+function* checkOrder(model: Model, run: Run): Iterable<Violation> {
+  const needsOf = (one: Run) => model.slotsOf(one).map(slotName).join();
+  const isOrdered = (one: Run) => !one.hasPast && !one.mayLoseTurn && !one.hasMetRelease;
+  if (!isOrdered(run)) return;
+  // A start from outside may come without a take. Then the run has its place in the queue only when a worker has seen it.
+  const arrivedMs = isFromOutside(run.way) && !run.hasCalmStart ? (run.queuedMs ?? Infinity) : run.createdMs;
+  for (const other of model.runs) {
+    if (other.beganMs === undefined || !isOrdered(other) || needsOf(other) !== needsOf(run)) continue;
+    const haveBothWaited = Math.max(run.queuedMs ?? Infinity, other.queuedMs ?? Infinity) < other.beganMs;
+    if (other.createdMs <= arrivedMs && !haveBothWaited) continue;
+    const text = `${other.name} began before ${run.name}`;
+    if (run.shownPriority > other.shownPriority)
+      yield { rule: "by priority", run, other, text: `${text}, which has a higher priority` };
+    if (run.shownPriority === other.shownPriority && arrivedMs < other.createdMs)
+      yield { rule: "by age", run, other, text: `${text}, which is older` };
+  }
+}
