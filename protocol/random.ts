@@ -72,6 +72,11 @@ export function inRound(op: string, round = 0): string {
   return round === 0 ? op : `${op} retry ${round}`;
 }
 
+/** The key of the child that the operation `op` starts, unless the code gives it an `id`. */
+export function childKey(seed: string, op: string, round: number | undefined): string {
+  return new Random(seed, `child ${inRound(op, round)}`).hex();
+}
+
 /** Writes the block of `state` into `x`. */
 function chacha(state: Uint32Array, x: Uint32Array): void {
   x.set(state);

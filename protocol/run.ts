@@ -514,6 +514,8 @@ export const batchMax = 100;
 /** IDs of the two selects that every process begins with: one starts it, the other cancels it. */
 export const startSelect = "start";
 export const cancelSelect = "cancel";
+/** Why a called run is cancelled when its caller, or the scope of the call, ends. */
+export const callerEndedReason = "who called it has ended";
 /** With this select, a process that waits for a limit tells its priority. */
 export const prioritySelect = "priority";
 /** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */

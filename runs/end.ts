@@ -6,7 +6,7 @@ import { endOf } from "../protocol/end.js";
 import { readAs } from "../protocol/format.js";
 import { cancelChannel, inboxChannel, resultOwner, resultChannel, typeOf } from "../protocol/names.js";
 import type { CloseItem } from "../protocol/requests.js";
-import { cancelSelect, type JournalEntry, type StoredData } from "../protocol/run.js";
+import { callerEndedReason, cancelSelect, type JournalEntry, type StoredData } from "../protocol/run.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import { withMark } from "../protocol/labels.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
@@ -128,7 +128,7 @@ async function dependents(service: Service, seen: Seen, result: object): Promise
     const found = await get<StateOut>(service, statePath(child)).catch(unless("not_found", "forbidden"));
     const task = found && (await seeState(service, found));
     const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
-    if (isOwn) items.push({ Chan: cancelChannel(child), Value: "who called it has ended" });
+    if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
   }
   const inbox = inboxChannel(state.ID);
   const replies = await repliesOf(service, seen);

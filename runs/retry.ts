@@ -13,12 +13,12 @@ import type { DoneData, RunningData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import type { PatchBody } from "../protocol/requests.js";
+import { checkRepeated, repeatedBy } from "./children.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
-import { checkUndone, unfinishedIn } from "./owed.js";
 import type { Service } from "./service.js";
 import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
 import { channelPath, statePath } from "../protocol/paths.js";
-import { openSelects, unlock, withRun } from "./states.js";
+import { apart, openSelects, seeRun, unlock, withRun } from "./states.js";
 
 export interface RetryOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
@@ -71,10 +71,10 @@ export function retry(service: Service, id: string, options: RetryOptions = {}):
   });
 }
 
-/** Deletes a run if it has ended. @returns whether its ID is free */
-export async function forget(service: Service, id: string): Promise<boolean> {
+/** Deletes a run if it has ended. @param isOver a narrower condition. @returns whether its ID is free */
+export async function forget(service: Service, id: string, isOver = hasEnded): Promise<boolean> {
   const remove = async (seen: Seen) => {
-    if (!hasEnded(seen)) return false;
+    if (!isOver(seen)) return false;
     // While its result is closed, it gets no message that would be deleted with it. Channels that it owns go with it.
     const isOwner = (await getChannel(service, resultChannel(id)))?.Owners?.includes(id);
     const { Lock } = await (isOwner ? lockEnded(service, seen.state, deleteMs) : reopen(service, seen.state, []));
@@ -94,10 +94,9 @@ async function revive(service: Service, seen: Seen, done: DoneData, options: Rev
   // One more than is listed shows that the list is not complete.
   lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
   lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
-  const children: Record<string, boolean> = {};
-  for (const child of plan.children) children[child] = await goesOn(service, child, { isDryRun, lists, top });
-  for (const child of plan.calls) await goesOn(service, child, { isDryRun, lists, top });
+  const { children, inTheWay } = await reviveChildren(service, plan, { isDryRun, lists, top });
   if (isDryRun) return dropOutline(service, state);
+  for (const id of inTheWay) await apart(service, (own) => forget(own, id, hasError));
   const request = requestId === undefined ? undefined : fingerprint(requestId);
   const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
   const patch = await patchOf(service, state, data, plan.run.data);
@@ -132,7 +131,6 @@ async function checkedPlan(service: Service, seen: Seen, done: DoneData, { from,
   if (!plan.isOwed && done.run === undefined) throw noJournal();
   const objection = top ? undefined : objectionTo(plan, state.ID, from);
   if (objection !== undefined) throw service.error("bad_request", objection);
-  await checkUndone(service, top ?? seen, unfinishedIn(plan.rollback.removed));
   return plan;
 }
 
@@ -176,17 +174,34 @@ function movesTooMuch(service: Service, { ID }: StateOut): Error {
   return service.error("too_large", `${why} Retry or fork it from that step: the later steps then run again.`);
 }
 
-/** Retries a called run. @param id without its namespace. @returns false if the caller has to start another one */
-async function goesOn(service: Service, id: string, options: Revival & { readonly top: Seen }): Promise<boolean> {
+/**
+ * Retries the called runs that can continue. The code starts the others again.
+ * @returns `gaps.children` for the worker, and the runs whose IDs the new children need
+ */
+async function reviveChildren(service: Service, plan: RetryPlan, options: Revival & { readonly top: Seen }) {
   const { top } = options;
-  const act = async (seen: Seen) => {
-    const { done } = seen;
-    if (done === undefined || !("error" in done.result)) return true;
-    const mayRetry = done.failed === true && (done.owed ? retriedRun(done) : done.run) !== undefined;
-    await (mayRetry ? revive(service, seen, done, options) : checkUndone(service, top, [id]));
-    return mayRetry;
-  };
-  return (await withRun(service, top.space + id, act).catch(unless("not_found"))) ?? false;
+  const children: Record<string, boolean> = {};
+  const failed: string[] = [];
+  for (const id of new Set([...plan.children, ...plan.calls])) {
+    const seen = await seeRun(service, top.space + id).catch(unless("not_found"));
+    // A deleted call may have completed, and then its caller still finds the result.
+    if (seen === undefined && !plan.children.includes(id)) continue;
+    const goesOn = seen !== undefined && (!hasError(seen) || canContinue(seen));
+    if (!goesOn || plan.children.includes(id)) children[id] = goesOn;
+    if (seen !== undefined && canContinue(seen)) failed.push(top.space + id);
+  }
+  const inTheWay = await checkRepeated(service, top, repeatedBy(plan, children));
+  const act = async (seen: Seen) => seen.done && canContinue(seen) && revive(service, seen, seen.done, options);
+  for (const id of failed) await withRun(service, id, act).catch(unless("not_found"));
+  return { children, inTheWay };
+}
+
+function canContinue({ done }: Seen): boolean {
+  return done?.failed === true && (done.owed ? retriedRun(done) : done.run) !== undefined;
+}
+
+function hasError({ done }: Seen): boolean {
+  return done !== undefined && "error" in done.result;
 }
 
 /** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */

@@ -13,6 +13,7 @@ import {
 } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import { callerEndedReason } from "../../protocol/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../protocol/run.js";
 import { newStates } from "../values/start.js";
 import type { Effect, Vars } from "./run.js";
@@ -129,7 +130,7 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
   const byCode = effects.flatMap((effect) => (effect.kind === "close" ? [effect.close] : []));
   const values = batchesOf(published);
   if ("result" in data) values.push({ Chan: resultChannel(id), Value: data.result });
-  const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: "who called it has ended" }));
+  const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: callerEndedReason }));
   for (const close of byCode) covered.set(close, "trace");
   for (const close of values) covered.set(close, "value");
   return [...byCode, ...values, ...cancellations];

@@ -20,7 +20,7 @@ import { newData, newSpawn, type MessageRef } from "../values/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
 import type { Instance } from "./instance.js";
 import { spawnKinds } from "./options.js";
-import { inRound, keySeed, Random } from "../../protocol/random.js";
+import { childKey, inRound, keySeed, Random } from "../../protocol/random.js";
 import { awaitable } from "./waiting.js";
 
 type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
@@ -42,7 +42,7 @@ function begin<Input, Output>(
   for (const warning of carriedBy(process)) settings.warn(warning);
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
-    processId(process.name, key ?? secret(seed, "child", inRound(op, round)), before);
+    processId(process.name, key ?? childKey(seed, op, round), before);
   const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", inRound(op, retried?.keys));
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };

@@ -102,11 +102,6 @@ export const knownFaults: readonly KnownFault[] = [
       allLimits(setting).some((limit) => limit.full && limitId(limit) === action.limit),
   },
   {
-    name: "14: a retry does not repeat a child with an ID",
-    versions: [2, 3],
-    excuses: ({ rule, run }, model) => rule === "not repeated" && !!run && model.childOf(run)?.status !== "failed",
-  },
-  {
     name: "17: a high rate drops below its value",
     versions: [2, 3],
     excuses: ({ rule, run }, model) =>
