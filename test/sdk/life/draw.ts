@@ -52,7 +52,7 @@ export function drawSetting(seed: number): Setting {
 
 function drawLimit(dice: Dice, name: string): Limit {
   const isRate = dice.oneIn(3);
-  const full = dice.pick([undefined, undefined, undefined, "drop", isRate ? undefined : "replace"]);
+  const full = dice.pick<Limit["full"]>([undefined, undefined, undefined, "drop", isRate ? undefined : "replace"]);
   const isWeighed = full !== "replace" && dice.oneIn(4);
   return {
     name,
@@ -105,7 +105,7 @@ export function drawActions(seed: number, actionsMax = 150): Source {
     const turn = { dice, model, n: count * 100 };
     // Without able workers most checks must wait, so such a time is short.
     const isStalled = model.workers.length === 0 || model.workers.includes("0.2.0") || model.hasLowerWorker;
-    let action = isStalled && dice.oneIn(5) ? drawDeploy(turn) : undefined;
+    let action: Action | undefined = isStalled && dice.oneIn(5) ? drawDeploy(turn) : undefined;
     while (action === undefined) action = dice.pick(urn)(turn);
     return action;
   };
