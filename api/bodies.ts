@@ -6,12 +6,16 @@
  * its text and does not look inside.
  */
 import type {
+  BoundBody,
   CallbackBody,
   CaseBody,
   CloseItem,
   IfBody,
   JournalBody,
+  LimitBody,
   MakeBody,
+  NeedBody,
+  RestBody,
   RetryBody,
   SelectBody,
   SendItem,
@@ -62,13 +66,48 @@ const instant = (description = "Unix milliseconds, or a date and time with its z
   maybe(["integer", "string"], { description });
 
 const Case = Type.Object({
-  Op: Type.Enum([1, 2, 3, 4, "recv", "send", "time", "default"]),
+  Op: Type.Enum([1, 2, 3, 4, "recv", "send", "time", "default", 5, "take"]),
   Chan: maybe(["string", "number"], { description: "Channel; null is nil. Op 3: unix seconds." }),
   Data: json("Op 2 only: the value sent."),
   At: instant(),
   After: maybe(["number", "string"], { description: 'Milliseconds or "500ms", "1h30m", "5 min", "7 days".' }),
-  NotBefore: instant("The receive or send takes part from then on."),
+  NotBefore: instant("The receive, send or take takes part from then on."),
+  Needs: maybeList(ref<NeedBody>("Need"), "Op 5 only: it gets a place at all of these limits, or at none."),
+  As: maybe(["string"], { description: "Op 5 only: the name of the places; default the ID of the select." }),
+  Evict: maybeRef<CloseItem>("CloseItem"),
+  Revocable: maybe(["boolean"], {
+    description: "Op 5 only: a pause or a release before the next commit frees the places.",
+  }),
 });
+
+/** A name that is ignored could be meant to narrow the change. */
+const strict = { additionalProperties: false };
+
+const bound = {
+  Count: Type.Unsafe<number | null>({ type: ["integer", "null"], description: "null: there is no limit." }),
+  Period: maybe(["number", "string"], { description: 'Makes it a rate: seconds or "15m".' }),
+};
+
+const Bound = Type.Object(bound, strict);
+
+const Limit = Type.Object({ ...bound, Keys: json('Keys with a value of their own: {"shop": {"Count": 0}}.') }, strict);
+
+const pool = { Limit: Type.String({ description: "The ID of a state with a Limit." }), Key: maybe(["string"]) };
+
+const Need = Type.Object(
+  {
+    ...pool,
+    Weight: maybe(["integer"], { description: "Default 1." }),
+    Full: maybeOneOf(["wait", "drop", "replace"], "What the take does at a full limit; default wait."),
+    Default: maybeRef<BoundBody>("Bound"),
+  },
+  strict,
+);
+
+const Rest = Type.Object(
+  { ...pool, For: Type.Unsafe<number | string>({ type: ["number", "string"], description: 'Seconds or "90s".' }) },
+  strict,
+);
 
 const Select = Type.Object({
   ID: Type.String({ minLength: 1, maxLength: 256 }),
@@ -104,9 +143,6 @@ const CloseItem = Type.Object({
 
 const closeItem = Type.Union([name, ref<CloseItem>("CloseItem")]);
 
-/** A name that is ignored could be meant to narrow the change. */
-const strict = { additionalProperties: false };
-
 const If = Type.Object(
   {
     Life: maybe(["integer"], { minimum: 0, description: "As in the answers. A state without Life has 0." }),
@@ -123,12 +159,14 @@ const SendItem = Type.Object({
   }),
 });
 
-const endTraits = {
+/** They come after the members of release 0.3.0, because generated clients depend on the order. */
+const laterTraits = {
   AtEnd: maybeList(
     closeItem,
     "The change that ends or deletes the state closes these channels. It stays if it is left out.",
   ),
   ResumeOn: maybe(["string"], { description: "A result of this select ends a pause. It stays if it is left out." }),
+  Limit: maybeRef<LimitBody>("Limit"),
 };
 
 const content = {
@@ -159,7 +197,7 @@ const Spawn = Type.Object({
   Selects: maybeList(ref<SelectBody>("Select")),
   Own: ownedNames,
   Lock: Type.Optional(Type.Null({ description: "Only a new state can be spawned, and it has no lock." })),
-  ...endTraits,
+  ...laterTraits,
 });
 
 const Extras = Type.Object({
@@ -175,9 +213,12 @@ const Extras = Type.Object({
   Disown: maybeList(name),
   Spawn: maybeList(ref<SpawnBody>("Spawn")),
   Strict: maybe(["boolean"], { description: "A spawned state that exists refuses the whole request." }),
-  ...endTraits,
+  ...laterTraits,
   If: maybeRef<IfBody>("If"),
   Reopen: maybeList(name, "Channels to delete first, if they are closed."),
+  Free: maybeList(name, "Names of places to give back."),
+  Spend: maybeList(name, "Names of places whose work has begun. Those at rates count as starts from now on."),
+  Rest: maybeList(ref<RestBody>("Rest"), "No take passes these limits for a time."),
 });
 
 const PutBody = Type.Object({
@@ -312,6 +353,10 @@ export const bodySchemas = {
   CloseItem,
   If,
   SendItem,
+  Bound,
+  Limit,
+  Need,
+  Rest,
   Journal,
   Spawn,
   PutBody,

@@ -28,6 +28,15 @@ export async function checkNewFields(node: Node, command: Command): Promise<void
   if (command.kind !== "put" && command.kind !== "patch") return;
   if (isAtomic(command)) await checkFeature(node, "atomicChanges");
   if (hasEndTraits(command) || command.spawn?.some(hasEndTraits)) await checkFeature(node, "endTraits");
+  if (!has(node.clusterVersion, "takes") && usesLimits(command)) await checkFeature(node, "takes");
+}
+
+function usesLimits(command: PutCommand | PatchCommand): boolean {
+  const { free, spend, rest, spawn = [] } = command;
+  const own = (command.kind === "put" ? command.selects : command.add) ?? [];
+  const selects = [...own, ...spawn.flatMap((one) => one.selects)];
+  if ((free ?? spend ?? rest) !== undefined || [command, ...spawn].some(({ limit }) => limit)) return true;
+  return selects.some(({ cases }) => cases.some(({ op }) => op === "take"));
 }
 
 function isAtomic(command: PutCommand | PatchCommand): boolean {

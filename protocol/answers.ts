@@ -23,10 +23,10 @@ export interface ResultOut {
   readonly Select: string;
   /** The position of the case that was chosen. */
   readonly Case: number;
-  readonly Op: 1 | 2 | 3 | 4;
+  readonly Op: 1 | 2 | 3 | 4 | 5;
   /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
-  /** Only of a receive. */
+  /** Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`. */
   readonly Data?: Json;
   readonly Ok: boolean;
   /** A receive from a closed and empty channel. */
@@ -40,12 +40,52 @@ export interface ResultOut {
 
 /** One case of a select. Absolute times replace `After`. */
 export interface CaseOut {
-  readonly Op: 1 | 2 | 3 | 4;
+  readonly Op: 1 | 2 | 3 | 4 | 5;
   /** @jsonType ["string", "number", "null"] */
   readonly Chan?: string | number | null;
   readonly Data?: Json;
   readonly At?: number;
   readonly NotBefore?: number;
+  readonly Needs?: readonly NeedOut[];
+  readonly As?: string;
+  readonly Evict?: { readonly Chan: string; readonly Value: Json };
+  readonly Revocable?: true;
+}
+
+/** So much at once, or so much in each period. */
+export interface BoundOut {
+  /** `null`: there is no limit. */
+  readonly Count: number | null;
+  /**
+   * In seconds.
+   * @jsonType number
+   */
+  readonly Period?: number;
+}
+
+/** The value of a state that is a limit. */
+export interface LimitTraitOut extends BoundOut {
+  /** Keys with a value of their own. */
+  readonly Keys?: { readonly [key: string]: BoundOut };
+}
+
+/** What a take needs of one limit. */
+export interface NeedOut {
+  readonly Limit: string;
+  readonly Key?: string;
+  readonly Weight?: number;
+  readonly Full?: "drop" | "replace";
+  readonly Default?: BoundOut;
+}
+
+/** A part of a limit that a state holds. */
+export interface PlaceOut {
+  readonly As: string;
+  readonly Limit: string;
+  readonly Key?: string;
+  readonly Weight: number;
+  /** The limit was lowered after the take, and no longer has room for this place. Free it, and take it again. */
+  readonly Stale?: true;
 }
 
 /** A select of a state. It has a `Result` once a case was chosen. */
@@ -107,6 +147,10 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly AtEnd?: readonly { readonly Chan: string; readonly Value: Json }[];
   /** The select whose result ends a pause. A hand-out does not have it. */
   readonly ResumeOn?: string;
+  /** The state is a limit. */
+  readonly Limit?: LimitTraitOut;
+  /** What it holds of limits. */
+  readonly Places?: readonly PlaceOut[];
 }
 
 /** A page of the journal of a state. It was the last one if `From` and its entries reach `JournalLength`. */

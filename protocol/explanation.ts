@@ -191,7 +191,11 @@ function runWaitsPhrase({ ID, Now }: RunOut): Phrase | undefined {
 function stateWaitsPhrase({ ID, Since, KnownSince, Waits }: WhyOut, names: Situation["names"]): Phrase | undefined {
   const waits = Waits.filter(({ Routine }) => !Routine);
   if (waits[0] === undefined) return undefined;
-  const cases = waits.map((wait) => (wait.Op === "time" ? timerPhrase(wait.At ?? 0) : [caseText(ID, wait, names)]));
+  const cases = waits.map((wait) => {
+    const { Op, At = 0, Limit } = wait;
+    if (Op === "take") return [Limit ? `a place at the limit ${Limit.ID}` : "a place at a limit"];
+    return Op === "time" ? timerPhrase(At) : [caseText(ID, { ...wait, Op }, names)];
+  });
   const phrase = ["It has waited ", age(Since), " for ", ...listed(cases, ", or "), "."];
   if (!waits.every((wait) => wait.Chan && isUnserved(wait))) return phrase;
   // A node forgets traffic when it restarts.

@@ -155,6 +155,13 @@ export const features = {
     fields: ["AtEnd", "ResumeOn"],
     refusal: "A state can have AtEnd or ResumeOn",
   },
+  takes: {
+    since: 3,
+    before: "refuse",
+    fields: ["Needs", "Limit", "Free", "Spend", "Rest"],
+    refusal: "A select can take places at limits",
+    without: "Workers enforce limits, with [gates](decisions/039-admission.md).",
+  },
   ownWaitFirst: {
     since: 3,
     before: "off",

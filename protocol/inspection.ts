@@ -3,7 +3,7 @@
  *
  * Their schemas are generated from these types: api/contract.ts.
  */
-import type { Status } from "./answers.js";
+import type { BoundOut, Status } from "./answers.js";
 import type { RunProblemOut } from "./runs.js";
 
 /** A state, a plain request, or a state that the token may not read. */
@@ -26,7 +26,7 @@ export interface PartnerOut extends PartyOut {
 export interface WaitOut {
   readonly Select: string;
   readonly Case: number;
-  readonly Op: "recv" | "send" | "time";
+  readonly Op: "recv" | "send" | "time" | "take";
   /**
    * Null: the nil channel. Absent: a time case, or the token may not read the channel.
    * @jsonAnyOf
@@ -43,12 +43,25 @@ export interface WaitOut {
   /** The SDK always listens here: for a cancellation, a heartbeat or the next message. */
   readonly Routine?: boolean;
   readonly Partners: readonly PartnerOut[];
+  /** Of a take: the limit in whose queue it stands. Absent if the token may not read that limit. */
+  readonly Limit?: LimitUseOut;
 }
 
-/** The state `ID` waits at `Chan` for the state `For`. */
+/** One key of a limit, as it is now. */
+export interface LimitUseOut extends BoundOut {
+  /** The ID of its state. */
+  readonly ID: string;
+  readonly Key?: string;
+  /** The weight of its places, and of takes that have passed it and wait at another limit. */
+  readonly InUse: number;
+  /** No take passes before this time. */
+  readonly RestsUntil?: number;
+}
+
+/** The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit. */
 export interface LinkOut {
   readonly ID: string;
-  readonly Op: "recv" | "send";
+  readonly Op: "recv" | "send" | "take";
   readonly Chan: string;
   readonly For: string;
   readonly Because: PartnerOut["Because"];
@@ -100,7 +113,8 @@ export interface WhyOut {
 /** What has happened to a state. */
 export type ChangeKind =
   | ("created" | "spawned" | "sent" | "received" | "closed" | "time" | "default" | "handed_out")
-  | ("put_back" | "changed" | "released" | "error" | "paused" | "resumed" | "done" | "failed");
+  | ("put_back" | "changed" | "released" | "error" | "paused" | "resumed" | "done" | "failed")
+  | ("taken" | "dropped" | "replaced");
 
 /** One row of a history. */
 export interface ChangeOut {

@@ -64,6 +64,14 @@ export function ruleId({ kind, name, isShared, isKeyed }: LimitName): string {
   return `${rulePrefix}${kind}/${isShared ? "~" : ""}${partOf(name)}${isKeyed ? "/keys" : ""}`;
 }
 
+/** Reverse of {@link ruleId}, for an ID without its namespace. Undefined if it is no rule. */
+export function readRuleId(id: string): LimitName | undefined {
+  const [kind, name = "", keys] = id.startsWith(rulePrefix) ? id.slice(rulePrefix.length).split("/") : [];
+  if (kind !== "concurrency" && kind !== "rate") return undefined;
+  const isShared = name.startsWith("~");
+  return { kind, name: name.slice(isShared ? 1 : 0), isShared, isKeyed: keys !== undefined };
+}
+
 /** The channel that is closed with the rule when it changes for the `number`th time. */
 export function ruleChannel(rule: string, number: number): string {
   return `${rule}/~${number}`;
@@ -177,8 +185,18 @@ export interface Ticket extends Bound {
   readonly withinMs?: number;
 }
 
+/** From the hand-out of a run to the start of its code. */
+export const startMsMax = 2000;
+
+/** The name of the channel by which a run gives its permit back, also if 0.2.0 has queued it. */
+export function passOf({ pass, permit }: Pick<Ticket, "pass" | "permit">): string {
+  return pass ?? `${permit}/pass`;
+}
+
 /** For a run that the gate has taken from its queue without letting it pass at once. A number: it has passed at that time. */
 export type Answer = number | "dropped" | "replaced";
+
+export const replacedReason = "a newer run has replaced it";
 
 export type Notice =
   /** A permit has ended. `startedAt`: its run counts for a rate. */

@@ -98,6 +98,11 @@ export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 
+/** Whether this is a channel under the {@link permitChannel} of the run `id`, with which that run ends one of its permits. */
+export function isPassOf(id: string, chan: string): boolean {
+  return chan.startsWith(id) && /^\/~permit\/[^/]+\/./.test(chan.slice(id.length));
+}
+
 /** A channel that the operation `op` of the process has made. */
 export function privateChannel(id: string, op: string): string {
   return `${id}/c/${op}`;

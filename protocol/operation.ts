@@ -16,8 +16,8 @@ export type Operation =
   | { readonly kind: "loop" | "go" | "scope" | "promise" | "chan" };
 
 /** The `Op` of each kind of case. */
-export const caseOps = { recv: 1, send: 2, time: 3, default: 4 } as const;
-const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const;
+export const caseOps = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const;
+const verbs = { 1: "recv", 2: "send", 3: "time", 4: "default", 5: "take" } as const;
 
 export function labelOf(operation: Operation): string {
   if ("cases" in operation) return labelOfBodies(operation.cases);

@@ -154,8 +154,9 @@ function attemptOut({ t, ms, w, n = 1, error }: Try): AttemptOut {
 
 /** A wait as it is while no case has fired. Its cases tell its kind. */
 export function openWait(Op: string, cases: readonly CaseShape[], place: Place): Draft {
-  const Cases = cases.map(({ Op, Chan }): RecordCaseOut => {
+  const Cases = cases.flatMap(({ Op, Chan }): RecordCaseOut | [] => {
     const verb = verbOf(Op);
+    if (verb === "take") return [];
     if (verb === "time" || verb === "default") return { Op: verb };
     const [Inbox] = replacedIn(/\/~in\/([^/]+)$/.exec(String(Chan))?.[1] ?? "", place.run?.names ?? []);
     return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };

@@ -7,7 +7,7 @@
 
 /** One case of a select. */
 export interface CaseBody {
-  readonly Op: 1 | 2 | 3 | 4 | "recv" | "send" | "time" | "default";
+  readonly Op: 1 | 2 | 3 | 4 | 5 | "recv" | "send" | "time" | "default" | "take";
   /** `null` is the nil channel. */
   readonly Chan?: string | number | null | undefined;
   /** The value of a send. */
@@ -16,8 +16,51 @@ export interface CaseBody {
   readonly At?: number | string | null | undefined;
   /** Milliseconds, or a duration such as "1h30m". */
   readonly After?: number | string | null | undefined;
-  /** The receive or send takes part from then on. */
+  /** The receive, send or take takes part from then on. */
   readonly NotBefore?: number | string | null | undefined;
+  /** The limits of a take: it gets a place at all of them, or at none. */
+  readonly Needs?: readonly NeedBody[] | null | undefined;
+  /** The name of these places, for `Free` and `Spend`. Default: the ID of the select. */
+  readonly As?: string | null | undefined;
+  /** The service closes this channel when a newer take replaces the holder. */
+  readonly Evict?: CloseItem | null | undefined;
+  /** The state loses these places if it is paused or released before its next commit. */
+  readonly Revocable?: boolean | null | undefined;
+}
+
+/** So much at once, or so much in each period. */
+export interface BoundBody {
+  /** `null`: there is no limit. */
+  readonly Count: number | null;
+  /** Seconds, or a duration such as "15m". */
+  readonly Period?: number | string | null | undefined;
+}
+
+/** The value of a limit. It counts for each key. */
+export interface LimitBody extends BoundBody {
+  /** Keys with a value of their own, such as `{"shop": {"Count": 0}}`. */
+  readonly Keys?: unknown;
+}
+
+/** What a take needs of one limit. */
+export interface NeedBody {
+  /** The ID of a state with a `Limit`. */
+  readonly Limit: string;
+  readonly Key?: string | null | undefined;
+  /** Default 1. */
+  readonly Weight?: number | null | undefined;
+  /** What the take does at a full limit. Default: it waits. */
+  readonly Full?: "wait" | "drop" | "replace" | null | undefined;
+  /** The value while no state has this limit. */
+  readonly Default?: BoundBody | null | undefined;
+}
+
+/** No take passes this key of the limit for a time. */
+export interface RestBody {
+  readonly Limit: string;
+  readonly Key?: string | null | undefined;
+  /** Seconds, or a duration such as "90s". At most a day. */
+  readonly For: number | string;
 }
 
 /** A select, with the ID under which its result is found. */
@@ -92,6 +135,8 @@ export interface ContentBody {
   readonly AtEnd?: readonly (string | CloseItem)[] | null | undefined;
   /** The ID of a select whose result ends a pause. */
   readonly ResumeOn?: string | null | undefined;
+  /** The state is a limit, at which selects can take places. */
+  readonly Limit?: LimitBody | null | undefined;
 }
 
 /** A new state that another one creates. */
@@ -134,6 +179,11 @@ export interface ExtrasBody {
   readonly If?: IfBody | null | undefined;
   /** Channels to delete first, if they are closed. */
   readonly Reopen?: readonly string[] | null | undefined;
+  /** Names of places to give back. */
+  readonly Free?: readonly string[] | null | undefined;
+  /** Names of places whose work has begun. Those at rates count as starts from now on. */
+  readonly Spend?: readonly string[] | null | undefined;
+  readonly Rest?: readonly RestBody[] | null | undefined;
 }
 
 /** A state to store, at most 4 MiB. Members: docs/api/reference.md. */

@@ -2,8 +2,8 @@
  * Tells from the selects of a run what it waits for, also at which limit, and puts that into words. No codec hides the selects.
  */
 import type { SelectOut } from "./answers.js";
-import type { WaitOut } from "./inspection.js";
-import { gateChannel, limitType, readGateId, readQueueChannel } from "./limits.js";
+import type { LimitUseOut, WaitOut } from "./inspection.js";
+import { gateChannel, limitType, readGateId, readQueueChannel, readRuleId } from "./limits.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
@@ -70,13 +70,32 @@ export function gateAt(chan: unknown): string | undefined {
   return chan.endsWith(answer) ? chan.slice(0, -answer.length) : readQueueChannel(chan)?.gate;
 }
 
-export interface AtGate {
+/** A run that waits for a limit of its definition. */
+export interface AtLimit {
   readonly select: SelectOut;
+  readonly limit: NonNullable<ReturnType<typeof readGateId>>;
+  readonly nowMs: number;
+}
+
+/**
+ * The select of the run that has a take, and the limit of its first need.
+ * @param use the limit at which the take stands, if that is known
+ */
+export function atTake(selects: readonly SelectOut[], nowMs: number, use?: LimitUseOut): AtLimit | undefined {
+  for (const select of selects.filter(({ Result }) => Result === undefined)) {
+    const take = select.Cases.find(({ Needs, NotBefore = 0 }) => Needs !== undefined && NotBefore <= nowMs);
+    const [need] = take?.Needs ?? [];
+    const { ID, Key } = use ?? { ID: need?.Limit ?? "", Key: need?.Key };
+    const name = need && readRuleId(splitId(ID).id);
+    if (name) return { select, limit: { ...name, key: Key }, nowMs };
+  }
+  return undefined;
+}
+
+export interface AtGate extends AtLimit {
   readonly gate: string;
   /** Undefined: the gate has taken it from the queue. */
   readonly priority: number | undefined;
-  readonly limit: NonNullable<ReturnType<typeof readGateId>>;
-  readonly nowMs: number;
 }
 
 export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | undefined {
@@ -91,7 +110,7 @@ export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | u
 
 export type LimitFacts = { readonly [K in keyof LimitWaitOut]?: LimitWaitOut[K] | undefined };
 
-export function limitWaitOut({ limit, nowMs }: AtGate, facts: LimitFacts = {}): LimitWaitOut {
+export function limitWaitOut({ limit, nowMs }: AtLimit, facts: LimitFacts = {}): LimitWaitOut {
   const all = { Name: limit.name, Kind: limit.kind, Key: limit.key, ...facts };
   const name = `the ${all.Kind} limit ${all.Name}${all.Key === undefined ? "" : `, key ${all.Key}`}`;
   const parts = [useText(all), ...stopTexts(all, nowMs), placeText(all)].filter(Boolean);

@@ -12,9 +12,10 @@ import { writtenPart } from "../protocol/names.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { LimitWaitOut } from "../protocol/runs.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
-import { atGate, gateAt, limitWaitOut, placesMax, type AtGate, type LimitFacts } from "../protocol/waiting.js";
+import { atGate, atTake, gateAt, limitWaitOut, placesMax } from "../protocol/waiting.js";
+import type { AtGate, AtLimit, LimitFacts } from "../protocol/waiting.js";
 import type { Service } from "./service.js";
-import { get, unless } from "./states.js";
+import { get, stateOf, unless } from "./states.js";
 
 /** A gate that has work and gets no worker for so long is worth a remark. */
 const unservedMs = 5000;
@@ -23,7 +24,7 @@ const triesMax = 3;
 
 /** Only the name of the limit. It needs no request, so a list can have it. */
 export function nameLimit(service: Service, seen: Seen): LimitWaitOut | undefined {
-  const at = gateOf(service, seen);
+  const at = gateOf(service, seen) ?? takeOf(service, seen);
   return at && limitWaitOut(at, namesOf(at, seen));
 }
 
@@ -33,7 +34,7 @@ export async function readLimit(
   seen: Seen,
 ): Promise<{ select: string; out: LimitWaitOut } | undefined> {
   const at = gateOf(service, seen);
-  if (at === undefined) return undefined;
+  if (at === undefined) return readTake(service, seen);
   const read = <T>(path: string, query = {}) => get<T>(service, path, query).catch(unless("not_found", "forbidden"));
   const [state, ruleState, queues, why] = await Promise.all([
     read<StateOut>(statePath(at.gate)),
@@ -59,8 +60,42 @@ export async function readLimit(
   return { select: at.select.ID, out: limitWaitOut(at, facts) };
 }
 
+/** The node knows at which limit a take stands, and its place there. */
+async function readTake(service: Service, seen: Seen): ReturnType<typeof readLimit> {
+  const first = takeOf(service, seen);
+  if (first === undefined) return undefined;
+  const why = await readWhy(service, seen.state.ID);
+  const wait = why?.Waits.find(({ Select, Op }) => Select === first.select.ID && Op === "take");
+  const use = wait?.Limit;
+  if (wait === undefined || use === undefined)
+    return { select: first.select.ID, out: limitWaitOut(first, namesOf(first, seen)) };
+  const at = atTake([first.select], first.nowMs, use) ?? first;
+  const rule = ruleIn((await stateOf(service, use.ID))?.Data);
+  const holders = wait.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID }));
+  const facts: LimitFacts = {
+    ...namesOf(at, seen, rule),
+    Value: boundText({
+      count: use.Count,
+      ...(use.Period !== undefined && { periodMs: Math.round(use.Period * 1000) }),
+    }),
+    Declared: rule && boundText(rule.declared),
+    InUse: at.limit.kind === "concurrency" ? use.InUse : undefined,
+    ...(wait.Place === undefined
+      ? { Ahead: (wait.Of ?? 0) > placesMax ? placesMax - 1 : undefined }
+      : { Place: wait.Place }),
+    Waiting: Math.max(wait.Of ?? 1, wait.Place ?? 1),
+    HeldUntil: (use.RestsUntil ?? 0) > at.nowMs ? use.RestsUntil : undefined,
+    Holders: holders.length > 0 ? holders : undefined,
+  };
+  return { select: at.select.ID, out: limitWaitOut(at, facts) };
+}
+
+function takeOf(service: Service, { status, state }: Seen): AtLimit | undefined {
+  return isEnd(status) ? undefined : atTake(state.Selects, service.nowMs());
+}
+
 /** The ID of a gate has fingerprints of long names and keys. A codec hides what the run knows of them. */
-function namesOf({ limit: { name, key } }: AtGate, { run }: Seen, rule?: Rule): LimitFacts {
+function namesOf({ limit: { name, key } }: AtLimit, { run }: Seen, rule?: Rule): LimitFacts {
   const texts = [...(run?.admission?.at?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
   return { Name: rule?.name ?? writtenPart(name, texts), Key: key && writtenPart(key, texts) };
 }

@@ -3,7 +3,7 @@
  *
  * The log stores them as they are here, so their kinds and property names cannot change.
  */
-import type { Callback, CaseSpec, ChanId, Choice, Closing, Raw, Ref } from "./types.js";
+import type { Callback, CaseSpec, ChanId, Choice, Closing, Limit, Need, Raw, Ref } from "./types.js";
 import type { SelectId, SelectSpec, Settings, StateId } from "./types.js";
 
 export interface MakeSpec {
@@ -59,6 +59,15 @@ export interface Extras {
   readonly disown?: readonly ChanId[];
   readonly spawn?: readonly SpawnSpec[];
   readonly strict?: boolean;
+  /** Names of places to give back, and of places at rates that have started. These and `rest`: from cluster version 3 on. */
+  readonly free?: readonly string[];
+  readonly spend?: readonly string[];
+  readonly rest?: readonly Rest[];
+}
+
+/** No take passes this key of the limit for so long. */
+export interface Rest extends Pick<Need, "limit" | "key"> {
+  readonly forMs: number;
 }
 
 /** What a state keeps across put-backs. Absent: it stays as it is. `null`: the default. From cluster version 2 on. */
@@ -66,9 +75,10 @@ export interface Traits {
   readonly attemptsMax?: number | null;
   readonly labels?: readonly string[] | null;
   readonly priority?: number | null;
-  /** These two: from cluster version 3 on. */
+  /** These three: from cluster version 3 on. */
   readonly atEnd?: readonly Closing[] | null;
   readonly resumeOn?: SelectId | null;
+  readonly limit?: Limit | null;
 }
 
 export interface SpawnSpec extends Traits {
@@ -160,7 +170,7 @@ export type Command =
   | (Mutation & MakeSpec & { readonly kind: "make" })
   | (Mutation & { readonly kind: "close"; readonly chan: ChanId; readonly value?: Raw })
   | (Mutation & { readonly kind: "drop"; readonly chan: ChanId })
-  /** A plain request: one select without a state. A Request-Id counts per `route`. Without `wait` it does not park. */
+  /** A plain request: one select without a state. A Request-Id counts per `route`. Without `wait` it does not park. It has no take. */
   | (Mutation & {
       readonly kind: "select";
       readonly route: string;

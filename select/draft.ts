@@ -168,6 +168,8 @@ function blank(id: StateId, nowMs: number): OpenState {
     inherits: undefined,
     atEnd: undefined,
     resumeOn: undefined,
+    limit: undefined,
+    places: undefined,
     journal: undefined,
     history: undefined,
   };
@@ -210,5 +212,7 @@ function recordOf(now: OpenState): State {
   if (now.inherits) state.inherits = now.inherits;
   if (now.atEnd) state.atEnd = now.atEnd;
   if (now.resumeOn !== undefined) state.resumeOn = now.resumeOn;
+  if (now.limit) state.limit = now.limit;
+  if (now.places) state.places = now.places;
   return state;
 }

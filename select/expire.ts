@@ -10,6 +10,7 @@ import { openState, touch, wake } from "./draft.js";
 import { expireLease } from "./holder.js";
 import { removeEntries } from "./journal.js";
 import { dueOf } from "./keys.js";
+import { spendLate } from "./limits/place.js";
 import { checkOwners } from "./owner.js";
 import { caseDue } from "./select.js";
 import { removeState } from "./state.js";
@@ -83,6 +84,12 @@ function expire(txn: Txn, deadline: Deadline): void {
       return removeEntries(txn, deadline);
     case "wake":
       return continueWaking(txn, deadline.chan);
+    case "pool":
+      return void txn.limits.woken.push(deadline.pool);
+    case "spend":
+      return spendLate(txn, deadline);
+    case "limit":
+      return void txn.limits.changed.push(deadline);
     default:
       return unreachable(deadline);
   }

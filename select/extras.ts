@@ -6,6 +6,7 @@ import { applyClose, applyMake, reopenChan } from "./channels.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
+import { checkTake, releaseNamed } from "./limits/place.js";
 import { disownChan, freeChan, ownChan } from "./owner.js";
 import { checkNew } from "./plan.js";
 import { register } from "./select.js";
@@ -25,13 +26,15 @@ export function applyExtras(
 ): Reports | undefined {
   const { reopen = [], make = [], close = [], spawn, strict = false } = extras;
   const { own = [], disown = [] } = txn.has("owners") ? extras : {};
+  releaseNamed(txn, draft, extras);
+  if (extras.rest) txn.limits.rests.push(...extras.rest);
   for (const one of reopen) txn.parts.push(() => reopenChan(txn, one));
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
   for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));
   for (const one of spawn ?? []) freeForChild(txn, one);
   for (const one of own) txn.parts.push(() => ownChan(txn, draft, one));
-  for (const select of selects) txn.parts.push(() => register(txn, draft, select));
+  for (const select of selects) txn.parts.push(() => checkTake(txn, draft, select) ?? register(txn, draft, select));
   const children = spawn?.map((spec) => spawnLater(txn, spec, { parent: draft, strict }));
   for (const one of disown) txn.parts.push(() => disownChan(txn, draft, one));
   return children && (() => children.map(reportOf));
@@ -61,13 +64,16 @@ export function createState(txn: Txn, spec: NewState, parent?: Draft): Draft {
 }
 
 export function writeTraits(txn: Txn, { now }: Draft, traits: Traits): void {
-  const { attemptsMax, labels, priority, atEnd, resumeOn } = traits;
+  const { attemptsMax, labels, priority, atEnd, resumeOn, limit } = traits;
   if (attemptsMax !== undefined && txn.has("attemptsMax")) now.attemptsMax = attemptsMax ?? undefined;
   if (!txn.has("labels")) return;
   if (labels !== undefined) now.labels = labels ?? undefined;
   if (priority !== undefined) now.priority = priority ?? undefined;
   if (atEnd !== undefined) now.atEnd = atEnd ?? undefined;
   if (resumeOn !== undefined) now.resumeOn = resumeOn ?? undefined;
+  if (limit === undefined || (limit === null && now.limit === undefined)) return;
+  now.limit = limit ?? undefined;
+  txn.limits.changed.push({ limit: now.id });
 }
 
 /** The draft is absent if the state exists already. */
@@ -94,7 +100,8 @@ function spawnLater(txn: Txn, spec: SpawnSpec, { parent, strict }: { parent: Dra
   for (const one of (txn.has("owners") && spec.own) || []) {
     txn.parts.push(() => child.draft && (ownChan(txn, child.draft, one) ?? ownChan(txn, parent, one)));
   }
-  for (const select of spec.selects) txn.parts.push(() => child.draft && register(txn, child.draft, select));
+  for (const select of spec.selects)
+    txn.parts.push(() => child.draft && (checkTake(txn, child.draft, select) ?? register(txn, child.draft, select)));
   return child;
 }
 

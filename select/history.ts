@@ -42,8 +42,9 @@ export interface Met {
   readonly sinceMs?: number;
 }
 
-/** Notes the result of a select. If a value has moved, an effect tells the node. */
+/** Notes the result of a select, except that of a take. If a value has moved, an effect tells the node. */
 export function noteResult(txn: Txn, draft: Draft, { op, ok, select, chan }: Result, met: Met): void {
+  if (op === "take") return;
   if (op === "time" || op === "default") return note(txn, draft, op, select);
   const { other, sinceMs = txn.nowMs } = met;
   note(txn, draft, ok ? (op === "send" ? "sent" : "received") : "closed", select, other, chan);

@@ -37,6 +37,12 @@ export const keys = {
   demands: "q\0",
   /** {@link Demand} */
   demand: (seq: number) => `q\0${pad(seq)}`,
+  /** {@link Pool} */
+  pool: (id: string) => `o\0${id}`,
+  /** {@link Ticket} */
+  ticket: (selectSeq: number) => `k\0${pad(selectSeq)}`,
+  /** The ID of a state: one row of a list of a pool (limits/lists.ts). */
+  row: (position: string) => `l\0${position}`,
   /** {@link Remembered} */
   request: (route: string, target: string, requestId: string) => `r\0${route}\0${target}\0${requestId}`,
 } as const;

@@ -17,8 +17,10 @@ import { expireDeadlines } from "./expire.js";
 import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./holder.js";
 import { keys } from "./keys.js";
+import { admit, sealPools } from "./limits/admit.js";
+import { releaseOf } from "./limits/place.js";
 import { joinDemand, withdrawRef } from "./park.js";
-import { PendingStates, type PendingRecord } from "./pending.js";
+import { PendingStates, Treap, type PendingRecord } from "./pending.js";
 import { claimStates, holdStates, pollStates } from "./poll.js";
 import { patchState, putState } from "./put.js";
 import { recall, remember, requestKeyOf } from "./request.js";
@@ -36,6 +38,7 @@ export class Machine {
   readonly #view: View;
   #pending = new PendingStates();
   #demands = new Demands();
+  #rows = new Treap();
 
   /** If `view` has records already, call {@link load} next. */
   constructor(view: View) {
@@ -61,8 +64,14 @@ export class Machine {
     return this.#pending.called;
   }
 
-  /** Rebuilds the indexes in memory from the `p` and `q` records, in the order of their keys. */
-  load(pending: Iterable<readonly [seq: number, PendingRecord | string]>, demands: Iterable<Demand>): void {
+  /** Rebuilds the indexes in memory from the `p` and `q` records and from the keys of the `l` records, in the order of their keys. */
+  load(
+    pending: Iterable<readonly [seq: number, PendingRecord | string]>,
+    demands: Iterable<Demand>,
+    rows: Iterable<string>,
+  ): void {
+    this.#rows = new Treap();
+    for (const key of rows) this.#rows.add(key, 0);
     this.#pending = new PendingStates();
     this.#demands = new Demands();
     for (const [seq, record] of pending) {
@@ -101,7 +110,7 @@ export class Machine {
     const meta = view.get(keys.meta) as Meta | undefined;
     if (command.kind === "configure") return this.#configure(view, meta, entry.nowMs, command);
     if (meta === undefined) return { outcome: refuse("no_leader", "cluster not configured"), effects: [] };
-    const indexes = { pending: this.#pending, demands: this.#demands };
+    const indexes = { pending: this.#pending, demands: this.#demands, rows: this.#rows };
     const txn = new Txn(view, { meta, entry, indexes, requestKey: requestKeyOf(command) });
     const outcome = yield* run(txn, command);
     if (outcome.ok) txn.commit();
@@ -135,8 +144,11 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
   }
   for (const draft of txn.states.values()) {
     closeAtEnd(txn, draft);
+    const lost = releaseOf(draft);
+    if (lost) txn.limits.releases.push(lost);
     if (txn.endsStep()) yield;
   }
+  if (txn.usesLimits) yield* admit(txn);
   for (const draft of txn.woken.sort(byPriority)) {
     settleWoken(txn, draft);
     if (txn.endsStep()) yield;
@@ -156,6 +168,7 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
     sealChan(txn, chan);
     if (txn.endsStep()) yield;
   }
+  if (txn.usesLimits) sealPools(txn);
   for (const [seq, drafts] of txn.grants) sealGrant(txn, seq, drafts);
   return handled.repeated ? { ok: true, answer, repeated: true } : { ok: true, answer };
 }

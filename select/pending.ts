@@ -81,6 +81,22 @@ export class Treap {
     return next.id;
   }
 
+  /** The first ID that sorts behind `id`. */
+  after(id: string): string | undefined {
+    let found: string | undefined;
+    for (let node = this.#root; node; node = node.own.id > id ? node.left : node.right)
+      if (node.own.id > id) found = node.own.id;
+    return found;
+  }
+
+  /** The last ID that sorts before `id`. */
+  before(id: string): string | undefined {
+    let found: string | undefined;
+    for (let node = this.#root; node; node = node.own.id < id ? node.right : node.left)
+      if (node.own.id < id) found = node.own.id;
+    return found;
+  }
+
   /** xorshift32 */
   #draw(): number {
     let x = this.#random;

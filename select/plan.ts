@@ -5,9 +5,9 @@
  */
 
 import { isSameJson } from "./json.js";
-import { settleCase } from "./timer.js";
+import { settleCase, wholeMs } from "./timer.js";
 import type { Refusal } from "./outcome.js";
-import type { Case, CaseSpec, Raw, Select, SelectId, SelectSpec } from "./types.js";
+import type { Case, CaseSpec, Raw, Select, SelectId, SelectSpec, Take } from "./types.js";
 import { refuse } from "./outcome.js";
 
 /** Afterwards the state has the kept selects in their old order, then the added ones. */
@@ -151,10 +151,18 @@ function isUnchanged(select: Select, spec: SelectSpec, nowMs: number): boolean {
 function isSameCase(one: Case, spec: CaseSpec, nowMs: number): boolean {
   if (one.op === "time") return spec.op === "time" && isSameTime(one, spec, nowMs);
   if (one.op === "default") return spec.op === "default";
+  if (one.op === "take") return spec.op === "take" && isSameTake(one, spec);
   if (spec.op !== one.op || spec.chan !== one.chan) return false;
   const other = settleCase(spec, nowMs);
   if (!("chan" in other) || other.notBeforeMs !== one.notBeforeMs) return false;
   return one.op !== "send" || (other.op === "send" && isSameData(one.data, other.data));
+}
+
+/** No answer shows `earlier`. */
+function isSameTake(one: Take, spec: Take): boolean {
+  const textOf = ({ needs, as, evict, isRevocable, notBeforeMs }: Take) =>
+    JSON.stringify([needs, as, evict?.chan, isRevocable, notBeforeMs && wholeMs(notBeforeMs)]);
+  return textOf(one) === textOf(spec) && isSameData(one.evict?.value, spec.evict?.value);
 }
 
 function isSameTime(

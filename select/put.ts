@@ -8,6 +8,7 @@ import { nestData, writeData } from "./data.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { checkJournal, writeJournal } from "./journal.js";
+import { confirmPlaces } from "./limits/place.js";
 import { applyExtras, writeTraits, type Reports } from "./extras.js";
 import { planForced, planPatch, planPut, tooMany, type Held, type Plan } from "./plan.js";
 import { withdrawSelects } from "./select.js";
@@ -72,6 +73,7 @@ function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   if (journal) writeJournal(txn, draft, journal);
   applyPlan(txn, draft, plan, command.hold ?? false);
   if (isForced) takeOver(txn, draft);
+  else confirmPlaces(draft);
   if (!command.hold) noteEnd(txn, draft, command);
   const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
   return finish(txn, draft, { command, reports, created: false });

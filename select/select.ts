@@ -9,8 +9,10 @@
 import { invariant } from "../protocol/invariant.js";
 import { enqueue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt, type ChanDraft } from "./chan.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
-import { nameOf, noteResult, type Met } from "./history.js";
+import { nameOf, note, noteResult, type Met } from "./history.js";
+import { rawOf } from "./json.js";
 import { keys } from "./keys.js";
+import type { Taker } from "./limits/work.js";
 import { pick, shuffled } from "./order.js";
 import { arm, disarm, settleCase } from "./timer.js";
 import type { Case, Raw, Result, Select, SelectSpec, Waiter } from "./types.js";
@@ -41,6 +43,10 @@ export function register(txn: Txn, draft: Draft, spec: Pick<SelectSpec, "id" | "
 export function withdrawSelect(txn: Txn, select: Select): void {
   select.cases.forEach((one, at) => {
     if (one.op === "time") return disarm(txn, deadlineKeyOf(select, at, one.deadlineMs));
+    if (one.op === "take") {
+      if (one.notBeforeMs !== undefined) disarm(txn, deadlineKeyOf(select, at, one.notBeforeMs));
+      return void txn.limits.withdrawn.push(select.seq);
+    }
     if (one.op === "default" || one.chan === null) return;
     const wasWaiting = unlink(txn, keys.waiter(select.seq, at), { chan: one.chan, side: one.op });
     if (!wasWaiting && one.notBeforeMs !== undefined) disarm(txn, deadlineKeyOf(select, at, one.notBeforeMs));
@@ -118,7 +124,8 @@ function takesPart(one: Case, nowMs: number): boolean {
 
 function isReady(txn: Txn, party: Party, one: Case): boolean {
   if (one.op === "time") return one.deadlineMs <= txn.nowMs;
-  if (one.op === "default" || one.chan === null) return false;
+  // A take gets its places later in the entry, so any other case that is ready wins.
+  if (one.op === "default" || one.op === "take" || one.chan === null) return false;
   const chan = openChan(txn, one.chan);
   if (chan.closed) return true;
   // A sender does not overtake those who still have to be woken because the channel got a buffer.
@@ -144,7 +151,7 @@ function proceed(txn: Txn, party: Party, at: number): void {
   const one = party.select.cases[at];
   invariant(one, "the winning case exists");
   if (one.op === "time" || one.op === "default") return complete(txn, party, at, { ok: true });
-  invariant(one.chan !== null, "a nil channel is never ready");
+  invariant(one.op !== "take" && one.chan !== null, "neither a take nor a nil channel is ready");
   if (one.op === "send") sendNow(txn, party, at, { chan: openChan(txn, one.chan), one });
   else receiveNow(txn, party, at, { chan: openChan(txn, one.chan), one });
 }
@@ -217,10 +224,11 @@ function parkCase(txn: Txn, { draft, select }: Party, at: number): void {
   const one = select.cases[at];
   if (one === undefined || one.op === "default") return;
   if (one.op === "time") armCase(txn, { draft, select, at, dueMs: one.deadlineMs, kind: "time" });
-  else if (one.chan === null) return;
+  else if (one.op !== "take" && one.chan === null) return;
   else if (one.notBeforeMs !== undefined && one.notBeforeMs > txn.nowMs) {
     armCase(txn, { draft, select, at, dueMs: one.notBeforeMs, kind: "notBefore" });
-  } else {
+  } else if (one.op === "take") txn.limits.arrivals.push({ draft, select });
+  else if (one.chan !== null) {
     const waiter = { state: draft.id, select: select.id, case: at, sinceMs: txn.nowMs };
     enqueue(txn, keys.waiter(select.seq, at), { chan: one.chan, side: one.op }, waiter);
   }
@@ -258,6 +266,13 @@ function partyOf(txn: Txn, waiter: Waiter): Party {
 function completeWaiter(txn: Txn, waiter: Waiter, partner: Party, data?: Raw): void {
   const ending = { ok: true, data, other: nameOf(partner.draft.id), sinceMs: waiter.sinceMs };
   complete(txn, partyOf(txn, waiter), waiter.case, ending);
+}
+
+/** @param outcome the time at which the take has got its places, or why it gets none */
+export function resolveTake(txn: Txn, { draft, select }: Taker, outcome: number | "dropped" | "replaced"): void {
+  const at = select.cases.findIndex(({ op }) => op === "take");
+  note(txn, draft, typeof outcome === "number" ? "taken" : outcome, select.id);
+  complete(txn, { draft, select, parked: true }, at, { ok: typeof outcome === "number", data: rawOf(outcome) });
 }
 
 /** The case at `at` resolves the select. The other cases leave their queues in the same entry. */

@@ -104,8 +104,8 @@ export function settleState(txn: Txn, draft: Draft): void {
   now.status = statusOf(now);
   now.version = (before?.version ?? 0) + 1;
   now.updatedAtMs = txn.nowMs;
-  if (isEnded(now.status)) {
-    if (now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
+  if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
+  if (isEnded(now.status) && now.limit === undefined) {
     now.retainKey ??= arm(txn, wholeMs(txn.nowMs + txn.settings.retentionMs), { kind: "retain", state: draft.id });
   } else if (now.retainKey !== undefined) {
     disarm(txn, now.retainKey);

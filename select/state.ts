@@ -62,6 +62,7 @@ export function removeState(txn: Txn, draft: Draft): void {
   writeData(txn, draft, undefined);
   for (const key of historyKeys(now)) txn.del(key);
   draft.removed = true;
+  if (now.limit) txn.limits.changed.push({ limit: draft.id });
   const { life, journal } = now;
   if (life !== undefined && journal)
     removeEntries(txn, { owner: { state: now.id, life }, from: 0, to: journal.length });

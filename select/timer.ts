@@ -27,7 +27,13 @@ export type Deadline =
   /** Due at once: values of a deleted channel that are left. From cluster version 2 on. */
   | { readonly kind: "values"; readonly chan: ChanId; readonly first: number; readonly count: number }
   /** Due at once: entries that a journal no longer has. From cluster version 2 on. */
-  | { readonly kind: "journal"; readonly owner: Owner; readonly from: number; readonly to: number };
+  | { readonly kind: "journal"; readonly owner: Owner; readonly from: number; readonly to: number }
+  /** A take may pass, or the pool may count nothing any more. From cluster version 3 on. */
+  | { readonly kind: "pool"; readonly pool: string }
+  /** The state spends the places with this name. From cluster version 3 on. */
+  | { readonly kind: "spend"; readonly holder: StateId; readonly as: string }
+  /** Due at once: the limit has a new value, and its pools behind `after` do not know that yet. From cluster version 3 on. */
+  | { readonly kind: "limit"; readonly limit: StateId; readonly after: string };
 
 /** The part of a transaction (txn.ts) that deadlines use. */
 export interface TimerTxn {
@@ -56,6 +62,7 @@ export function settleCase(spec: CaseSpec, nowMs: number): Case {
     }
     case "recv":
     case "send":
+    case "take":
       return spec.notBeforeMs === undefined ? spec : { ...spec, notBeforeMs: wholeMs(spec.notBeforeMs) };
     case "default":
       return spec;

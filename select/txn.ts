@@ -11,7 +11,8 @@ import type { ChanDraft, ChanTxn } from "./chan.js";
 import type { Demands } from "./demand.js";
 import type { Draft, DraftTxn } from "./draft.js";
 import { keys } from "./keys.js";
-import type { PendingStates } from "./pending.js";
+import { LimitWork } from "./limits/work.js";
+import type { PendingStates, Treap } from "./pending.js";
 import type { Entry, StateWait } from "./command.js";
 import type { Effect, Refusal } from "./outcome.js";
 import type { ChanId, Meta, Settings, StateId, Status, StatusCounts, ValueCounts } from "./types.js";
@@ -30,6 +31,8 @@ const stepRecords = 500;
 export interface Indexes {
   readonly pending: PendingStates;
   readonly demands: Demands;
+  /** The keys of the rows of all pools (limits/lists.ts). */
+  readonly rows: Treap;
 }
 
 /** `PUT ?wait`: the request waits for the state that it has just stored. */
@@ -55,6 +58,7 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly settings: Settings;
   readonly pending: PendingStates;
   readonly demands: Demands;
+  readonly rows: Treap;
   readonly states = new Map<StateId, Draft>();
   readonly chans = new Map<ChanId, ChanDraft>();
   readonly woken: Draft[] = [];
@@ -87,6 +91,7 @@ export class Txn implements DraftTxn, ChanTxn {
   #touched = 0;
   #seq: number;
   #counts: StatusCounts;
+  #limits: LimitWork | undefined;
 
   constructor(view: View, { meta, entry, indexes, requestKey }: TxnOptions) {
     this.#view = view;
@@ -100,8 +105,18 @@ export class Txn implements DraftTxn, ChanTxn {
     this.settings = meta.settings;
     this.pending = indexes.pending;
     this.demands = indexes.demands;
+    this.rows = indexes.rows;
     this.requestKey = requestKey;
     this.worker = this.has("workerNames") && "worker" in entry.command ? entry.command.worker : undefined;
+  }
+
+  /** Most entries have nothing to do with limits, so this is made at its first use. */
+  get limits(): LimitWork {
+    return (this.#limits ??= new LimitWork());
+  }
+
+  get usesLimits(): boolean {
+    return this.#limits !== undefined;
   }
 
   /** Whether the cluster has the feature at this entry. */

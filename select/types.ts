@@ -21,7 +21,64 @@ export type Case =
   | { readonly op: "recv"; readonly chan: ChanId | null; readonly notBeforeMs?: number }
   | { readonly op: "send"; readonly chan: ChanId | null; readonly data?: Raw; readonly notBeforeMs?: number }
   | { readonly op: "time"; readonly deadlineMs: number; readonly form: TimeForm }
-  | { readonly op: "default" };
+  | { readonly op: "default" }
+  | Take;
+
+/** Gets places at several limits, all or none (limits/). From cluster version 3 on. */
+export interface Take {
+  readonly op: "take";
+  readonly needs: readonly Need[];
+  /** The name of its places. Absent: the ID of its select. */
+  readonly as?: string;
+  /** The engine closes this channel to replace the holder. */
+  readonly evict?: Closing;
+  /** The state loses these places if it is paused or given back before it has stored anything. */
+  readonly isRevocable?: true;
+  readonly notBeforeMs?: number;
+  /** It stands for the send to a gate that a worker of an earlier release has asked for, and its result is shown as that send. */
+  readonly earlier?: {
+    readonly chan: ChanId;
+    readonly ticket?: Raw;
+    /** Such a worker may never report its start. So a place at a rate is spent this long after the take, at the latest. */
+    readonly spentAfterMs?: number;
+  };
+}
+
+/** So much at once, or so much in each period. Null: there is no limit. */
+export interface Bound {
+  readonly count: number | null;
+  readonly periodMs?: number;
+}
+
+/** The trait of a state that is a limit. Each key has its own sums, and some have a value of their own. */
+export interface Limit extends Bound {
+  readonly keys?: readonly (readonly [key: string, Bound])[];
+}
+
+/** What a take needs of one limit. */
+export interface Need {
+  readonly limit: StateId;
+  readonly key?: string;
+  /** Absent: 1. */
+  readonly weight?: number;
+  /** Absent: the take waits at a full limit. */
+  readonly full?: "drop" | "replace";
+  /** The value while the limit has no state. */
+  readonly fallback?: Bound;
+}
+
+/** A part of a limit that a state holds. */
+export interface Place extends Pick<Need, "limit" | "key" | "weight">, Pick<Take, "evict" | "isRevocable"> {
+  readonly as: string;
+  /** That of the select that has taken it. */
+  readonly seq: number;
+  /** Absent: a holder that knew of the place has stored something. `delivered`: a hand-out has shown it. */
+  readonly phase?: "granted" | "delivered";
+  /** At the last hand-out, the limit had become too low for it. */
+  readonly isStale?: true;
+  /** Key of the armed `spend` deadline. */
+  readonly deadlineKey?: string;
+}
 
 /** A case as a command carries it. Only `time` differs: `after` starts at the log time of the entry. */
 export type CaseSpec =
@@ -45,7 +102,7 @@ export interface Result {
   readonly case: number;
   readonly op: Case["op"];
   readonly chan?: ChanId | null;
-  /** Only on a receive. */
+  /** Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`. */
   readonly data?: Raw;
   readonly ok: boolean;
   /** The case received from a closed channel without values. */
@@ -152,6 +209,9 @@ export interface State {
   readonly atEnd?: readonly Closing[];
   /** A result of this select ends a pause (end.ts). From cluster version 3 on. */
   readonly resumeOn?: SelectId;
+  /** The state is a limit. It is not removed after the retention time. From cluster version 3 on. */
+  readonly limit?: Limit;
+  readonly places?: readonly Place[];
   /** Its journal (journal.ts). `id` changes when entries are dropped. From cluster version 2 on. */
   readonly journal?: { readonly id: number; readonly length: number };
   /** The number of its changes, and the newest of them (history.ts). From cluster version 2 on. */

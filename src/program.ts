@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { urlHost } from "../api/addresses.js";
+import { translated } from "../api/earlier-limits.js";
 import { checkNewFields } from "../api/features.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks } from "../cluster/assemble.js";
@@ -76,7 +77,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     parseReturned: async (state, body) => {
       const [command, node] = [parseReturned(state, body, rules), await starting];
       await checkNewFields(node, command);
-      return tokens.checkAnswer(command, state, node);
+      return tokens.checkAnswer(translated(command, node.clusterVersion), state, node);
     },
   };
   const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));

@@ -25,6 +25,7 @@ describe("the API", () => {
     callbackCorrection: ["ops", "POST /state/resume", { Callback }],
     callbackTokens: ["writer", "PUT /state/a", { Callback }],
     atomicChanges: ["ops", "PUT /state/a", { IfEnded: "replace" }],
+    takes: ["ops", "PUT /state/a", { Limit: { Count: 1 } }],
     endTraits: ["ops", "PUT /state/a", { Spawn: [{ ID: "b", AtEnd: ["c"] }] }],
   } satisfies Record<RefusedFeature, [token: string, request: string, body: object]>;
 

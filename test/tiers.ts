@@ -35,7 +35,14 @@ export const tiers: readonly Tier[] = [
       "e2e/sdk/kill",
       "cluster/store/overlay-heap",
       ...below("sdk", "examples/demos", "features/hooks", "life/life", "worker/memory"),
-      ...below("sdk", "programs/programs", "takeover/additions", "takeover/stored", "takeover/takeover"),
+      ...below(
+        "sdk",
+        "limits/releases",
+        "programs/programs",
+        "takeover/additions",
+        "takeover/stored",
+        "takeover/takeover",
+      ),
     ],
   },
   {

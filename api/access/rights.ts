@@ -54,6 +54,7 @@ export function namesIn(command: Command): readonly string[] {
       if (command.kind === "put" && command.inherit !== undefined) names.push(command.inherit);
       for (const { atEnd } of [command, ...spawn]) for (const { chan } of atEnd ?? []) names.push(chan);
       for (const { chan, owner = chan } of make) names.push(chan, owner);
+      for (const { limit } of command.rest ?? []) names.push(limit);
       for (const { chan } of close) names.push(chan);
       addChans(names, selects);
       for (const one of spawn) {
@@ -92,7 +93,10 @@ export function namesIn(command: Command): readonly string[] {
 
 function addChans(names: string[], selects: readonly Pick<SelectSpec, "cases">[]): string[] {
   for (const { cases } of selects)
-    for (const one of cases) if ((one.op === "recv" || one.op === "send") && one.chan !== null) names.push(one.chan);
+    for (const one of cases) {
+      if ((one.op === "recv" || one.op === "send") && one.chan !== null) names.push(one.chan);
+      if (one.op === "take") names.push(...one.needs.map(({ limit }) => limit), ...(one.evict ? [one.evict.chan] : []));
+    }
   return names;
 }
 

@@ -54,7 +54,9 @@ export async function receiveValue(exchange: Exchange): Promise<Reply> {
 export async function selectCases(exchange: Exchange): Promise<Reply> {
   const { node, rules } = exchange.api;
   const { Cases, Choice, Make } = await neededBodyOf(exchange, "PlainSelectBody");
-  const cases = parseCases(Cases, "Cases", rules.limits.casesMax);
+  const cases = parseCases(Cases, "Cases", rules);
+  if (cases.some(({ op }) => op === "take"))
+    throw new SlctError("bad_request", "A place belongs to a state. Put the take into a select of PUT /state/{id}.");
   const [make, second] = parseMakes(Make) ?? [];
   if (second) throw new SlctError("too_many", "A select can make only one channel.");
   // Commands keep their order, so both share a synced write. If the first fails, the select finds no buffer.

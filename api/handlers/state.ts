@@ -26,6 +26,7 @@ import {
 } from "../exchange.js";
 import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { lightened } from "../memory/lightened.js";
+import { translated } from "../earlier-limits.js";
 import { checkFeature, checkNewFields } from "../features.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
@@ -43,8 +44,9 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
   return write(exchange, patchCommand(await neededBodyOf(exchange, "PatchBody"), target));
 }
 
-async function write(exchange: Exchange, command: PutCommand | PatchCommand): Promise<Reply> {
+async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Promise<Reply> {
   const { api, query } = exchange;
+  const command = translated(asked, api.node.clusterVersion);
   if (command.journal) await checkFeature(api.node, "journal");
   if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
     await checkFeature(api.node, "labels");

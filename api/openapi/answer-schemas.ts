@@ -11,11 +11,41 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     description: "One case of a select. Absolute times replace `After`.",
     type: "object",
     properties: {
-      Op: { enum: [1, 2, 3, 4] },
+      Op: { enum: [1, 2, 3, 4, 5] },
       Chan: { type: ["string", "number", "null"] },
       Data: { description: "Any JSON." },
       At: { type: "integer" },
       NotBefore: { type: "integer" },
+      Needs: {
+        type: "array",
+        items: {
+          description: "What a take needs of one limit.",
+          type: "object",
+          properties: {
+            Limit: { type: "string" },
+            Key: { type: "string" },
+            Weight: { type: "integer" },
+            Full: { enum: ["drop", "replace"] },
+            Default: {
+              description: "So much at once, or so much in each period.",
+              type: "object",
+              properties: {
+                Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                Period: { description: "In seconds.", type: "number" },
+              },
+              required: ["Count"],
+            },
+          },
+          required: ["Limit"],
+        },
+      },
+      As: { type: "string" },
+      Evict: {
+        type: "object",
+        properties: { Chan: { type: "string" }, Value: { description: "Any JSON." } },
+        required: ["Chan", "Value"],
+      },
+      Revocable: { const: true },
     },
     required: ["Op"],
   },
@@ -25,9 +55,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     properties: {
       Select: { description: "The ID of the select.", type: "string" },
       Case: { description: "The position of the case that was chosen.", type: "integer" },
-      Op: { enum: [1, 2, 3, 4] },
+      Op: { enum: [1, 2, 3, 4, 5] },
       Chan: { type: ["string", "number", "null"] },
-      Data: { description: "Only of a receive." },
+      Data: {
+        description: 'Of a receive. Of a take: the time at which it has got its places, `"dropped"` or `"replaced"`.',
+      },
       Ok: { type: "boolean" },
       Closed: { description: "A receive from a closed and empty channel.", type: "boolean" },
       Error: { description: "A send to a closed channel.", const: "closed" },
@@ -94,6 +126,48 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         },
       },
       ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
+      Limit: {
+        description: "The state is a limit.",
+        type: "object",
+        properties: {
+          Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+          Period: { description: "In seconds.", type: "number" },
+          Keys: {
+            description: "Keys with a value of their own.",
+            type: "object",
+            additionalProperties: {
+              description: "So much at once, or so much in each period.",
+              type: "object",
+              properties: {
+                Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                Period: { description: "In seconds.", type: "number" },
+              },
+              required: ["Count"],
+            },
+          },
+        },
+        required: ["Count"],
+      },
+      Places: {
+        description: "What it holds of limits.",
+        type: "array",
+        items: {
+          description: "A part of a limit that a state holds.",
+          type: "object",
+          properties: {
+            As: { type: "string" },
+            Limit: { type: "string" },
+            Key: { type: "string" },
+            Weight: { type: "integer" },
+            Stale: {
+              description:
+                "The limit was lowered after the take, and no longer has room for this place. Free it, and take it again.",
+              const: true,
+            },
+          },
+          required: ["As", "Limit", "Weight"],
+        },
+      },
     },
     required: ["ID", "Selects", "Results", "Status", "Version", "CreatedAt", "UpdatedAt"],
   },
@@ -144,6 +218,48 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         },
       },
       ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
+      Limit: {
+        description: "The state is a limit.",
+        type: "object",
+        properties: {
+          Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+          Period: { description: "In seconds.", type: "number" },
+          Keys: {
+            description: "Keys with a value of their own.",
+            type: "object",
+            additionalProperties: {
+              description: "So much at once, or so much in each period.",
+              type: "object",
+              properties: {
+                Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                Period: { description: "In seconds.", type: "number" },
+              },
+              required: ["Count"],
+            },
+          },
+        },
+        required: ["Count"],
+      },
+      Places: {
+        description: "What it holds of limits.",
+        type: "array",
+        items: {
+          description: "A part of a limit that a state holds.",
+          type: "object",
+          properties: {
+            As: { type: "string" },
+            Limit: { type: "string" },
+            Key: { type: "string" },
+            Weight: { type: "integer" },
+            Stale: {
+              description:
+                "The limit was lowered after the take, and no longer has room for this place. Free it, and take it again.",
+              const: true,
+            },
+          },
+          required: ["As", "Limit", "Weight"],
+        },
+      },
       Lock: { type: "string" },
       LockUntil: { type: "integer" },
       Attempt: { description: "The number of this hand-out since the last put-back.", type: "integer" },
@@ -580,7 +696,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           properties: {
             Select: { type: "string" },
             Case: { type: "integer" },
-            Op: { enum: ["recv", "send", "time"] },
+            Op: { enum: ["recv", "send", "time", "take"] },
             Chan: {
               description: "Null: the nil channel. Absent: a time case, or the token may not read the channel.",
               anyOf: [{ type: "string" }, { type: "null" }],
@@ -614,6 +730,23 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 required: ["Kind", "Because"],
               },
             },
+            Limit: {
+              description:
+                "Of a take: the limit in whose queue it stands. Absent if the token may not read that limit.",
+              type: "object",
+              properties: {
+                Count: { description: "`null`: there is no limit.", type: ["integer", "null"] },
+                Period: { description: "In seconds.", type: "number" },
+                ID: { description: "The ID of its state.", type: "string" },
+                Key: { type: "string" },
+                InUse: {
+                  description: "The weight of its places, and of takes that have passed it and wait at another limit.",
+                  type: "integer",
+                },
+                RestsUntil: { description: "No take passes before this time.", type: "integer" },
+              },
+              required: ["Count", "ID", "InUse"],
+            },
           },
           required: ["Select", "Case", "Op", "Partners"],
         },
@@ -622,11 +755,11 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         description: "Whom it waits for, whom those wait for, and so on.",
         type: "array",
         items: {
-          description: "The state `ID` waits at `Chan` for the state `For`.",
+          description: "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
           type: "object",
           properties: {
             ID: { type: "string" },
-            Op: { enum: ["recv", "send"] },
+            Op: { enum: ["recv", "send", "take"] },
             Chan: { type: "string" },
             For: { type: "string" },
             Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
@@ -664,11 +797,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           Links: {
             type: "array",
             items: {
-              description: "The state `ID` waits at `Chan` for the state `For`.",
+              description:
+                "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
               type: "object",
               properties: {
                 ID: { type: "string" },
-                Op: { enum: ["recv", "send"] },
+                Op: { enum: ["recv", "send", "take"] },
                 Chan: { type: "string" },
                 For: { type: "string" },
                 Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },
@@ -733,6 +867,9 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "resumed",
                 "done",
                 "failed",
+                "taken",
+                "dropped",
+                "replaced",
               ],
             },
             At: { type: "integer" },
@@ -964,11 +1101,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Links: {
               type: "array",
               items: {
-                description: "The state `ID` waits at `Chan` for the state `For`.",
+                description:
+                  "The state `ID` waits at `Chan` for the state `For`. Of a take, `Chan` is the ID of the limit.",
                 type: "object",
                 properties: {
                   ID: { type: "string" },
-                  Op: { enum: ["recv", "send"] },
+                  Op: { enum: ["recv", "send", "take"] },
                   Chan: { type: "string" },
                   For: { type: "string" },
                   Because: { enum: ["process", "holder", "earlier", "owner", "name", "similar"] },

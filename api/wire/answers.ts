@@ -5,12 +5,16 @@
  */
 import type { Event, JournalRecord, Node } from "../../cluster/node.js";
 import type { HandOut } from "../../select/outcome.js";
-import type { Case, Chan, PutAnswer, Raw, Result, Select, State } from "../../select/types.js";
+import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
 import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
+import { limitOut, needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";
 
-const opNumbers = { recv: 1, send: 2, time: 3, default: 4 } as const satisfies Record<Case["op"], CaseOut["Op"]>;
+const opNumbers = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const satisfies Record<
+  Case["op"],
+  CaseOut["Op"]
+>;
 
 // --------------------------------------------------------------------------------------------------------- states
 
@@ -52,9 +56,10 @@ function stateHead(state: State, data: Raw | undefined): Chunk[] {
   const out: Chunk[] = [`{"ID":${JSON.stringify(state.id)}`];
   if (data) out.push(`,"Data":`, data);
   out.push(`,"Selects":[`);
-  state.selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : ""));
+  const selects = state.selects.map(asAsked);
+  selects.forEach((select, i) => pushSelect(out, select, i > 0 ? "," : ""));
   out.push(`],"Results":[`);
-  resultsOf(state).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
+  resultsOf(selects).forEach((result, i) => pushResult(out, result, i > 0 ? "," : ""));
   out.push("]");
   if (state.callback) {
     const { uri, retryMs } = state.callback;
@@ -74,6 +79,8 @@ function stateTail(state: State): string {
   return (
     `,"CreatedAt":${state.createdAtMs},"UpdatedAt":${state.updatedAtMs}` +
     (state.life === undefined ? "" : `,"Life":${state.life}`) +
+    (state.limit ? `,"Limit":${JSON.stringify(limitOut(state.limit))}` : "") +
+    (state.places ? `,"Places":${JSON.stringify(state.places.map(placeOut))}` : "") +
     (state.paused ? `,"PausedReason":${JSON.stringify(state.paused.reason)}` : "") +
     (state.lastError === undefined ? "" : `,"LastError":${JSON.stringify(state.lastError)}`) +
     (state.lastErrorAtMs === undefined ? "" : `,"LastErrorAt":${state.lastErrorAtMs}`) +
@@ -86,9 +93,27 @@ function pushLast(out: Chunk[], state: State): void {
 }
 
 /** In the order in which the selects resolved. */
-function resultsOf(state: State): Result[] {
-  return state.selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
+function resultsOf(selects: readonly Select[]): Result[] {
+  return selects.flatMap((select) => select.result ?? []).sort((a, b) => a.order - b.order);
 }
+
+/**
+ * A take that stands for a send to a gate (earlier-limits.ts) is shown as that send once it has its result. A worker of 0.3.0
+ * reads the answer of the gate from the result's `Data`, if the send shows no ticket.
+ */
+function asAsked(select: Select): Select {
+  const { cases, result } = select;
+  const earlier = result?.op === "take" && cases[0]?.op === "take" ? cases[0].earlier : undefined;
+  if (!result || !earlier) return select;
+  const { chan, ticket } = earlier;
+  return {
+    ...select,
+    cases: [{ op: "send", chan, data: ticket ?? noTicket }],
+    result: { ...result, op: "send", chan },
+  };
+}
+
+const noTicket = new Uint8Array();
 
 function pushSelect(out: Chunk[], select: Select, before: string): void {
   out.push(`${before}{"ID":${JSON.stringify(select.id)},"Cases":[`);
@@ -104,7 +129,7 @@ function pushCase(out: Chunk[], one: Case, before: string): void {
     case "recv":
     case "send":
       out.push(`${op},"Chan":${JSON.stringify(one.chan)}`);
-      if (one.op === "send") out.push(`,"Data":`, one.data ?? "null");
+      if (one.op === "send" && one.data !== noTicket) out.push(`,"Data":`, one.data ?? "null");
       out.push(one.notBeforeMs === undefined ? "}" : `,"NotBefore":${one.notBeforeMs}}`);
       return;
     case "time":
@@ -115,7 +140,16 @@ function pushCase(out: Chunk[], one: Case, before: string): void {
     case "default":
       out.push(`${op}}`);
       return;
+    case "take":
+      out.push(op);
+      return pushTake(out, one);
   }
+}
+
+function pushTake(out: Chunk[], { needs, as, evict, isRevocable, notBeforeMs }: Take): void {
+  if (evict) out.push(`,"Evict":{"Chan":${JSON.stringify(evict.chan)},"Value":`, evict.value ?? "null", "}");
+  const members = { Needs: needs.map(needOut), As: as, Revocable: isRevocable, NotBefore: notBeforeMs };
+  out.push(`,${JSON.stringify(members).slice(1)}`);
 }
 
 /** A page of the journal of a state. */
@@ -141,7 +175,7 @@ function pushResult(out: Chunk[], result: Result, before: string): void {
     `${before}{"Select":${JSON.stringify(result.select)},"Case":${result.case},"Op":${opNumbers[result.op]}` +
       (chan === undefined ? "" : `,"Chan":${JSON.stringify(chan)}`),
   );
-  if (result.op === "recv") out.push(`,"Data":`, result.data ?? "null");
+  if (result.op === "recv" || result.data) out.push(`,"Data":`, result.data ?? "null");
   out.push(
     `,"Ok":${result.ok}` +
       (closed === undefined ? "" : `,"Closed":${closed}`) +

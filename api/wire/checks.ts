@@ -36,11 +36,15 @@ export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: Jso
   return { body: checkBody(name, value), ignored };
 }
 
-/** @throws SlctError `bad_request` with the first mismatch */
-export function checkBody<N extends BodyName>(name: N, value: Envelope): BodyOf<N> {
+/**
+ * @param place of `value` in the body, if it is only a part
+ * @throws SlctError `bad_request` with the first mismatch
+ */
+export function checkBody<N extends BodyName>(name: N, value: Envelope, place?: string): BodyOf<N> {
   const validate = validators.get(name);
   if (validate?.(value) === true) return value as BodyOf<N>;
-  return refuse(problemOf(validate?.errors ?? []));
+  const problem = problemOf(validate?.errors ?? []);
+  return refuse(place === undefined ? problem : `${place} is wrong. ${problem.replace(/^The body/, "It")}`);
 }
 
 // --------------------------------------------------------------------------------------------------------- errors

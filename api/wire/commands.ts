@@ -10,7 +10,7 @@ import type { Raw } from "../../select/types.js";
 import type { PatchBody, PutBody } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
-import { isNull, parseCallback, parseContent, parseEndTraits, parseExtras } from "./parts.js";
+import { isNull, parseCallback, parseContent, parseLaterTraits, parseExtras } from "./parts.js";
 import { parseSelects, parseVars, rawOf } from "./parts.js";
 import { present, type Present } from "./present.js";
 import type { Rules } from "../rules.js";
@@ -56,7 +56,7 @@ export function patchCommand(body: PatchBody, { id, given, rules }: Target): Pat
     vars: vars && (isNull(vars) ? null : parseVars(vars)),
     callback: body.Callback && parseCallback(body.Callback, rules),
     ...parseTraits(body),
-    ...parseEndTraits(body),
+    ...parseLaterTraits(body),
     add: add.length > 0 ? add : undefined,
     ...parseExtras(body, add, rules),
   };

@@ -87,8 +87,8 @@ const synonyms: readonly (readonly [string, string])[] = [
  */
 const lenient: ReadonlySet<string> = new Set([
   ...["Error.Class", "Error.Frames", "Error.Cause"],
-  ...["If", "Force", "Nest", "Reopen", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
-  ...["AtEnd", "ResumeOn"].flatMap((trait) => [trait, `Spawn[].${trait}`]),
+  ...["If", "Force", "Nest", "Reopen", "IfOpen", "Send", "IfEnded", "Inherit"],
+  ...["AtEnd", "ResumeOn", "Limit", "Free", "Spend", "Rest", "Needs", "As", "Evict", "Revocable"],
 ]);
 
 const built = new Map<BodyName, Fields>();
@@ -100,11 +100,16 @@ export function fieldsOf(name: BodyName): Fields {
   return found;
 }
 
+function isAboutStates(schema: Schema): boolean {
+  const { PutBody, PatchBody, Spawn, Case, CloseItem } = bodySchemas;
+  return ([PutBody, PatchBody, Spawn, Case, CloseItem] as Schema[]).includes(schema);
+}
+
 function build(schema: Schema, path: string, answerNames: readonly AnswerName[] = []): Fields {
   const members = Object.entries(propertiesOf(schema)).map(([name, member]): Field => {
     const place = `${path}${path === "" ? "" : "."}${name}${"items" in member ? "[]" : ""}`;
     const { items } = member as Outline;
-    const isLenient = lenient.has(place.replace(/\[\]$/, ""));
+    const isLenient = lenient.has(place) || (lenient.has(name) && isAboutStates(schema));
     if (items !== undefined && isUnknown(items)) return { name, isLenient, inside: "opaques" };
     return { name, isLenient, inside: isUnknown(member) ? "opaque" : (objectsOf(member, place) ?? "plain") };
   });

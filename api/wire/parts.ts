@@ -6,7 +6,7 @@
  */
 import { SlctError } from "../../protocol/errors.js";
 import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
-import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec } from "../../select/types.js";
+import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec, Take } from "../../select/types.js";
 import { bufferMax } from "../bodies.js";
 import type {
   CallbackBody,
@@ -20,6 +20,7 @@ import type {
   SpawnBody,
 } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
+import { parseLimit, parseNeeds, parseRests } from "./limits.js";
 import { present } from "./present.js";
 import type { Rules } from "../rules.js";
 import { afterMs, instantMs, unixSecondsMs } from "./times.js";
@@ -33,44 +34,53 @@ import { bodyChan, isWhole, plainText, refuse, stateId } from "./values.js";
 export const extrasMax = 1024;
 const selectIdLengthMax = 256;
 
-const opNames = { 1: "recv", 2: "send", 3: "time", 4: "default" } as const satisfies Record<number, Case["op"]>;
+const opNames = { 1: "recv", 2: "send", 3: "time", 4: "default", 5: "take" } as const satisfies Record<
+  number,
+  Case["op"]
+>;
 
 // -------------------------------------------------------------------------------------------------------- selects
 
 export function parseSelects(
   bodies: readonly SelectBody[] | null | undefined,
   where: string,
-  { limits }: Rules,
+  rules: Rules,
 ): SelectSpec[] {
+  const { limits } = rules;
   if (bodies == null) return [];
   if (bodies.length > limits.selectsMax)
     throw new SlctError("too_many", `${where} has more than ${limits.selectsMax} selects.`);
   const seen = new Set<string>();
   return bodies.map((body, i) => {
-    const select = parseSelect(body, `${where}[${i}]`, limits.casesMax);
+    const select = parseSelect(body, `${where}[${i}]`, rules);
     if (seen.has(select.id)) refuse(`${where} lists the select ${JSON.stringify(select.id)} twice.`);
     seen.add(select.id);
     return select;
   });
 }
 
-function parseSelect(body: SelectBody, where: string, casesMax: number): SelectSpec {
+function parseSelect(body: SelectBody, where: string, rules: Rules): SelectSpec {
   return {
     id: plainText(body.ID, `${where}.ID`, selectIdLengthMax),
-    cases: parseCases(body.Cases ?? [], `${where}.Cases`, casesMax),
+    cases: parseCases(body.Cases ?? [], `${where}.Cases`, rules),
     choice: body.Choice ?? "random",
     ...(carries(body.Result) && { carriesResult: true }),
   };
 }
 
-export function parseCases(bodies: readonly CaseBody[], where: string, casesMax: number): CaseSpec[] {
+export function parseCases(bodies: readonly CaseBody[], where: string, rules: Rules): CaseSpec[] {
+  const { casesMax } = rules.limits;
   if (bodies.length > casesMax) throw new SlctError("too_many", `${where} has more than ${casesMax} cases.`);
-  const cases = bodies.map((body, i) => parseCase(body, `${where}[${i}]`));
+  const cases = bodies.map((body, i) => parseCase(body, `${where}[${i}]`, rules));
   if (cases.filter(({ op }) => op === "default").length > 1) refuse(`${where} has more than one default.`);
+  const takes = cases.filter(({ op }) => op === "take").length;
+  if (takes > 1) refuse(`${where} has more than one take. Put all limits into the Needs of one.`);
+  if (takes > 0 && cases.some(({ op }) => op === "default"))
+    refuse(`${where} has a take and a default. For a take that does not wait, give its needs "Full": "drop".`);
   return cases;
 }
 
-function parseCase(body: CaseBody, where: string): CaseSpec {
+function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
   const op = typeof body.Op === "number" ? opNames[body.Op] : body.Op;
   switch (op) {
     case "recv":
@@ -86,7 +96,22 @@ function parseCase(body: CaseBody, where: string): CaseSpec {
     case "default":
       forbid(body, where, ["Chan", "Data", "At", "After", "NotBefore"]);
       return { op };
+    case "take":
+      forbid(body, where, ["Chan", "Data", "At", "After"]);
+      return parseTake(body, where, rules);
   }
+}
+
+function parseTake(body: CaseBody, where: string, rules: Rules): Take {
+  const { Needs, As, Evict, Revocable } = body;
+  return present({
+    op: "take",
+    needs: parseNeeds(Needs, `${where}.Needs`, rules),
+    as: As == null ? undefined : plainText(As, `${where}.As`, selectIdLengthMax),
+    evict: Evict == null ? undefined : parseKept(Evict, `${where}.Evict`),
+    isRevocable: Revocable ? true : undefined,
+    ...notBefore(body, where),
+  });
 }
 
 function parseTime(body: CaseBody, where: string): CaseSpec {
@@ -155,7 +180,7 @@ export function parseVars(vars: Raw): Raw {
 
 /** The engine decides in which order these take effect. */
 export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], rules: Rules): Extras {
-  const { Hold, Failed, Journal, Cancel, Make, Close, Own, Disown, Spawn, Strict, Reopen } = body;
+  const { Hold, Failed, Journal, Cancel, Make, Close, Own, Disown, Spawn, Strict, Reopen, Free, Spend, Rest } = body;
   if (Failed && selects.length > 0) refuse("Failed ends the state, so it can have no selects.");
   checkCount("Cancel", Cancel);
   checkCount("Close", Close);
@@ -172,7 +197,15 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     spawn: Spawn == null ? undefined : parseSpawns(Spawn, rules),
     strict: Strict ?? undefined,
     reopen: parseNames(Reopen, "Reopen"),
+    free: parsePlaces(Free, "Free"),
+    spend: parsePlaces(Spend, "Spend"),
+    rest: Rest == null ? undefined : parseRests(Rest, rules),
   });
+}
+
+function parsePlaces(names: readonly string[] | null | undefined, where: string): string[] | undefined {
+  checkCount(where, names);
+  return names?.map((name, i) => plainText(name, `${where}[${i}]`, selectIdLengthMax));
 }
 
 function parseJournal({ Keep, Add }: JournalBody): JournalChange {
@@ -234,24 +267,28 @@ function parseClose(item: string | CloseItem, where: string): CloseSpec {
   };
 }
 
-/** The traits are part of every record of their state. */
-const atEndMax = { channels: 8, valueBytes: 1024 } as const;
+/** `AtEnd` and `Evict` are part of every record of their state. */
+const keptMax = { channels: 8, valueBytes: 1024 } as const;
 
-/** `null` and an empty list remove a trait. */
-export function parseEndTraits({ AtEnd, ResumeOn }: ContentBody): {
-  [K in "atEnd" | "resumeOn"]: Traits[K];
+/** A channel that the engine closes later. */
+function parseKept(item: string | CloseItem, where: string): Closing {
+  const { chan, value } = parseClose(item, where);
+  if (value !== undefined && value.length > keptMax.valueBytes)
+    throw new SlctError("too_large", `${where}.Value has more than ${keptMax.valueBytes} bytes.`);
+  return present({ chan, value });
+}
+
+/** The traits of cluster version 3. `null` and an empty list remove one. */
+export function parseLaterTraits({ AtEnd, ResumeOn, Limit }: ContentBody): {
+  [K in "atEnd" | "resumeOn" | "limit"]: Traits[K];
 } {
-  if (AtEnd != null && AtEnd.length > atEndMax.channels)
-    throw new SlctError("too_many", `AtEnd has more than ${atEndMax.channels} channels.`);
-  const closings = AtEnd?.map((item, i): Closing => {
-    const { chan, value } = parseClose(item, `AtEnd[${i}]`);
-    if (value !== undefined && value.length > atEndMax.valueBytes)
-      throw new SlctError("too_large", `AtEnd[${i}].Value has more than ${atEndMax.valueBytes} bytes.`);
-    return present({ chan, value });
-  });
+  if (AtEnd != null && AtEnd.length > keptMax.channels)
+    throw new SlctError("too_many", `AtEnd has more than ${keptMax.channels} channels.`);
+  const closings = AtEnd?.map((item, i) => parseKept(item, `AtEnd[${i}]`));
   return {
     atEnd: AtEnd === null || closings?.length === 0 ? null : closings,
     resumeOn: ResumeOn == null ? ResumeOn : plainText(ResumeOn, "ResumeOn", selectIdLengthMax),
+    limit: Limit && parseLimit(Limit),
   };
 }
 
@@ -287,6 +324,6 @@ export function parseContent(
     vars: vars === undefined || isNull(vars) ? undefined : parseVars(vars),
     callback: body.Callback == null ? undefined : parseCallback(body.Callback, rules),
     ...parseTraits(body),
-    ...parseEndTraits(body),
+    ...parseLaterTraits(body),
   });
 }

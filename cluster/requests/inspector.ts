@@ -6,6 +6,9 @@ import { SlctError } from "../../protocol/errors.js";
 import type { Command } from "../../select/command.js";
 import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
+import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
+import { placesMax } from "../../protocol/waiting.js";
+import { rowsAhead } from "../../select/inspect/takes.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
 import type { Pulse } from "../../protocol/pulse.js";
@@ -86,10 +89,13 @@ export class Inspector {
     const reader = new Reader(unpacked(this.#store), this.#traffic, visible);
     const pacer = new Pacer(reader, this.#time);
     switch (kind) {
-      case "why":
+      case "why": {
+        const state = reader.state(name);
+        return state && this.#withPlaces(reader, state, await pacer.run(whyOf(reader, state)));
+      }
       case "history": {
         const state = reader.state(name);
-        return state && pacer.run<Inspection>((kind === "why" ? whyOf : historyOf)(reader, state, question));
+        return state && pacer.run(historyOf(reader, state, question));
       }
       case "traffic":
         return trafficOf(reader, name);
@@ -107,6 +113,19 @@ export class Inspector {
       case "queues":
         return this.#roster[kind]({ reader, prefix: name, nowMs: this.#nowMs() });
     }
+  }
+
+  /** Counts the takes that are ahead of those of the state, up to {@link placesMax} in all. */
+  async #withPlaces(reader: Reader, state: State, why: WhyOut): Promise<WhyOut> {
+    const Waits: WaitOut[] = [];
+    let left = placesMax;
+    for (const wait of why.Waits) {
+      const range = left > 0 ? rowsAhead(reader, state, wait) : undefined;
+      const ahead = range && (await this.#store.range({ ...range, limit: left })).length;
+      Waits.push(ahead === undefined || ahead === left ? wait : { ...wait, Place: ahead + 1 });
+      left -= ahead ?? 0;
+    }
+    return { ...why, Waits };
   }
 
   #nowMs(): number {

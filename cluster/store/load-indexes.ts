@@ -1,5 +1,5 @@
 /**
- * Loads the indexes that the engine keeps in memory (pending selects and parked demands) from the records of a store.
+ * Loads the indexes that the engine keeps in memory (pending states, parked demands and the lists of limits) from the records of a store.
  */
 import type { Machine } from "../../select/machine.js";
 import type { PendingRecord } from "../../select/pending.js";
@@ -15,7 +15,9 @@ export async function loadIndexes(store: Pick<Store, "range">, machine: Machine)
     pending.push([Number(key.slice(2)), record as PendingRecord | string]);
   const demands: Demand[] = [];
   for await (const [, demand] of all(store, "q\0", "q\u0001")) demands.push(demand as Demand);
-  machine.load(pending, demands);
+  const rows: string[] = [];
+  for await (const [key] of all(store, "l\0", "l\u0001")) rows.push(key);
+  machine.load(pending, demands, rows);
 }
 
 async function* all(store: Pick<Store, "range">, first: string, lt: string): AsyncGenerator<[string, unknown]> {

@@ -11,7 +11,8 @@ import { moment, number } from "./time.js";
 
 export type Case = CaseOut & { readonly After?: string };
 
-export function caseCode({ Op, Chan, Data, At = 0, After }: Case): ComponentChild {
+export function caseCode({ Op, Chan, Data, At = 0, After, Needs }: Case): ComponentChild {
+  if (Needs) return `take(${Needs.map(({ Limit }) => Limit).join(", ")})`;
   if (Op === 1) return ["<-", <Channel name={Chan} />];
   if (Op === 2) return [<Channel name={Chan} />, ` <- ${excerpt(Data, 40)}`];
   return Op === 3 && (After ? `<-after(${After})` : `<-at(${moment(At)})`);

@@ -27,6 +27,9 @@ const words: Record<ChangeKind, [Glyph, verb: string, beforeOther?: string]> = {
   resumed: ["running", "Resumed"],
   done: ["done", "Done"],
   failed: ["failed", "Failed"],
+  taken: ["right", "Got the places of select"],
+  dropped: ["full", "Dropped at a full limit in select"],
+  replaced: ["cancelled", "Replaced by a newer take in select"],
 };
 
 function change({ Kind, At, Index, Select, Chan, Other, Worker, Reason }: ChangeOut) {

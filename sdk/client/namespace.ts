@@ -7,9 +7,10 @@ import { SlctError } from "../values/errors.js";
 
 /** Members with names of states or channels. The service ignores the letter case of members. */
 const names =
-  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed)$/i;
+  /^(id|chan|own|disown|close|owners?|members|for|oldest|states|chans|prefix|type|parent|child|forkof|from|changed|reopen|atend|inherit|limit)$/i;
 /** Members with values of users. */
-const values = /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves)$/i;
+const values =
+  /^(data|vars|value|details|lastdetails|journal|entries|labels|callback|input|output|error|serves|keys)$/i;
 /** Lists of selects, whose IDs are not those of states. */
 const selects = /^(selects|add)$/i;
 /** Routes that cover all names unless they get a prefix. */

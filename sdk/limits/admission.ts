@@ -10,9 +10,11 @@ import { withFacts } from "../../protocol/format.js";
 import {
   answerChannel,
   gateChannel,
+  passOf,
   queueChannel,
   readGateId,
   readQueueChannel,
+  replacedReason,
   ruleId,
 } from "../../protocol/limits.js";
 import type { Answer, LimitName, Rule, Ticket } from "../../protocol/limits.js";
@@ -21,8 +23,7 @@ import type { CaseBody, CloseItem, PatchBody, SelectBody } from "../../protocol/
 import { cancelSelect, prioritySelect, readRetrySelect, startSelect, taskOp } from "../../protocol/run.js";
 import type { Admission, Pass, StoredData } from "../../protocol/run.js";
 import type { Demand } from "../process/limits.js";
-import { newGate, passOf } from "./gate.js";
-import { replacedReason } from "./permit.js";
+import { newGate } from "./gate.js";
 
 export type Decision =
   /** The run is put back. */

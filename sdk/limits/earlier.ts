@@ -2,9 +2,9 @@
  * Takes over a gate of release 0.2.0. It was a run that kept all its holders in the carry of a loop.
  */
 import type { StateOut } from "../../protocol/answers.js";
-import type { Ticket } from "../../protocol/limits.js";
+import { passOf, type Ticket } from "../../protocol/limits.js";
 import type { StoredData } from "../../protocol/run.js";
-import { emptyGate, gateTurn, passOf, type Setting, type Turn } from "./gate.js";
+import { emptyGate, gateTurn, type Setting, type Turn } from "./gate.js";
 import { withStart } from "./room.js";
 
 interface Carry {

@@ -5,7 +5,15 @@
  * become heads, whose runs wait for an answer.
  */
 import type { ResultOut } from "../../protocol/answers.js";
-import { answerChannel, boundOf, gateChannel, readGateId, readQueueChannel } from "../../protocol/limits.js";
+import {
+  answerChannel,
+  boundOf,
+  gateChannel,
+  passOf,
+  readGateId,
+  readQueueChannel,
+  startMsMax,
+} from "../../protocol/limits.js";
 import type { Answer, Bound, Gate, Notice, Rule, Ticket } from "../../protocol/limits.js";
 import { resultOwner } from "../../protocol/names.js";
 import type { CloseItem, PatchBody, SpawnBody } from "../../protocol/requests.js";
@@ -13,8 +21,6 @@ import { listening, passSelect, ruleChannelOf } from "./listening.js";
 import { newPermit, type Permit } from "./permit.js";
 import { boundIn, fitsAt, recent, withStart } from "./room.js";
 
-/** From the hand-out of a run to the start of its code. */
-const startMsMax = 2000;
 /** A turn that follows the last one so soon had work waiting. */
 const busyMs = 100;
 /** With each move, a gate keeps this part of the longest gap between two. */
@@ -30,11 +36,6 @@ export function newGate(id: string, bound: Bound, rule: Rule | undefined, nowMs:
 export function emptyGate(nowMs: number): Gate {
   const at = Math.floor(nowMs);
   return { gate: 2, turn: 0, rule: 0, bound: { count: 1 }, used: 0, movedAt: at, checkedAt: at, at };
-}
-
-/** The name of the channel by which a run that 0.2.0 has queued gives its permit back. */
-export function passOf({ pass, permit }: Pick<Ticket, "pass" | "permit">): string {
-  return pass ?? `${permit}/pass`;
 }
 
 export interface Turn {

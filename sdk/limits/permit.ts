@@ -9,7 +9,7 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { longFingerprint } from "../../protocol/fingerprint.js";
-import { gateChannel, permitPrefix, type Notice, type Ticket } from "../../protocol/limits.js";
+import { gateChannel, permitPrefix, replacedReason, type Notice, type Ticket } from "../../protocol/limits.js";
 import { cancelChannel, resultChannel } from "../../protocol/names.js";
 import type { PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 
@@ -53,8 +53,6 @@ export function permitTurn(permit: Permit, { Select, Op, Chan, Data, At }: Resul
   if (Chan === gateChannel(gate, "replace")) return { Data: { ...permit, replace: "due" }, Add: [look] };
   return end(Chan === permit.pass && Data !== true);
 }
-
-export const replacedReason = "a newer run has replaced it";
 
 /** It cancels by a send, because the service would refuse to close a channel twice. */
 function waitOf({ id, gate, pass, until, replace }: Permit): SelectBody {

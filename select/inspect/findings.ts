@@ -49,7 +49,7 @@ function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): Fin
   if (waits.some((wait) => isHidden(wait) || hasPartner(wait))) return undefined;
   const timed = new Set(waits.flatMap(({ Select, At }) => (At === undefined ? [] : Select)));
   for (const { Select, Op, Chan, Since, Routine } of waits) {
-    if (Op === "time" || Chan == null || Since === undefined || Routine || timed.has(Select)) continue;
+    if (Op === "time" || Op === "take" || Chan == null || Since === undefined || Routine || timed.has(Select)) continue;
     const normalMs = Math.max(olderMs, 2 * (reader.similar(Chan, Op)?.longestMs ?? 0));
     if (nowMs - Since >= normalMs) return { Kind: "orphan", Since, Members: [state.id], Chan };
   }
@@ -58,7 +58,7 @@ function orphanOf(reader: Reader, state: State, { nowMs, olderMs }: Survey): Fin
 
 /** A sender at a buffer is left to the finding `full`. A limit serves its queue itself. */
 function hasPartner({ Op, Chan, Buffer, Partners }: WaitOut): boolean {
-  if ((Op === "send" && Buffer) || gateAt(Chan) !== undefined) return true;
+  if ((Op === "send" && Buffer) || Op === "take" || gateAt(Chan) !== undefined) return true;
   return Partners.some(
     ({ Because, Status = "done" }) => Because === "earlier" || (Because !== "similar" && !isEnded(Status)),
   );
@@ -82,7 +82,7 @@ export function* findInChan(reader: Reader, { id }: Chan, { nowMs, olderMs }: Su
 export function* addToGroups(reader: Reader, state: State, groups: Map<string, GroupOut>): Steps<void> {
   const States = groupOf(state.id, "state");
   for (const { Op, Chan, Since, Routine, Partners: own } of yield* waitsOf(reader, state)) {
-    if (Op === "time" || Chan == null || Since === undefined || Routine) continue;
+    if (Op === "time" || Op === "take" || Chan == null || Since === undefined || Routine) continue;
     const Chans = groupOf(Chan);
     const key = `${States}\0${Op}\0${Chans}`;
     const known = groups.get(key);

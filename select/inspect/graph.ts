@@ -13,6 +13,7 @@ import { gateAt, isOfLimit } from "../../protocol/waiting.js";
 import { holdersOf } from "./limits.js";
 import { existing, isRoutine, partnersOf } from "./partners.js";
 import type { Reader } from "./reader.js";
+import { takeWaitOf, waitsOnlyForHolders } from "./takes.js";
 
 /** Cases of one state, and links that one search follows. */
 const casesMax = 1000;
@@ -40,6 +41,7 @@ export function* waitsOf(reader: Reader, state: State): Steps<readonly WaitOut[]
 
 function waitOf(reader: Reader, state: State, select: Select, at: number): WaitOut {
   const one = select.cases[at];
+  if (one?.op === "take") return takeWaitOf(reader, select, at);
   const Op = one?.op === "send" || one?.op === "recv" ? one.op : "time";
   const wait: { -readonly [K in keyof WaitOut]: WaitOut[K] } = { Select: select.id, Case: at, Op, Partners: [] };
   if (one?.op === "time") wait.At = one.deadlineMs;
@@ -101,18 +103,21 @@ export function* reachOf(reader: Reader, start: State, whole: boolean): Steps<Re
   return reach;
 }
 
-export function isHidden({ Op, Chan, Partners }: WaitOut): boolean {
-  if (Op !== "time" && Chan === undefined) return true;
+export function isHidden({ Op, Chan, Limit, At, Partners }: WaitOut): boolean {
+  if (Op === "take" ? (Limit ?? At) === undefined : Op !== "time" && Chan === undefined) return true;
   return Partners.some(({ Kind, Because }) => Kind === "hidden" && Because !== "similar");
 }
 
-function isServedFromOutside(reader: Reader, { Chan, Partners: [latest] }: WaitOut): boolean {
+function isServedFromOutside(reader: Reader, wait: WaitOut): boolean {
+  if (wait.Op === "take") return !waitsOnlyForHolders(reader, wait);
+  const { Chan, Partners } = wait;
+  const [latest] = Partners;
   const gate = gateAt(Chan);
   if (gate !== undefined) return !holdersOf(reader, gate).areAll;
   return latest?.Kind === "request" && latest.Because === "earlier";
 }
 
-function linksOf(ID: string, { Op, Chan, Partners }: WaitOut): LinkOut[] {
+function linksOf(ID: string, { Op, Limit, Chan = Limit?.ID, Partners }: WaitOut): LinkOut[] {
   if (Op === "time" || Chan == null) return [];
   return Partners.flatMap(({ ID: For, Status, Because }) =>
     For && Status && !isEnded(Status) && Because !== "similar" ? { ID, Op, Chan, For, Because } : [],

@@ -67,7 +67,7 @@ export function sinceOf(reader: Reader, state: State): number {
 
 /** Walks towards both ends of the queue, until it reaches one. */
 function* withPlace(reader: Reader, { selects }: State, wait: WaitOut, walkedMax: number): Steps<WaitOut> {
-  if (wait.Of === undefined) return wait;
+  if (wait.Of === undefined || wait.Op === "take") return wait;
   if (wait.Of === 1) return { ...wait, Place: 1 };
   const seq = selects.find(({ id }) => id === wait.Select)?.seq ?? 0;
   let ahead = reader.get<Waiter>(keys.waiter(seq, wait.Case));

@@ -2,6 +2,7 @@
  * States for people: what they wait for as Go would write it, what they got, and what went wrong.
  */
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
+import { caseOps } from "../../protocol/operation.js";
 import { writeJson } from "./json.js";
 import { ageText, visible } from "./text.js";
 
@@ -17,7 +18,8 @@ export function since(ms: number): string {
 }
 
 /** `<-paid-17`, `audit <- {"a":1}`, `<-at(2027-01-01T00:00:00.000Z)` or `default`. */
-export function caseText({ Op, Chan, Data, At }: CaseOut): string {
+export function caseText({ Op, Chan, Data, At, Needs }: CaseOut): string {
+  if (Needs) return `take(${Needs.map(({ Limit }) => Limit).join(", ")})`;
   if (Op === 1) return `<-${Chan ?? "nil"}`;
   if (Op === 2) return `${Chan ?? "nil"} <- ${short(Data)}`;
   return Op === 3 ? `<-at(${new Date(At ?? Number(Chan) * 1000).toISOString()})` : "default";
@@ -26,6 +28,7 @@ export function caseText({ Op, Chan, Data, At }: CaseOut): string {
 const clauseOf = (one: CaseOut) => (one.Op === 4 ? "default" : `case ${caseText(one)}`);
 
 export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
+  if (Op === caseOps.take) return Ok ? "it has its places" : `it was ${Data as string}`;
   if (Op > 2) return Op === 3 ? "its time came" : "no other case was ready";
   if (Op === 2) return Ok ? `${Chan} has the value` : `${Chan} is closed`;
   return `${Ok ? "got" : "closed with"} ${short(Data)}`;

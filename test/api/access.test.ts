@@ -175,6 +175,11 @@ describe("fields", () => {
     "PutBody.AtEnd": { AtEnd: ["other"] },
     "PutBody.Reopen": { Reopen: ["other"] },
     "PutBody.Inherit": { IfEnded: "replace", Inherit: "other" },
+    "Need.Limit": { Selects: [{ ID: "1", Cases: [{ Op: 5, Needs: [{ Limit: "other" }] }] }] },
+    "Case.Evict": {
+      Selects: [{ ID: "1", Cases: [{ Op: 5, Needs: [{ Limit: "shop/l" }], Evict: { Chan: "other" } }] }],
+    },
+    "Rest.Limit": { Rest: [{ Limit: "other", For: 1 }] },
     "SendItem.Chan": { Send: { Chan: "other/in" } },
     "Spawn.AtEnd": { Spawn: [{ ID: "shop/2", AtEnd: ["other"] }] },
     "PatchBody.AtEnd": { AtEnd: ["other"] },
@@ -185,6 +190,8 @@ describe("fields", () => {
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
+    ...["PutBody.Free", "PutBody.Spend", "PatchBody.Free", "PatchBody.Spend", "Case.As"],
+    ...["Need.Key", "Rest.Key", "Rest.For", "Bound.Period", "Limit.Period"],
     ...["BatchItem.RequestId", "LinesItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],
     ...["MemberBody.ID", "MemberBody.Peer", "MemberBody.API", "AddressBody.Peer", "AddressBody.API", "TransferBody.To"],
@@ -206,7 +213,7 @@ describe("fields", () => {
       "ResumeAllBody.Prefix",
       "BatchItem.Path",
       "LinesItem.Path",
-    ].filter((one) => one !== "Spawn.Selects");
+    ].filter((one) => one !== "Spawn.Selects" && one !== "Case.Evict");
     expect([...found, "Case.Op"].sort()).toEqual(known.sort());
   });
 

@@ -13,6 +13,10 @@ interface Bodies {
   CloseItem: requests.CloseItem;
   If: requests.IfBody;
   SendItem: requests.SendItem;
+  Bound: requests.BoundBody;
+  Limit: requests.LimitBody;
+  Need: requests.NeedBody;
+  Rest: requests.RestBody;
   Journal: requests.JournalBody;
   Spawn: requests.SpawnBody;
   PutBody: requests.PutBody<unknown>;

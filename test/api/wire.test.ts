@@ -68,10 +68,15 @@ describe("the query", () => {
 });
 
 describe("cases", () => {
+  const rules = { limits: defaultLimits, checkCallback: () => undefined };
   const parse = (text: string) =>
     outcome(
       () =>
-        parseCases(readBody("PlainSelectBody", raw(`{"Cases":[${text}]}`), defaultLimits).body.Cases, "Cases", 1024)[0],
+        parseCases(
+          readBody("PlainSelectBody", raw(`{"Cases":[${text}]}`), defaultLimits).body.Cases,
+          "Cases",
+          rules,
+        )[0],
     );
 
   test.each([

@@ -51,7 +51,8 @@ function wait(Op: WaitOut["Op"], Chan: string, more: Partial<WaitOut> = {}): Wai
 
 /** A run that waits in one select. */
 function waitingAt(Waits: readonly WaitOut[], why: Partial<WhyOut> = {}): Facts {
-  return open("waiting", { Now: [{ Op: "1", Kind: "select", Status: "waiting", Cases: Waits }] }, { Waits, ...why });
+  const Cases = Waits.flatMap(({ Op, ...wait }) => (Op === "take" ? [] : { Op, ...wait }));
+  return open("waiting", { Now: [{ Op: "1", Kind: "select", Status: "waiting", Cases }] }, { Waits, ...why });
 }
 
 function problem(Code: RunProblemOut["Code"]): { Problem: RunProblemOut } {

@@ -77,6 +77,7 @@ export class Replicas {
     replica.machine.load(
       replica.view.entries("p\0").map(([key, state]) => [Number(key.slice(2)), state as PendingRecord] as const),
       replica.view.entries("q\0").map(([, demand]) => demand as Demand),
+      replica.view.entries("l\0").map(([key]) => key),
     );
     this.timeline.start(id);
   }

@@ -2,10 +2,10 @@
  * The verbs of the transcript language: one line of text → one {@link Command}. Cases and selects: language.ts.
  */
 import type { Command, CloseSpec, Condition, JournalChange, MakeSpec, SpawnSpec } from "../../select/command.js";
-import type { Callback, Settings } from "../../select/types.js";
+import type { Callback, Limit, Settings } from "../../select/types.js";
 import { digestOf, optional } from "../../tools/sim/model/spelling.js";
 import type { Names, Options } from "./language.js";
-import { parseDuration, parseOptions, parseSelects, toRaw, Words } from "./language.js";
+import { parseBound, parseDuration, parseNeed, parseOptions, parseSelects, toRaw, Words } from "./language.js";
 
 const list = (text: string): readonly string[] => text.split(",").filter((item) => item !== "");
 
@@ -42,6 +42,20 @@ function parseStart(options: Options) {
   };
 }
 
+/** `limit=2,shop:0` */
+function parseLimit(text: string): Limit {
+  const [all = "", ...own] = list(text);
+  const keys = own.map((item) => item.split(":")).map(([key = "", bound = ""]) => [key, parseBound(bound)] as const);
+  return { ...parseBound(all), ...(keys.length > 0 && { keys }) };
+}
+
+/** `rest=limit@key:5s` */
+function parseRests(text: string) {
+  return list(text)
+    .map((item) => item.split(":"))
+    .map(([pool = "", time = ""]) => ({ ...parseNeed(pool), forMs: parseDuration(time) }));
+}
+
 function parseBody(options: Options) {
   const uri = options.get("callback");
   const callback: Callback | undefined = uri === undefined ? undefined : { type: 1, uri };
@@ -53,6 +67,8 @@ function parseBody(options: Options) {
     ...optional("callback", callback),
     ...(attempts !== undefined && { attemptsMax: attempts === "null" ? null : Number(attempts) }),
     ...(options.has("atend") && { atEnd: parseCloses(options.get("atend") ?? "") }),
+    ...(options.has("limit") && { limit: parseLimit(options.get("limit") ?? "") }),
+    ...(options.has("priority") && { priority: Number(options.get("priority")) }),
     ...optional("resumeOn", options.get("resumeon")),
   };
 }
@@ -89,6 +105,9 @@ function parseExtras(options: Options, spawn: readonly SpawnSpec[]) {
     ...optional("strict", has("strict")),
     ...optional("cancel", items("cancel", list)),
     ...parseCondition(options),
+    ...optional("free", items("free", list)),
+    ...optional("spend", items("spend", list)),
+    ...optional("rest", items("rest", parseRests)),
     ...optional("reopen", items("reopen", list)),
     ...optional("make", items("make", parseMakes)),
     ...optional("close", items("close", parseCloses)),

@@ -80,6 +80,7 @@ export class TestEngine {
     this.machine.load(
       pending,
       this.view.entries("q\0").map(([, demand]) => demand as Demand),
+      this.view.entries("l\0").map(([key]) => key),
     );
   }
 

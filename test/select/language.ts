@@ -9,7 +9,7 @@
  * answered (times absolute), `carry` with its `Result` still on it.
  */
 import { respell } from "../../tools/sim/model/spelling.js";
-import type { CaseSpec, ChanId, Choice, Raw, Ref, Select, SelectSpec } from "../../select/types.js";
+import type { Bound, CaseSpec, ChanId, Choice, Need, Raw, Ref, Select, SelectSpec } from "../../select/types.js";
 
 /** What a line refers to by name. */
 export interface Names {
@@ -73,7 +73,17 @@ export class Words {
   }
 }
 
-const flags: ReadonlySet<string> = new Set(["hold", "failed", "strict", "force", "wait", "pause", "paused", "replace"]);
+const flags: ReadonlySet<string> = new Set([
+  "hold",
+  "failed",
+  "strict",
+  "force",
+  "wait",
+  "pause",
+  "paused",
+  "replace",
+  "revocable",
+]);
 
 export type Options = ReadonlyMap<string, string>;
 
@@ -97,6 +107,40 @@ function parseFrom(words: Words, names: Names): { readonly notBeforeMs?: number 
   return words.take("from") ? { notBeforeMs: parseTime(words.next(), names) } : {};
 }
 
+/** `5`, `100/1m` or `none` */
+export function parseBound(text: string): Bound {
+  const [count = "", period] = text.split("/");
+  const bound = { count: count === "none" ? null : Number(count) };
+  return period === undefined ? bound : { ...bound, periodMs: parseDuration(period) };
+}
+
+/** `limit@key*weight!drop~default`: all but the limit can be left out. */
+export function parseNeed(text: string): Need {
+  const [, limit = "", key, weight, full, fallback] =
+    /^(\w+)(?:@(\w+))?(?:\*(\d+))?(?:!(\w+))?(?:~(.+))?$/.exec(text) ?? [];
+  return {
+    limit,
+    ...(key !== undefined && { key }),
+    ...(weight !== undefined && { weight: Number(weight) }),
+    ...((full === "drop" || full === "replace") && { full }),
+    ...(fallback !== undefined && { fallback: parseBound(fallback) }),
+  };
+}
+
+/** `take db,tokens*800 as=name evict=chan revocable from +3s` */
+function parseTake(words: Words, names: Names): CaseSpec {
+  const needs = words.next().split(",").map(parseNeed);
+  const options = parseOptions(words);
+  const [as, evict] = [options.get("as"), options.get("evict")];
+  return {
+    ...{ op: "take", needs },
+    ...(as !== undefined && { as }),
+    ...(evict !== undefined && { evict: { chan: evict } }),
+    ...(options.has("revocable") && { isRevocable: true }),
+    ...parseFrom(words, names),
+  };
+}
+
 export function parseCase(words: Words, names: Names): CaseSpec {
   const op = words.next();
   switch (op) {
@@ -117,6 +161,8 @@ export function parseCase(words: Words, names: Names): CaseSpec {
     }
     case "default":
       return { op };
+    case "take":
+      return parseTake(words, names);
     default:
       throw new Error(`no such case: ${op}`);
   }

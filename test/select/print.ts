@@ -2,7 +2,7 @@
  * The output side of the transcript language: records, outcomes and effects → lines with stable names.
  */
 import type { Answer, Effect, HandOut, Outcome, Refusal } from "../../select/outcome.js";
-import type { Case, Chan, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
+import type { Case, Chan, Need, PutAnswer, Raw, Ref, Result, State } from "../../select/types.js";
 
 /** How the transcript calls what has no readable name of its own. */
 export interface Namer {
@@ -19,11 +19,14 @@ export function printTime(timeMs: number, namer: Namer): string {
   return `${since < 0 ? "-" : "+"}${Math.abs(since) / 1000}s`;
 }
 
+const printPool = ({ limit, key }: Pick<Need, "limit" | "key">): string => (key ? `${limit}@${key}` : limit);
+
 const printChan = (chan: string | null | undefined): string => chan ?? "nil";
 
 /** `0 recv jobs "x"`; the select's ID comes first unless it is "1". */
 export function printResult(result: Result): string {
   const head = `${result.select === "1" ? "" : `${result.select}:`}${result.case} ${result.op}`;
+  if (result.op === "take") return result.ok ? head : `${head} ${fromRaw(result.data)}`;
   const chan = result.op === "recv" || result.op === "send" ? ` ${printChan(result.chan)}` : "";
   const data = result.op === "recv" && (result.ok || result.data !== undefined) ? ` ${fromRaw(result.data)}` : "";
   const flags = [result.closed ? " closed" : "", result.error ? ` error ${result.error}` : ""].join("");
@@ -45,10 +48,12 @@ export function printResults(state: State): string {
 }
 
 export function printState(state: State, namer: Namer): string {
+  const places = state.places?.map((place) => `${printPool(place)}${place.isStale ? " (stale)" : ""}`);
+  const holds = places ? `  holds ${places.join(",")}` : "";
   const lock = state.lock ? ` ${namer.lockName(state.lock.token)}` : "";
   const paused = state.paused ? ` (${state.paused.reason})` : "";
   const delayed = state.delayed ? ` not before ${printTime(state.delayed.untilMs, namer)}` : "";
-  return `${state.id} ${state.status}${paused}${lock}${delayed}${printResults(state)}`;
+  return `${state.id} ${state.status}${paused}${lock}${delayed}${printResults(state)}${holds}`;
 }
 
 function printCase(one: Case, namer: Namer): string {
@@ -61,6 +66,8 @@ function printCase(one: Case, namer: Namer): string {
     }
     case "time":
       return `at ${printTime(one.deadlineMs, namer)}`;
+    case "take":
+      return `take ${one.needs.map(printPool).join(",")}`;
     case "default":
       return one.op;
   }

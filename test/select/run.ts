@@ -25,10 +25,11 @@ const dayMs = 86_400_000;
 /** Machine `from` gone, a new one over the same records. */
 export function restart(view: MapView): Machine {
   const machine = new Machine(view);
-  const { pending, demands } = readRecords(view);
+  const { pending, demands, rows } = readRecords(view);
   machine.load(
     [...pending].map(([key, record]) => [Number(key.slice(2)), record] as const),
     demands.values(),
+    rows.keys(),
   );
   return machine;
 }

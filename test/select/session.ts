@@ -144,11 +144,12 @@ export class Session implements Names, Namer {
 
   /** A node that starts again: a new machine over the same records. */
   restart(): void {
-    const { pending, demands } = this.records();
+    const { pending, demands, rows } = this.records();
     this.#machine = new Machine(this.view);
     this.#machine.load(
       [...pending].map(([key, record]) => [Number(key.slice(2)), record] as const),
       demands.values(),
+      rows.keys(),
     );
   }
 

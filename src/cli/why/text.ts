@@ -71,7 +71,7 @@ function listedWaits({ why: { ID, Waits }, run }: Facts): WaitOut[] {
 
 function holderLines({ why, run, holder }: Facts): Line[] {
   if (run?.Limit === undefined) return [];
-  const holders = why.Waits.flatMap(({ Chan, Partners }) => (gateAt(Chan) === undefined ? [] : Partners));
+  const holders = why.Waits.flatMap(({ Op, Chan, Partners }) => (Op === "take" || gateAt(Chan) ? Partners : []));
   const names = holders.map((one) => `${partyText(one)}${one.Status ? ` (${one.Status})` : ""}`);
   const start = run.Limit.InUse === names.length ? "held by" : "its holders include";
   return [
@@ -83,6 +83,7 @@ function holderLines({ why, run, holder }: Facts): Line[] {
 function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] {
   const { Op, Chan, At = 0, Since, Place, Of, Buffer } = wait;
   if (Op === "time") return [`Waits for a timer: in ${until(At)}, at ${timeText(At)}`];
+  if (Op === "take") return takeLines(wait);
   const what = `Waits to ${Op === "recv" ? "receive from" : "send to"} ${Chan ?? (Chan === null ? "nil" : "(hidden)")}`;
   if (Since === undefined) return [At ? `${what}, not before ${timeText(At)}` : what];
   const awaited = awaitedText(why.ID, wait, names);
@@ -101,6 +102,15 @@ function waitLines(wait: WaitOut, { why, queues, asked, names }: Facts): Line[] 
   if (gateAt(Chan) !== undefined) return [`Waits at a concurrency or rate limit ${place}`, queue];
   const full = Op === "send" && Buffer ? `; the buffer of ${Buffer} is full` : "";
   return [`${what} ${place}${full}`, queue, ...partnerLines(wait, why)];
+}
+
+function takeLines({ Limit, At, Place, Of, Partners }: WaitOut): Line[] {
+  if (Limit === undefined) return [`Waits for a place at a limit${At ? `, not before ${timeText(At)}` : ""}`];
+  const key = Limit.Key === undefined ? "" : `, key ${Limit.Key}`;
+  return [
+    `Waits for a place at the limit ${Limit.ID}${key}, number ${Place ?? "?"} of ${Of} in line`,
+    Partners.length > 0 && `  its holders include ${Partners.map(partyText).join(", ")}`,
+  ];
 }
 
 function queueLine({ Op, Chan, Of = 0 }: WaitOut, id: string, queues: Facts["queues"]): Line {

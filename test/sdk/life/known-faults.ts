@@ -95,7 +95,7 @@ export const knownFaults: readonly KnownFault[] = [
   },
   {
     name: "13: a stopped limit drops and replaces",
-    versions: [2, 3],
+    versions: [2],
     leavesOut: (action, { setting }) =>
       action.kind === "set limit" &&
       action.value === 0 &&
@@ -103,7 +103,7 @@ export const knownFaults: readonly KnownFault[] = [
   },
   {
     name: "17: a high rate drops below its value",
-    versions: [2, 3],
+    versions: [2],
     excuses: ({ rule, run }, model) =>
       rule === "cancelled" && has(model, run, ({ value, full }) => value > 100 && !!full),
   },

@@ -7,6 +7,7 @@ import { keys } from "../../../select/keys.js";
 import type { PendingRecord } from "../../../select/pending.js";
 import type { Deadline } from "../../../select/timer.js";
 import type { Chan, Demand, Meta, Raw, State, Waiter } from "../../../select/types.js";
+import type { Pool, Ticket } from "../../../select/limits/types.js";
 import type { View } from "../../../select/view.js";
 import type { Records } from "../model/invariants.js";
 import type { Writes } from "../cluster/store.js";
@@ -23,6 +24,9 @@ export class SortedRecords implements View, Records {
   readonly data = new Map<string, unknown>();
   readonly history = new Map<string, string>();
   readonly entries = new Map<string, Raw>();
+  readonly pools = new Map<string, Pool>();
+  readonly tickets = new Map<string, Ticket>();
+  readonly rows = new Map<string, string>();
   meta: Meta | undefined;
   /** The members; undefined before the first change. */
   configuration: Configuration | undefined;
@@ -58,6 +62,12 @@ export class SortedRecords implements View, Records {
     switch (key.charAt(0)) {
       case "s":
         return this.states;
+      case "o":
+        return this.pools;
+      case "k":
+        return this.tickets;
+      case "l":
+        return this.rows;
       case "c":
         return this.chans;
       case "w":

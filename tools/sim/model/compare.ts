@@ -148,7 +148,7 @@ function ownersOf({ states, meta }: Records, { owners = [] }: Chan): string[] {
 function nameDeadline(dueMs: number, one: Deadline, names: ReadonlyMap<string, string>): string {
   if (one.kind === "request") return `${dueMs} request ${one.key}`;
   if (one.kind === "journal") return `${dueMs} journal ${one.owner.state}`;
-  if (!("state" in one)) return `${dueMs} ${one.kind} ${one.chan}`;
+  if (!("state" in one)) return `${dueMs} ${one.kind} ${"chan" in one ? one.chan : ""}`;
   return "case" in one
     ? `${dueMs} ${one.kind} ${nameSelect(names, one)} ${one.case}`
     : `${dueMs} ${one.kind} ${one.state}`;

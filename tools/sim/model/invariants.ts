@@ -6,6 +6,8 @@ import { dataInStateMax } from "../../../select/data.js";
 import { historyKeys } from "../../../select/history.js";
 import { dueOf, keys } from "../../../select/keys.js";
 import type { PendingRecord } from "../../../select/pending.js";
+import type { Pool, Ticket } from "../../../select/limits/types.js";
+import { checkLimits } from "./limits.js";
 import { checkJournals } from "./journals.js";
 import type { Deadline } from "../../../select/timer.js";
 import type { Chan, Demand, Meta, Raw, Select, State, Waiter, WaitQueue } from "../../../select/types.js";
@@ -23,12 +25,15 @@ export interface Records {
   readonly data: ReadonlyMap<string, unknown>;
   readonly entries: ReadonlyMap<string, Raw>;
   readonly history: ReadonlyMap<string, string>;
+  readonly pools: ReadonlyMap<string, Pool>;
+  readonly tickets: ReadonlyMap<string, Ticket>;
+  readonly rows: ReadonlyMap<string, string>;
   readonly meta: Meta | undefined;
 }
 
 export function readRecords(records: Iterable<readonly [string, unknown]>): Records {
   const kinds: Record<string, Map<string, unknown>> = {};
-  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h"]) kinds[kind] = new Map();
+  for (const kind of ["s", "c", "w", "t", "p", "q", "r", "v", "d", "j", "h", "o", "k", "l"]) kinds[kind] = new Map();
   let meta: Meta | undefined;
   for (const [key, value] of records) {
     if (key === keys.meta) {
@@ -52,6 +57,9 @@ export function readRecords(records: Iterable<readonly [string, unknown]>): Reco
     data: of("d"),
     entries: of("j"),
     history: of("h"),
+    pools: of("o"),
+    tickets: of("k"),
+    rows: of("l"),
     meta,
   };
 }
@@ -133,6 +141,9 @@ function checkUnresolved(records: Records, state: State, select: Select, report:
       const found = armed("time", at);
       const due = found[0] && dueOf(found[0][0]);
       if (found.length !== 1 || due !== one.deadlineMs) report(`${name}: case ${at} is not armed for its deadline`);
+    } else if (one.op === "take") {
+      if (records.tickets.has(keys.ticket(select.seq)) === armed("notBefore", at).length > 0)
+        report(`${name}: its take must either have a ticket or be armed for later`);
     } else if (one.chan === null) {
       if (waits) report(`${name}: a nil case waits`);
     } else if (waits === armed("notBefore", at).length > 0) {
@@ -159,6 +170,11 @@ function checkDeadline(records: Records, key: string, deadline: Deadline, report
   }
   // Many wait on a channel, and the next entries wake them. They may be gone by then.
   if (deadline.kind === "wake" || deadline.kind === "values" || deadline.kind === "journal") return;
+  if (deadline.kind === "limit" || deadline.kind === "spend") return;
+  if (deadline.kind === "pool") {
+    if (records.pools.get(keys.pool(deadline.pool))?.deadlineKey !== key) report(`a deadline of no pool`);
+    return;
+  }
   if (deadline.kind === "owned") {
     if (records.chans.get(deadline.chan)?.ownedKey !== key) report(`${deadline.chan}: looked at without need`);
     return;
@@ -227,7 +243,7 @@ function checkState(records: Records, state: State, report: Report): void {
     if (!records.deadlines.has(one[0])) report(`${state.id}: a deadline is not armed`);
     if (one[1] !== undefined && dueOf(one[0]) !== one[1]) report(`${state.id}: armed for another time`);
   }
-  if ((state.status === "done" || state.status === "failed") !== (state.retainKey !== undefined))
+  if (((state.status === "done" || state.status === "failed") && !state.limit) !== (state.retainKey !== undefined))
     report(`${state.id}: ${state.status}, retention wrong`);
 }
 
@@ -272,6 +288,7 @@ export function checkInvariants(stored: Records): readonly string[] {
   checkCounts(records, report);
   checkWaiters(records, report);
   checkJournals(records, report);
+  checkLimits(records, report);
   const pages = [...records.states.values()].flatMap(historyKeys);
   if (pages.sort().join() !== [...records.history.keys()].sort().join()) report(`pages of history missing or left`);
   for (const [key, deadline] of records.deadlines) checkDeadline(records, key, deadline, report);

@@ -122,6 +122,7 @@ export class World {
   #ready(select: ModelSelect, at: number): boolean {
     const one = select.cases[at];
     demand(one, "no such case");
+    demand(one.op !== "take", "test/select/takes.test.ts has the model of takes");
     if (one.op === "default") return false;
     if (one.op === "time") return one.deadlineMs <= this.nowMs;
     if (one.chan === null || this.#later(one)) return false;
@@ -152,7 +153,7 @@ export class World {
 
   #park(state: ModelState, select: ModelSelect, at: number): void {
     const one = select.cases[at];
-    demand(one && one.op !== "default", "a default never parks");
+    demand(one && one.op !== "default" && one.op !== "take", "a default never parks");
     if (one.op === "time") this.deadlines.push({ kind: "time", dueMs: one.deadlineMs, state, select, case: at });
     else if (one.chan === null) return;
     else if (this.#later(one)) {
@@ -162,7 +163,7 @@ export class World {
 
   #run(state: ModelState, select: ModelSelect, at: number): void {
     const one = select.cases[at];
-    demand(one && one.op !== "default", "a default never runs like this");
+    demand(one && one.op !== "default" && one.op !== "take", "a default never runs like this");
     if (one.op === "time") this.#resolve(state, select, at, { ok: true });
     else {
       demand(one.chan !== null, "a nil case never runs");

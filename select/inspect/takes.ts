@@ -1,0 +1,47 @@
+/**
+ * What a take waits for: the limit in whose queue it stands, its place there, and the holders of that limit.
+ */
+import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
+import { keys } from "../keys.js";
+import { listKey, positionOf } from "../limits/lists.js";
+import { boundOf } from "../limits/pool.js";
+import { currentNeed } from "../limits/ticket.js";
+import { poolId, type Pool, type Ticket } from "../limits/types.js";
+import type { Select, State } from "../types.js";
+import { existing } from "./partners.js";
+import type { Reader } from "./reader.js";
+
+export function takeWaitOf(reader: Reader, select: Select, at: number): WaitOut {
+  const wait = { Select: select.id, Case: at, Op: "take", Partners: [] } as const;
+  const one = select.cases[at];
+  const ticket = reader.get<Ticket>(keys.ticket(select.seq));
+  if (ticket === undefined) return { ...wait, ...(one?.op === "take" && one.notBeforeMs && { At: one.notBeforeMs }) };
+  const need = currentNeed(ticket);
+  const pool = reader.sees(need.limit) ? reader.get<Pool>(keys.pool(poolId(need))) : undefined;
+  if (pool === undefined) return wait;
+  const { limit } = reader.state(need.limit) ?? {};
+  const { count, periodMs } = boundOf({ id: poolId(need), limit, fallback: pool.fallback });
+  const Limit: LimitUseOut = {
+    ...{ ID: need.limit, ...(need.key !== undefined && { Key: need.key }) },
+    ...{ Count: count, ...(periodMs !== undefined && { Period: periodMs / 1000 }), InUse: pool.used },
+    ...(pool.restsUntilMs > 0 && { RestsUntil: Math.ceil(pool.restsUntilMs) }),
+  };
+  return { ...wait, Of: pool.waiting, Limit, Partners: existing(reader, [...new Set(pool.holders)], "holder") };
+}
+
+/** Whether only the end of one of its partners lets this take pass. */
+export function waitsOnlyForHolders(reader: Reader, { Limit, Partners }: WaitOut): boolean {
+  if (Limit === undefined || Limit.Period !== undefined || Limit.RestsUntil !== undefined) return false;
+  const places = Partners.flatMap(({ ID = "" }) => reader.state(ID)?.places ?? []);
+  const held = places.filter(({ limit, key }) => limit === Limit.ID && key === Limit.Key);
+  return Limit.Count !== 0 && held.reduce((sum, { weight = 1 }) => sum + weight, 0) === Limit.InUse;
+}
+
+/** The keys of the rows that stand before this take in its queue. */
+export function rowsAhead(reader: Reader, { selects }: State, wait: WaitOut): { gte: string; lt: string } | undefined {
+  const seq = selects.find(({ id }) => id === wait.Select)?.seq;
+  const ticket = wait.Limit && seq !== undefined ? reader.get<Ticket>(keys.ticket(seq)) : undefined;
+  if (ticket === undefined) return undefined;
+  const gte = listKey("queue", poolId(currentNeed(ticket)));
+  return { gte, lt: gte + positionOf(ticket, ticket.ranks.length - 1) };
+}

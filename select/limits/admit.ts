@@ -1,0 +1,118 @@
+/**
+ * Moves the takes of an entry: gives back places, serves the queues that may have room, and lets new takes arrive.
+ *
+ * All of it happens after the last possible refusal of the entry, because it changes an index in memory.
+ */
+import { invariant } from "../../protocol/invariant.js";
+import { openState } from "../draft.js";
+import { closeIfOpen } from "../end.js";
+import { keys } from "../keys.js";
+import { resolveTake } from "../select.js";
+import { arm } from "../timer.js";
+import type { Steps, Txn } from "../txn.js";
+import type { Need, StateId } from "../types.js";
+import { firstRow, lastRow, listKey, nextQueue, type Row } from "./lists.js";
+import { removeMember } from "./members.js";
+import { release } from "./place.js";
+import { boundOf, changePool, isExceeded, isStopped, openPool, opensAt, sealPool, type PoolDraft } from "./pool.js";
+import { arrive, currentNeed, pass, stepBack, takerOf, withdrawTicket } from "./ticket.js";
+import { poolId, type PoolId, type Ticket } from "./types.js";
+
+/** Moves of takes in one entry. A deadline continues the work. */
+export const movesMax = 200;
+/** Keys of a changed limit that one entry looks at. */
+const keysMax = 100;
+
+/** Those who wait are served before each new take, so a state that frees a place and takes again does not overtake them. */
+export function* admit(txn: Txn): Steps<void> {
+  const { releases, rests, changed, woken, arrivals, withdrawn, due } = txn.limits;
+  for (const rest of rests) {
+    const pool = changePool(txn, poolId(rest));
+    pool.restsUntilMs = Math.max(pool.restsUntilMs, txn.nowMs + rest.forMs);
+  }
+  for (const one of releases) {
+    release(txn, one);
+    if (txn.endsStep()) yield;
+  }
+  for (const pool of woken) changePool(txn, pool);
+  for (const { limit, after } of changed) reconsider(txn, limit, after);
+  const next = arrivals.sort((a, b) => (b.draft.now.priority ?? 0) - (a.draft.now.priority ?? 0)).values();
+  for (let moves = 0; ;) {
+    if (txn.endsStep()) yield;
+    const [gone, pool] = [withdrawn.pop(), moves < movesMax ? due.values().next().value : undefined];
+    if (gone !== undefined) withdrawTicket(txn, gone);
+    else if (pool === undefined) {
+      const taker = next.next().value;
+      if (taker === undefined) return;
+      arrive(txn, taker);
+    } else if (serve(txn, pool)) moves += 1;
+    else due.delete(pool);
+  }
+}
+
+export function sealPools(txn: Txn): void {
+  for (const pool of txn.limits.pools.values()) {
+    if (!pool.changed) continue;
+    const first = firstRow(txn, "queue", pool.id);
+    sealPool(txn, pool, first && currentNeed(ticketOf(txn, first)));
+  }
+}
+
+/** The value of a limit has changed, so its keys that have a queue are due. If there are many, in several entries. */
+function reconsider(txn: Txn, limit: StateId, after: PoolId | undefined): void {
+  for (let count = 0, pool = nextQueue(txn, limit, after); pool !== undefined; pool = nextQueue(txn, limit, pool)) {
+    changePool(txn, pool);
+    if (++count === keysMax) return void arm(txn, txn.nowMs, { kind: "limit", limit, after: pool });
+  }
+}
+
+/** Makes one move at a pool. @returns false if there is none */
+function serve(txn: Txn, pool: PoolDraft): boolean {
+  const first = firstRow(txn, "queue", pool.id);
+  if (first === undefined || isStopped(pool, txn.nowMs)) return false;
+  if (pool.replacing > 0 && pool.members > (boundOf(pool).count ?? Infinity)) {
+    replaceOldest(txn, pool.id);
+    return true;
+  }
+  const ticket = ticketOf(txn, first);
+  if (opensAt(pool, currentNeed(ticket), txn.nowMs) > txn.nowMs) return displace(txn, pool.id, first);
+  const lostAt = ticket.needs.slice(0, ticket.ranks.length - 1).findIndex((need) => isVoid(txn, need));
+  if (lostAt < 0) pass(txn, ticket);
+  else stepBack(txn, ticket, lostAt);
+  return true;
+}
+
+/** Whether the limit of this claim has been lowered or stopped since the take has passed it. */
+function isVoid(txn: Txn, claim: Need): boolean {
+  const pool = openPool(txn, poolId(claim));
+  return isStopped(pool, txn.nowMs) || isExceeded(pool, claim, txn.nowMs);
+}
+
+/** The first take of the queue does not fit. It removes the claim of the worst take behind it. */
+function displace(txn: Txn, pool: PoolId, first: Row): boolean {
+  const worst = lastRow(txn, "claims", pool);
+  if (worst === undefined || worst.position < first.position) return false;
+  const ticket = ticketOf(txn, worst);
+  const at = ticket.needs.findIndex((need) => poolId(need) === pool);
+  stepBack(txn, ticket, at);
+  return true;
+}
+
+/** A take that waits ends at once. A holder is told by its channel, and keeps its place until it ends. */
+function replaceOldest(txn: Txn, pool: PoolId): void {
+  const oldest = firstRow(txn, "members", pool);
+  invariant(oldest, "a pool has the members that it counts");
+  const ticket = txn.get<Ticket>(keys.ticket(oldest.seq));
+  if (ticket) return resolveTake(txn, takerOf(txn, ticket), "replaced");
+  const draft = openState(txn, txn.get<StateId>(listKey("members", pool) + oldest.position) ?? "");
+  const place = draft?.now.places?.find(({ seq }) => seq === oldest.seq);
+  invariant(draft && place?.evict, "a member without a ticket has a place");
+  removeMember(txn, pool, { age: draft.now.life ?? 0, seq: place.seq });
+  closeIfOpen(txn, draft, place.evict);
+}
+
+function ticketOf(txn: Txn, { seq }: Row): Ticket {
+  const ticket = txn.get<Ticket>(keys.ticket(seq));
+  invariant(ticket, "a row outlived its ticket");
+  return ticket;
+}

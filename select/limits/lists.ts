@@ -1,0 +1,72 @@
+/**
+ * The three sorted lists of a pool. Each row is a record whose key has its position, and whose value is the ID of its state.
+ *
+ * The engine cannot scan records, so it keeps the keys in memory too. That index cannot be undone: change a list only when the
+ * entry can no longer be refused.
+ */
+import { keys, pad } from "../keys.js";
+import type { Txn } from "../txn.js";
+import type { StateId } from "../types.js";
+import type { PoolId, Ticket } from "./types.js";
+
+/**
+ * - `queue`: the takes that wait here, the best first.
+ * - `claims`: the takes that have passed, and wait at a later limit, in the same order.
+ * - `members`: the takes and places that can be replaced, the oldest first.
+ */
+export type List = "queue" | "claims" | "members";
+
+/** The beginning of the keys of all rows of a list. */
+export function listKey(list: List, pool: PoolId): string {
+  return keys.row(`${list}\0${pool}\0`);
+}
+
+/** Where the ticket stands at its need number `at`: by priority, then by rank. Positions sort as text. */
+export function positionOf({ priority, ranks, seq }: Ticket, at: number): string {
+  const urgency = priority >= 0 ? `0${pad(Number.MAX_SAFE_INTEGER - priority)}` : `1${pad(-priority)}`;
+  return urgency + pad(ranks[at] ?? 0) + pad(seq);
+}
+
+export function agePosition({ age, seq }: Pick<Ticket, "age" | "seq">): string {
+  return pad(age) + pad(seq);
+}
+
+export interface Row {
+  readonly position: string;
+  /** That of the select with the take. */
+  readonly seq: number;
+}
+
+export function firstRow(txn: Txn, list: List, pool: PoolId): Row | undefined {
+  const prefix = listKey(list, pool);
+  return rowOf(prefix, txn.rows.after(prefix));
+}
+
+export function lastRow(txn: Txn, list: List, pool: PoolId): Row | undefined {
+  const prefix = listKey(list, pool);
+  return rowOf(prefix, txn.rows.before(`${prefix}~`));
+}
+
+function rowOf(prefix: string, key: string | undefined): Row | undefined {
+  if (!key?.startsWith(prefix)) return undefined;
+  return { position: key.slice(prefix.length), seq: Number(key.slice(-pad(0).length)) };
+}
+
+/** The next pool of the limit that has a queue. */
+export function nextQueue(txn: Txn, limit: StateId, after: PoolId | undefined): PoolId | undefined {
+  const [all, ofLimit] = [keys.row("queue\0"), keys.row(`queue\0${limit}\0`)];
+  const key = txn.rows.after(after === undefined ? ofLimit : `${listKey("queue", after)}~`);
+  return key?.startsWith(ofLimit) ? key.slice(all.length, key.lastIndexOf("\0")) : undefined;
+}
+
+export function addRow(txn: Txn, key: string, state: StateId): void {
+  txn.put(key, state);
+  txn.rows.add(key, 0);
+}
+
+/** @returns whether it was there */
+export function removeRow(txn: Txn, key: string): boolean {
+  const wasThere = txn.rows.remove(key);
+  if (wasThere) txn.del(key);
+  return wasThere;
+}

@@ -1,0 +1,114 @@
+/**
+ * The places of a state: it gets them by a take, and loses them by `Free`, by `Spend` or with its end.
+ *
+ * A handler only notes in `txn.limits.releases` which places go. They go when the entry can no longer be refused.
+ */
+import { endsNow, openState, peekState, touch, type Draft } from "../draft.js";
+import { refuse, type Refusal } from "../outcome.js";
+import type { Extras } from "../command.js";
+import { disarm } from "../timer.js";
+import type { Txn } from "../txn.js";
+import type { Place, SelectSpec, StateId } from "../types.js";
+import { addMember, removeMember } from "./members.js";
+import { addStart, changePool, isExceeded, isRate, openPool } from "./pool.js";
+import { poolId, shareOf } from "./types.js";
+import type { Fate, Release } from "./work.js";
+
+/** A state with so many places can begin no further take. They are part of its record. */
+export const placesMax = 1024;
+/** Holders that a pool names. */
+const holdersMax = 10;
+
+/** The reasons to refuse a select with a take that the request alone does not show. */
+export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): Refusal | undefined {
+  const take = cases.find((one) => one.op === "take");
+  if (take === undefined) return undefined;
+  const unknown = take.needs.find(({ limit, fallback }) => !fallback && !peekState(txn, limit)?.limit);
+  if (unknown) {
+    const advice = "Create a state with this ID and a Limit, or give the need a Default";
+    return refuse("bad_request", `select ${id} needs the limit ${unknown.limit}, which does not exist. ${advice}`);
+  }
+  if ((now.places?.length ?? 0) < placesMax) return undefined;
+  return refuse("too_many", `a state with ${placesMax} places can take no more. Free some of them first`);
+}
+
+/** What a put-back says about the places of its state. A name in both lists is spent at rates, and freed at other limits. */
+export function releaseNamed(txn: Txn, draft: Draft, { free = [], spend = [] }: Extras): void {
+  if (draft.now.places === undefined) return;
+  const [freed, spent] = [new Set(free), new Set(spend)];
+  if (spent.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (spent.has(as) ? "spend" : undefined) });
+  if (freed.size > 0) txn.limits.releases.push({ draft, how: ({ as }) => (freed.has(as) ? "free" : undefined) });
+}
+
+/** A `spend` deadline is due. */
+export function spendLate(txn: Txn, { holder, as }: { readonly holder: StateId; readonly as: string }): void {
+  const draft = openState(txn, holder);
+  if (draft) releaseNamed(txn, draft, { spend: [as] });
+}
+
+/** The holder has stored something. So the places that its lease has delivered are in use. */
+export function confirmPlaces({ now }: Draft): void {
+  now.places &&= now.places.map((place) => (place.phase === "delivered" ? confirmed(place) : place));
+}
+
+function confirmed(place: Place): Place {
+  const { as, seq, evict, deadlineKey } = place;
+  return { as, ...shareOf(place), seq, ...(evict && { evict }), ...(deadlineKey !== undefined && { deadlineKey }) };
+}
+
+/** The state is handed out. A new place is stale if its limit has been lowered too far since the take. */
+export function deliverPlaces(txn: Txn, { now }: Draft): void {
+  now.places &&= now.places.map((place) => {
+    const { phase, isRevocable } = place;
+    if (phase === undefined) return place;
+    const isStale = isExceeded(openPool(txn, poolId(place)), place, txn.nowMs);
+    return {
+      ...confirmed(place),
+      phase: "delivered",
+      ...(isRevocable && { isRevocable }),
+      ...(isStale && { isStale }),
+    };
+  });
+}
+
+/** A state that cannot begin blocks nobody. A holder that has seen a place may have begun, so that one counts for a rate. */
+export function revocation({ isRevocable, phase }: Place): Fate {
+  if (!isRevocable) return undefined;
+  return phase === "delivered" ? "end" : "free";
+}
+
+/** The places that a state loses because of how the entry leaves it. */
+export function releaseOf(draft: Draft): Release | undefined {
+  const { places, paused, lock } = draft.now;
+  if (places === undefined) return undefined;
+  if (endsNow(draft)) return { draft, how: () => "end" };
+  return paused && !lock ? { draft, how: revocation } : undefined;
+}
+
+export function release(txn: Txn, { draft, how }: Release): void {
+  const { id, now } = draft;
+  const kept = (now.places ?? []).filter((place) => {
+    const way = how(place);
+    const isStart = (way === "spend" || way === "end") && isRate(openPool(txn, poolId(place)));
+    if (way === undefined || (way === "spend" && !isStart)) return true;
+    const { weight = 1 } = place;
+    const pool = changePool(txn, poolId(place));
+    pool.used -= weight;
+    if (place.deadlineKey !== undefined) disarm(txn, place.deadlineKey);
+    if (isStart) addStart(pool, { atMs: txn.nowMs, weight });
+    if (pool.holders.includes(id)) pool.holders = pool.holders.toSpliced(pool.holders.indexOf(id), 1);
+    removeMember(txn, pool.id, { age: now.life ?? 0, seq: place.seq });
+    touch(draft, "state.changed");
+    return false;
+  });
+  now.places = kept.length > 0 ? kept : undefined;
+}
+
+/** The pool counts the weight already. */
+export function addPlace(txn: Txn, { id, now }: Draft, place: Place): void {
+  now.places = [...(now.places ?? []), place];
+  const pool = changePool(txn, poolId(place));
+  if (isRate(pool)) return;
+  if (pool.holders.length < holdersMax) pool.holders = [...pool.holders, id];
+  if (place.evict) addMember(txn, pool.id, { state: id, age: now.life ?? 0, seq: place.seq });
+}

@@ -1,0 +1,137 @@
+/**
+ * Drafts of pools: an entry copies the sums of a key, changes them, and writes them once, at its end.
+ *
+ * A draft has the value of its limit. So open one only when no part of the entry can change a limit any more.
+ */
+import { peekState, type DraftTxn } from "../draft.js";
+import { dueOf, keys } from "../keys.js";
+import { arm, disarm, wholeMs, type TimerTxn } from "../timer.js";
+import type { Bound, Limit, Need } from "../types.js";
+import { fitsAt, recent, spreadOf, withStart } from "./starts.js";
+import type { Pool, PoolId } from "./types.js";
+
+export type PoolDraft = {
+  -readonly [K in keyof Pool]-?: Pool[K] | (object extends Pick<Pool, K> ? undefined : never);
+} & {
+  readonly id: PoolId;
+  readonly limit: Limit | undefined;
+  changed: boolean;
+};
+
+/** The part of a transaction (txn.ts) that pools use. */
+export interface PoolTxn extends DraftTxn, TimerTxn {
+  readonly limits: {
+    readonly pools: Map<PoolId, PoolDraft>;
+    /** Pools in which a take may be able to move. */
+    readonly due: Set<PoolDraft>;
+  };
+}
+
+const empty: Pool = {
+  ...{ used: 0, waiting: 0, waitingWeight: 0, replacing: 0, members: 0 },
+  ...{ starts: [], burst: [], restsUntilMs: 0, isWeighed: false, holders: [] },
+};
+
+/** For reading. */
+export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
+  const known = txn.limits.pools.get(id);
+  if (known) return known;
+  const record = txn.get<Pool>(keys.pool(id)) ?? empty;
+  const limit = peekState(txn, id.slice(0, id.indexOf("\0")))?.limit;
+  const pool = { fallback: undefined, deadlineKey: undefined, ...record, id, limit, changed: false };
+  txn.limits.pools.set(id, pool);
+  return pool;
+}
+
+/** For a change. The entry looks at the queue afterwards. */
+export function changePool(txn: PoolTxn, id: PoolId): PoolDraft {
+  const pool = openPool(txn, id);
+  pool.changed = true;
+  txn.limits.due.add(pool);
+  return pool;
+}
+
+const noLimit: Bound = { count: null };
+
+export function boundOf({ id, limit, fallback }: Pick<PoolDraft, "id" | "limit" | "fallback">): Bound {
+  const key = id.slice(id.indexOf("\0") + 1);
+  return limit?.keys?.find(([one]) => one === key)?.[1] ?? limit ?? fallback ?? noLimit;
+}
+
+export function isRate(pool: PoolDraft): boolean {
+  return boundOf(pool).periodMs !== undefined;
+}
+
+/** Nothing passes, and nothing is dropped or replaced. */
+export function isStopped(pool: PoolDraft, nowMs: number): boolean {
+  return boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
+}
+
+/** When the first take of the queue can pass. One that may be dropped counts the whole period, so it is not spread. */
+export function opensAt(pool: PoolDraft, { weight = 1, full }: Need, nowMs: number): number {
+  const bound = boundOf(pool);
+  const spread = pool.isWeighed || full === "drop" ? undefined : spreadOf(bound);
+  const partAt = spread ? fitsAt(spread, { used: pool.used, starts: pool.burst }, { weight, nowMs }) : nowMs;
+  return Math.max(pool.restsUntilMs, fitsAt(bound, pool, { weight, nowMs }), partAt);
+}
+
+/** Whether a new take finds no room behind those that wait. */
+export function isFull(pool: PoolDraft, { weight = 1 }: Need, nowMs: number): boolean {
+  const load = { used: pool.used + pool.waitingWeight, starts: pool.starts };
+  return fitsAt(boundOf(pool), load, { weight, nowMs }) > nowMs;
+}
+
+/** Whether the limit has become too low for a weight that the pool counts already. */
+export function isExceeded(pool: PoolDraft, { weight = 1 }: Pick<Need, "weight">, nowMs: number): boolean {
+  return fitsAt(boundOf(pool), { used: pool.used - weight, starts: pool.starts }, { weight, nowMs }) > nowMs;
+}
+
+export function addStart(pool: PoolDraft, { atMs, weight }: { atMs: number; weight: number }): void {
+  pool.starts = withStart(pool.starts, [atMs, weight]);
+  if (!pool.isWeighed && spreadOf(boundOf(pool))) pool.burst = withStart(pool.burst, [atMs, weight]);
+}
+
+/**
+ * Stores or deletes a changed pool. It has at most one deadline: when its first take can pass, or when it counts nothing any more.
+ * @param first the need of the first take in its queue
+ */
+export function sealPool(txn: PoolTxn, pool: PoolDraft, first: Need | undefined): void {
+  const { nowMs } = txn;
+  const bound = boundOf(pool);
+  pool.starts = recent(pool.starts, bound, nowMs);
+  pool.burst = recent(pool.burst, spreadOf(bound) ?? noLimit, nowMs);
+  if (pool.restsUntilMs <= nowMs) pool.restsUntilMs = 0;
+  const dueMs = dueMsOf(txn, pool, first);
+  setDeadline(txn, pool, dueMs);
+  const isEmpty = pool.used + pool.waiting + pool.members === 0 && dueMs === Infinity;
+  if (isEmpty) txn.del(keys.pool(pool.id));
+  else txn.put(keys.pool(pool.id), recordOf(pool));
+}
+
+function dueMsOf({ nowMs, limits }: PoolTxn, pool: PoolDraft, first: Need | undefined): number {
+  // The entry has made as many moves as it may.
+  if (first && limits.due.has(pool)) return nowMs;
+  // After a rest, a take may replace or displace others although it does not fit.
+  if (pool.restsUntilMs > nowMs) return pool.restsUntilMs;
+  if (first) return opensAt(pool, first, nowMs);
+  const [lastMs = Infinity] = pool.starts.at(-1) ?? [];
+  return lastMs + (boundOf(pool).periodMs ?? 0);
+}
+
+function setDeadline(txn: PoolTxn, pool: PoolDraft, dueMs: number): void {
+  const { deadlineKey: old } = pool;
+  const isArmed = old !== undefined && txn.get(old) !== undefined;
+  if (isArmed && dueOf(old) === wholeMs(dueMs)) return;
+  if (isArmed) disarm(txn, old);
+  pool.deadlineKey = dueMs === Infinity ? undefined : arm(txn, wholeMs(dueMs), { kind: "pool", pool: pool.id });
+}
+
+/** Leaves out absent properties: equal pools must have equal bytes on all replicas. */
+function recordOf(pool: PoolDraft): Pool {
+  const { used, waiting, waitingWeight, replacing, members, starts, burst, restsUntilMs, isWeighed, holders } = pool;
+  return {
+    ...{ used, waiting, waitingWeight, replacing, members, starts, burst, restsUntilMs, isWeighed, holders },
+    ...(pool.fallback && { fallback: pool.fallback }),
+    ...(pool.deadlineKey !== undefined && { deadlineKey: pool.deadlineKey }),
+  };
+}

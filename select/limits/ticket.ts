@@ -1,0 +1,174 @@
+/**
+ * The way of a take through its limits: it arrives, stands in one queue after the other, and gets all its places at once.
+ *
+ * All takes pass their limits in the same order, so none waits for the claim of a take that waits for it.
+ */
+import { invariant } from "../../protocol/invariant.js";
+import { openState, type Draft } from "../draft.js";
+import { keys } from "../keys.js";
+import { resolveTake } from "../select.js";
+import { arm, disarm, wholeMs } from "../timer.js";
+import type { Txn } from "../txn.js";
+import type { Need, Place, Select, Take } from "../types.js";
+import { addRow, listKey, positionOf, removeRow } from "./lists.js";
+import { addMember, removeMember } from "./members.js";
+import { addPlace, release, releaseOf } from "./place.js";
+import { changePool, isFull, isRate, isStopped, openPool } from "./pool.js";
+import { poolId, shareOf, type Ticket } from "./types.js";
+import type { Taker } from "./work.js";
+
+export function arrive(txn: Txn, taker: Taker): void {
+  const { draft, select } = taker;
+  // Another case has won in the same entry.
+  if (draft.removed || !draft.now.selects.includes(select)) return;
+  const take = takeIn(select);
+  const lacking = take.needs.filter((need) => !draft.now.places?.some((place) => isPlaceFor(place, take, need)));
+  for (const need of lacking) announce(txn, need);
+  const isOpen = (need: Need) => !isStopped(openPool(txn, poolId(need)), txn.nowMs);
+  const drops = (need: Need) => need.full === "drop" && isFull(openPool(txn, poolId(need)), need, txn.nowMs);
+  if (lacking.filter(isOpen).some(drops)) return resolveTake(txn, taker, "dropped");
+
+  const needs = lacking.sort(inOrder).map((need): Need => {
+    const { full } = need;
+    // A holder is cancelled only for a take that can have its place.
+    const mayReplace = !isRate(openPool(txn, poolId(need))) && lacking.every((one) => isSame(one, need) || isOpen(one));
+    return full === "drop" || (full && mayReplace) ? { ...shareOf(need), full } : shareOf(need);
+  });
+  const age = (draft.now.life ??= txn.nextSeq());
+  const ticket = { seq: select.seq, state: draft.id, priority: draft.now.priority ?? 0, age, needs, ranks: [] };
+  for (const need of needs) if (need.full === "replace") addMember(txn, poolId(need), ticket);
+  advance(txn, ticket);
+}
+
+/** A place that the state has counts as taken, unless the take asks for a further one under another name. */
+function isPlaceFor(place: Place, { as = place.as, earlier }: Take, need: Need): boolean {
+  return isSame(place, need) && (as === place.as || earlier !== undefined);
+}
+
+function isSame(one: Pick<Need, "limit" | "key">, other: Need): boolean {
+  return one.limit === other.limit && one.key === other.key;
+}
+
+function announce(txn: Txn, need: Need): void {
+  const pool = changePool(txn, poolId(need));
+  pool.fallback = need.fallback ?? pool.fallback;
+  pool.isWeighed ||= need.weight !== undefined;
+}
+
+/** Limits with keys come first. So the backlog of a key waits at its own limit, and does not fill the common queue. */
+function inOrder(one: Need, other: Need): number {
+  return Number(one.key === undefined) - Number(other.key === undefined) || (poolId(one) < poolId(other) ? -1 : 1);
+}
+
+/** The ticket has claims on all limits that it has reached. It joins the next queue, or gets its places. */
+function advance(txn: Txn, ticket: Ticket): void {
+  const { ranks, needs, age } = ticket;
+  if (ranks.length === needs.length) return grant(txn, ticket);
+  stand(txn, { ...ticket, ranks: [...ranks, ranks.length === 0 ? age : txn.nextSeq()] });
+}
+
+/** The need in whose queue the ticket stands. */
+export function currentNeed({ needs, ranks }: Ticket): Need {
+  return needs[ranks.length - 1] as Need;
+}
+
+function stand(txn: Txn, ticket: Ticket): void {
+  txn.put(keys.ticket(ticket.seq), ticket);
+  addRow(txn, rowKey("queue", ticket, ticket.ranks.length - 1), ticket.state);
+  countWaiting(txn, currentNeed(ticket), 1);
+}
+
+function leaveQueue(txn: Txn, ticket: Ticket): void {
+  removeRow(txn, rowKey("queue", ticket, ticket.ranks.length - 1));
+  countWaiting(txn, currentNeed(ticket), -1);
+}
+
+function countWaiting(txn: Txn, need: Need, by: 1 | -1): void {
+  const pool = changePool(txn, poolId(need));
+  pool.waiting += by;
+  pool.waitingWeight += by * (need.weight ?? 1);
+  if (need.full === "replace") pool.replacing += by;
+}
+
+function rowKey(list: "queue" | "claims", ticket: Ticket, at: number): string {
+  return listKey(list, poolId(ticket.needs[at] as Need)) + positionOf(ticket, at);
+}
+
+/** The ticket fits into the limit at which it stands. */
+export function pass(txn: Txn, ticket: Ticket): void {
+  const need = currentNeed(ticket);
+  leaveQueue(txn, ticket);
+  changePool(txn, poolId(need)).used += need.weight ?? 1;
+  if (ticket.ranks.length < ticket.needs.length)
+    addRow(txn, rowKey("claims", ticket, ticket.ranks.length - 1), ticket.state);
+  advance(txn, ticket);
+}
+
+/** The ticket stands again at its need number `at`, with the rank that it had there. */
+export function stepBack(txn: Txn, ticket: Ticket, at: number): void {
+  giveUp(txn, ticket, at);
+  stand(txn, { ...ticket, ranks: ticket.ranks.slice(0, at + 1) });
+}
+
+/** The ticket leaves its queue, and gives back its claims from the need number `from` on. */
+function giveUp(txn: Txn, ticket: Ticket, from: number): void {
+  leaveQueue(txn, ticket);
+  for (let at = from; at < ticket.ranks.length - 1; at++) {
+    const need = ticket.needs[at] as Need;
+    removeRow(txn, rowKey("claims", ticket, at));
+    changePool(txn, poolId(need)).used -= need.weight ?? 1;
+  }
+}
+
+/** The select no longer waits. It has no ticket if its take has not arrived, or has got its places. */
+export function withdrawTicket(txn: Txn, seq: number): void {
+  const ticket = txn.get<Ticket>(keys.ticket(seq));
+  if (ticket === undefined) return;
+  giveUp(txn, ticket, 0);
+  endTicket(txn, ticket);
+}
+
+function endTicket(txn: Txn, ticket: Ticket): void {
+  for (const need of ticket.needs) removeMember(txn, poolId(need), ticket);
+  txn.del(keys.ticket(ticket.seq));
+}
+
+/** The claims become places. */
+function grant(txn: Txn, ticket: Ticket): void {
+  const taker = takerOf(txn, ticket);
+  const { draft, select } = taker;
+  const take = takeIn(select);
+  for (const at of ticket.needs.keys()) removeRow(txn, rowKey("claims", ticket, at));
+  endTicket(txn, ticket);
+  const { as = select.id, evict, isRevocable } = take;
+  const marks = { seq: select.seq, ...(evict && { evict }), ...(isRevocable && { isRevocable }) };
+  for (const need of ticket.needs) addPlace(txn, draft, { as, ...shareOf(need), phase: "granted", ...marks });
+  if (take.earlier) adaptToEarlier(txn, draft, { ...take, as });
+  resolveTake(txn, taker, Math.floor(txn.nowMs));
+  const lost = releaseOf(draft);
+  if (lost) release(txn, lost);
+}
+
+/** A worker of an earlier release knows a place only by the name that it has given, even if the state had the place before. */
+function adaptToEarlier(txn: Txn, draft: Draft, { needs, as, earlier }: Take & { readonly as: string }): void {
+  const afterMs = earlier?.spentAfterMs;
+  draft.now.places &&= draft.now.places.map((place) => {
+    if (!needs.some((need) => isSame(place, need))) return place;
+    const { deadlineKey, ...rest } = place;
+    if (deadlineKey !== undefined) disarm(txn, deadlineKey);
+    const deadline = { kind: "spend", holder: draft.id, as } as const;
+    return afterMs ? { ...rest, as, deadlineKey: arm(txn, wholeMs(txn.nowMs + afterMs), deadline) } : { ...rest, as };
+  });
+  if (afterMs === 0) release(txn, { draft, how: (place) => (place.as === as ? "spend" : undefined) });
+}
+
+export function takerOf(txn: Txn, { state, seq }: Ticket): Taker {
+  const draft = openState(txn, state);
+  const select = draft?.now.selects.find((one) => one.seq === seq);
+  invariant(draft && select && !select.result, `a ticket outlived its select in ${state}`);
+  return { draft, select };
+}
+
+function takeIn({ cases }: Select): Take {
+  return cases.find((one) => one.op === "take") as Take;
+}

@@ -1,0 +1,36 @@
+/**
+ * What the handlers of an entry leave to admit.ts. A refusal drops it with the transaction.
+ */
+import type { Rest } from "../command.js";
+import type { Draft } from "../draft.js";
+import type { Place, Select, StateId } from "../types.js";
+import type { PoolDraft } from "./pool.js";
+import type { PoolId } from "./types.js";
+
+/** A select with a take, and its state. */
+export interface Taker {
+  readonly draft: Draft;
+  readonly select: Select;
+}
+
+/** What becomes of a place. `spend` turns one at a rate into a start, and keeps any other. `end` spends it or frees it. */
+export type Fate = "free" | "spend" | "end" | undefined;
+
+export interface Release {
+  readonly draft: Draft;
+  readonly how: (place: Place) => Fate;
+}
+
+export class LimitWork {
+  readonly releases: Release[] = [];
+  readonly rests: Rest[] = [];
+  /** Limits with a new value. The keys up to `after` have been looked at. */
+  readonly changed: { readonly limit: StateId; readonly after?: PoolId }[] = [];
+  /** Pools whose deadline is due. */
+  readonly woken: PoolId[] = [];
+  readonly arrivals: Taker[] = [];
+  /** The `seq` of each select with a take that no longer waits. */
+  readonly withdrawn: number[] = [];
+  readonly pools = new Map<PoolId, PoolDraft>();
+  readonly due = new Set<PoolDraft>();
+}

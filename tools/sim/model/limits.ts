@@ -1,0 +1,90 @@
+/**
+ * What must be true of the records of limits: the sums of each pool, and its lists, follow from tickets and places.
+ */
+import { keys } from "../../../select/keys.js";
+import { agePosition, listKey, positionOf } from "../../../select/limits/lists.js";
+import { poolId, type Pool, type Ticket } from "../../../select/limits/types.js";
+import type { State } from "../../../select/types.js";
+
+interface LimitRecords {
+  readonly states: ReadonlyMap<string, State>;
+  readonly deadlines: ReadonlyMap<string, unknown>;
+  readonly pools: ReadonlyMap<string, Pool>;
+  readonly tickets: ReadonlyMap<string, Ticket>;
+  readonly rows: ReadonlyMap<string, string>;
+}
+
+type Report = (problem: string) => void;
+
+const sumNames = ["used", "waiting", "waitingWeight", "replacing", "members"] as const;
+type Sums = Record<(typeof sumNames)[number], number>;
+
+/** The sums by the key of their pool, and the rows, as they should be. */
+class Expected {
+  readonly sums = new Map<string, Sums>();
+  readonly rows = new Map<string, string>();
+
+  of(pool: string): Sums {
+    const sums = this.sums.get(keys.pool(pool)) ?? { used: 0, waiting: 0, waitingWeight: 0, replacing: 0, members: 0 };
+    this.sums.set(keys.pool(pool), sums);
+    return sums;
+  }
+
+  addMember(pool: string, member: Pick<Ticket, "age" | "seq" | "state">): void {
+    this.rows.set(listKey("members", pool) + agePosition(member), member.state);
+    this.of(pool).members += 1;
+  }
+
+  addTicket(ticket: Ticket): void {
+    const current = ticket.ranks.length - 1;
+    for (const [at, need] of ticket.needs.entries()) {
+      const [pool, weight] = [poolId(need), need.weight ?? 1];
+      if (need.full === "replace") this.addMember(pool, ticket);
+      if (at > current) continue;
+      this.rows.set(listKey(at === current ? "queue" : "claims", pool) + positionOf(ticket, at), ticket.state);
+      const sums = this.of(pool);
+      if (at < current) sums.used += weight;
+      if (at < current) continue;
+      sums.waiting += 1;
+      sums.waitingWeight += weight;
+      sums.replacing += Number(need.full === "replace");
+    }
+  }
+}
+
+export function checkLimits(records: LimitRecords, report: Report): void {
+  const expected = new Expected();
+  for (const ticket of records.tickets.values()) {
+    const select = records.states.get(ticket.state)?.selects.find(({ seq }) => seq === ticket.seq);
+    if (!select || select.result) report(`${ticket.state}: a ticket outlived its select`);
+    expected.addTicket(ticket);
+  }
+  for (const { id, places = [], life = 0, selects, lock } of records.states.values()) {
+    if (places.length > 0 && selects.length === 0 && !lock) report(`${id}: it has ended, and has places`);
+    for (const place of places) {
+      const [pool, member] = [poolId(place), { state: id, age: life, seq: place.seq }];
+      expected.of(pool).used += place.weight ?? 1;
+      // A holder that has been replaced is no member any more.
+      if (place.evict && records.rows.has(listKey("members", pool) + agePosition(member)))
+        expected.addMember(pool, member);
+    }
+  }
+  const textOf = (rows: ReadonlyMap<string, string>) => JSON.stringify([...rows].sort());
+  if (textOf(expected.rows) !== textOf(records.rows)) report("the lists of limits differ from tickets and places");
+  for (const key of expected.sums.keys()) if (!records.pools.has(key)) report(`${key}: the pool is missing`);
+  for (const [key, pool] of records.pools) checkPool(records, { key, pool, sums: expected.sums.get(key) }, report);
+}
+
+function checkPool(
+  { states, deadlines }: LimitRecords,
+  { key, pool, sums }: { key: string; pool: Pool; sums: Sums | undefined },
+  report: Report,
+): void {
+  for (const name of sumNames)
+    if (pool[name] !== (sums?.[name] ?? 0)) report(`${key}: ${name} is ${pool[name]}, counted ${sums?.[name]}`);
+  if (pool.deadlineKey !== undefined && !deadlines.has(pool.deadlineKey)) report(`${key}: its deadline is not armed`);
+  if (sums === undefined && pool.deadlineKey === undefined) report(`${key}: it counts nothing, and stays for ever`);
+  for (const id of pool.holders)
+    if (!states.get(id)?.places?.some((place) => keys.pool(poolId(place)) === key))
+      report(`${key}: ${id} is no holder`);
+}
