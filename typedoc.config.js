@@ -1,7 +1,7 @@
 import { OptionDefaults } from "typedoc";
 
 /** They are for /openapi.json: scripts/answer-schemas.ts. */
-const schemaTags = ["@format", "@jsonType", "@jsonAnyOf"];
+const schemaTags = ["@format", "@jsonType", "@jsonAnyOf", "@jsonFirst"];
 
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
