@@ -66,7 +66,7 @@ const instant = (description = "Unix milliseconds, or a date and time with its z
   maybe(["integer", "string"], { description });
 
 const Case = Type.Object({
-  Op: Type.Enum([1, 2, 3, 4, "recv", "send", "time", "default", 5, "take"]),
+  Op: Type.Enum([1, 2, 3, 4, 5, "recv", "send", "time", "default", "take"]),
   Chan: maybe(["string", "number"], { description: "Channel; null is nil. Op 3: unix seconds." }),
   Data: json("Op 2 only: the value sent."),
   At: instant(),

@@ -123,7 +123,7 @@ describe("messages name the field, what it is and what is right", () => {
     [{ Hold: "yes" }, "Hold must be true or false. It is text."],
     [
       { Selects: [{ ID: "1", Cases: [{ Op: "RECV" }] }] },
-      'Selects[0].Cases[0].Op must be one of 1, 2, 3, 4, "recv", "send", "time", "default". It is "RECV".',
+      'Selects[0].Cases[0].Op must be one of 1, 2, 3, 4, 5, "recv", "send", "time", "default", "take". It is "RECV".',
     ],
   ])("%j", (value, message) => {
     expect(read("PutBody", value).replace("bad_request: ", "")).toBe(message);
