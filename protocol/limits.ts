@@ -188,7 +188,7 @@ export interface Ticket extends Bound {
 /** From the hand-out of a run to the start of its code. */
 export const startMsMax = 2000;
 
-/** The name of the channel by which a run gives its permit back, also if 0.2.0 has queued it. */
+/** A run closes this channel to give its permit back. A ticket of 0.2.0 has no `pass`, so it gets a default name. */
 export function passOf({ pass, permit }: Pick<Ticket, "pass" | "permit">): string {
   return pass ?? `${permit}/pass`;
 }

@@ -89,7 +89,7 @@ export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?
   return undefined;
 }
 
-/** Selects that the close has not woken yet go on waiting. */
+/** Deletes the channel if it is closed. Selects that the close has not woken yet keep waiting. */
 export function reopenChan(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);
   if (chan.closed) clearChan(txn, chan);
