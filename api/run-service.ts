@@ -5,6 +5,7 @@
 import { randomBytes } from "node:crypto";
 import type { Json } from "../protocol/answers.js";
 import { SlctError } from "../protocol/errors.js";
+import { has } from "../protocol/features.js";
 import { invariant } from "../protocol/invariant.js";
 import { queryText } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
@@ -64,6 +65,7 @@ function serviceOf(asker: Asker, claim: Claim): Service {
         return work(service);
       });
     },
+    has: (feature) => Promise.resolve(has(whole.api.node.clusterVersion, feature)),
     error: (code, message) => new SlctError(code, message),
     nowMs: () => whole.api.node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),

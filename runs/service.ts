@@ -3,6 +3,7 @@
  */
 import type { Json } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
+import type { Feature } from "../protocol/features.js";
 import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";
@@ -34,6 +35,8 @@ export type JournalIndexes = Map<string, GrowingIndex>;
 export interface Service {
   /** @returns the body of the answer. @throws an error with the `code` and the `details` of the problem document */
   request<T>(request: Request): Promise<T>;
+  /** Whether the cluster has a feature. Just after its version has risen, the answer can still be false. */
+  has(feature: Feature): Promise<boolean>;
   /** The error that the caller gets for a refusal. */
   error(code: ErrorCode, message: string): Error;
   nowMs(): number;

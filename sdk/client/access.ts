@@ -35,6 +35,7 @@ export function serviceOf({ requester, clock, codecs, newSeed }: Access, options
         waitMs: wait === undefined ? undefined : Number(wait) * 1000,
       });
     },
+    has: (feature) => requester.has(feature, options),
     error: (code, message) => new SlctError(code, message, { status: statuses[code] ?? 409 }),
     nowMs: () => clock.now(),
     newSeed,

@@ -1,6 +1,7 @@
 /**
  * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
  */
+import { firstVersion, has, type Feature } from "../../protocol/features.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import type { SlctError } from "../values/errors.js";
@@ -100,6 +101,12 @@ export class Requester {
         "if-match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       },
     });
+  }
+
+  /** Whether the cluster has a feature. Only a client that has had no answer yet needs a request for this. */
+  async has(feature: Feature, options: CallOptions): Promise<boolean> {
+    if (this.transport.clusterVersion === undefined) await this.send("GET", "/healthz", options);
+    return has(this.transport.clusterVersion ?? firstVersion, feature);
   }
 
   #newId({ idempotent }: Options): string | undefined {

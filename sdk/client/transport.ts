@@ -122,6 +122,7 @@ export class Transport {
   /** Endpoints whose last answer came from a node that is too old. They get only health checks until that changes. */
   readonly #tooOld = new Set<string>();
   #index = 0;
+  #clusterVersion: number | undefined;
 
   /** @param interceptors their hook `request` runs around batches and checks of nodes, which outlast the call that began them */
   constructor(options: TransportOptions, interceptors: readonly ClientInterceptor[] = []) {
@@ -152,6 +153,11 @@ export class Transport {
   /** The largest log index seen in an answer. */
   get index(): number {
     return this.#index;
+  }
+
+  /** That of the last answer of a node. Undefined before the first one. */
+  get clusterVersion(): number | undefined {
+    return this.#clusterVersion;
   }
 
   /** Undefined if requests go through a `fetch` of the user. */
@@ -280,6 +286,7 @@ export class Transport {
   #see(head: Head): void {
     const index = Number(head.headers.get("slct-index"));
     if (index > this.#index) this.#index = index;
+    this.#clusterVersion = Number(head.headers.get("slct-cluster-version")) || this.#clusterVersion;
   }
 
   #warn(head: Head): void {

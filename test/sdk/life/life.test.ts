@@ -1,6 +1,7 @@
 /**
  * The model test of runs (docs/simulation.md). `LIFE_SEED` sets the first seed, `LIFE_SEEDS` how many run, and `LIFE_VERSION`
  * the only cluster version. Without `LIFE_SEEDS` it plays only a short part, to keep `npm test` quick.
+ * `LIFE_MENDED` is a pattern for the names of known faults that count as mended.
  */
 import { expect, test } from "vitest";
 import { drawActions, drawSetting } from "./draw.js";
@@ -10,7 +11,7 @@ import { play, replay } from "./play.js";
 import { reportOf } from "./report.js";
 import { shrink } from "./shrink.js";
 
-const { LIFE_SEED = "1", LIFE_SEEDS, LIFE_VERSION } = process.env;
+const { LIFE_SEED = "1", LIFE_SEEDS, LIFE_VERSION, LIFE_MENDED = "^$" } = process.env;
 const versions = LIFE_VERSION ? [Number(LIFE_VERSION)] : [2, 3];
 const isQuick = LIFE_SEEDS === undefined;
 const seeds = Array.from({ length: Number(LIFE_SEEDS ?? 1) }, (_, at) => Number(LIFE_SEED) + at);
@@ -19,7 +20,9 @@ const actionsMax = isQuick ? 40 : 150;
 const timeout = 1_800_000;
 
 for (const clusterVersion of versions) {
-  const faults = knownFaults.filter(({ versions }) => versions.includes(clusterVersion));
+  const faults = knownFaults.filter(
+    ({ name, versions }) => versions.includes(clusterVersion) && !new RegExp(LIFE_MENDED).test(name),
+  );
 
   test.for(isQuick && clusterVersion !== versions.at(-1) ? [] : seeds)(
     `version ${clusterVersion}: seed %i keeps all invariants`,
