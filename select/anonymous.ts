@@ -33,6 +33,11 @@ export function sendAtOnce(txn: Txn, chan: ChanId, data: Raw | undefined): boole
   return carry(txn, { id: "1", cases, choice: "order" }).result?.op === "send";
 }
 
+/** A plain receive that does not wait, and drops the value. */
+export function receiveAtOnce(txn: Txn, chan: ChanId): void {
+  carry(txn, { id: "1", cases: [{ op: "recv", chan }, { op: "default" }], choice: "order" });
+}
+
 /** Runs the select in a new hidden state. `seq` is for its demand. */
 function carry(txn: Txn, spec: SelectSpec): { seq: number; id: StateId; result: Result | undefined } {
   const seq = txn.nextSeq();

@@ -208,6 +208,12 @@ export type Command =
   | { readonly kind: "claim"; readonly ids: readonly StateId[]; readonly leaseMs: number }
   /** The receiver of these pending states cannot be reached, so they wait. From cluster version 2 on. */
   | { readonly kind: "hold"; readonly ids: readonly StateId[]; readonly error: string }
+  /** The leader has found these states or channels of gates (gates/conversion.ts). From cluster version 3 on. */
+  | {
+      readonly kind: "convert";
+      readonly what: "queue" | "rule" | "permit" | "gate" | "end";
+      readonly names: readonly string[];
+    }
   /** Commands that share an entry (group.ts). From cluster version 2 on. */
   | { readonly kind: "group"; readonly commands: readonly Command[] }
   /** A callback failed. `pause`: it was answered with 410. */

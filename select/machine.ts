@@ -14,6 +14,8 @@ import { closeChan, dropChan, makeChan } from "./channels.js";
 import { Demands } from "./demand.js";
 import { closeAtEnd } from "./end.js";
 import { expireDeadlines } from "./expire.js";
+import { checkFrozen, convert } from "./gates/conversion.js";
+import { withoutGates } from "./gates/translation.js";
 import { applyGroup } from "./group.js";
 import { failCallback, lockState, unlockState } from "./holder.js";
 import { keys } from "./keys.js";
@@ -125,17 +127,23 @@ export class Machine {
     const values = { sent: 0, received: 0, buffered: 0 };
     const begun: Meta = meta ?? { seq: 0, nowMs, seed, settings, counts, values };
     const version = Math.max(versionOf(begun), versionOf(command));
-    const agreed = has(version, "storedVersion") ? { ...settings, version } : settings;
+    const converting = has(version, "takes") && mayHaveGates(begun) && { isConverting: true };
+    const agreed = has(version, "storedVersion") ? { ...settings, version, ...converting } : settings;
     view.put(keys.meta, { ...begun, nowMs: Math.max(begun.nowMs, nowMs), settings: agreed });
     return { outcome: { ok: true, answer: { kind: "done" } }, effects: [] };
   }
+}
+
+function mayHaveGates(meta: Meta): boolean {
+  if (has(versionOf(meta), "takes")) return meta.settings.isConverting === true;
+  return Object.values(meta.counts).some((count) => count > 0);
 }
 
 /** Its loops are all here, because a small entry would notice the cost of further generators. */
 function* run(txn: Txn, command: Command): Steps<Outcome> {
   const join = (demand: number, ref: Ref) => joinDemand(txn, demand, ref);
   const recalled = recall(txn, { command, join });
-  const handled = recalled ?? dispatch(txn, command);
+  const handled = recalled ?? (txn.settings.isConverting && checkFrozen(txn, command)) ?? dispatch(txn, command);
   if (!handled.ok) return handled;
   for (const part of txn.parts) {
     const refusal = part();
@@ -176,9 +184,9 @@ function* run(txn: Txn, command: Command): Steps<Outcome> {
 function dispatch(txn: Txn, command: Command): Handled {
   switch (command.kind) {
     case "put":
-      return putState(txn, command);
+      return putState(txn, txn.has("takes") ? withoutGates(command) : command);
     case "patch":
-      return patchState(txn, command);
+      return patchState(txn, txn.has("takes") ? withoutGates(command) : command);
     case "delete":
       return deleteState(txn, command);
     case "lock":
@@ -211,6 +219,8 @@ function dispatch(txn: Txn, command: Command): Handled {
       return expireDeadlines(txn, command.keys);
     case "callbackFailed":
       return failCallback(txn, command);
+    case "convert":
+      return convert(txn, command);
     case "configure":
       return done;
     case "group":

@@ -59,6 +59,7 @@ interface Answers {
   withdraw: Of<"done">;
   forget: Of<"done">;
   expire: Of<"done">;
+  convert: Of<"done">;
   configure: Of<"done">;
 }
 

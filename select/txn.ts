@@ -55,7 +55,7 @@ export class Txn implements DraftTxn, ChanTxn {
   readonly nowMs: number;
   readonly index: number;
   readonly seed: Uint8Array;
-  readonly settings: Settings;
+  settings: Settings;
   readonly pending: PendingStates;
   readonly demands: Demands;
   readonly rows: Treap;

@@ -328,6 +328,8 @@ export interface Settings {
   readonly callbackRetryMs?: number | null;
   /** The cluster version (version.ts). Absent: 1. */
   readonly version?: number;
+  /** The engine sets it from the rise to version 3 until no gate is left (gates/conversion.ts). */
+  readonly isConverting?: true;
 }
 
 /** The one record that every entry replaces. */

@@ -4,6 +4,7 @@
  *
  * Waits, the feed of events and queries are the code of a real node. Users: `slct/testing` and the tests of the API.
  */
+import { conversionOf } from "../cluster/requests/conversion.js";
 import { Feed } from "../cluster/requests/feed.js";
 import * as queries from "../cluster/requests/queries.js";
 import type { Time } from "../cluster/environment.js";
@@ -82,6 +83,20 @@ export class MemoryNode implements Node {
   /** Requests that wait: polls, sends and receives, watches, reads of the feed. */
   get parked(): number {
     return this.#polls.count + this.#plain.count + this.#feed.count;
+  }
+
+  /**
+   * Raises the cluster version, as a leader does.
+   * @param entriesMax the conversion of gates stops after so many entries. A further call begins again, as a new leader does
+   */
+  async rise(version: number, entriesMax = Infinity): Promise<void> {
+    const { seed, settings } = this.view.get(keys.meta) as Meta;
+    this.#commit({ kind: "configure", seed, settings: { ...settings, version } });
+    let entries = 0;
+    for await (const command of conversionOf(this.#store)) {
+      if (entries++ === entriesMax) return;
+      this.#commit(command);
+    }
   }
 
   submit<C extends Command>(command: C): Promise<Committed<AnswerOf<C>>> {

@@ -116,6 +116,11 @@ export class TestCluster {
     this.client = this.newClient();
   }
 
+  /** @internal For tests of upgrades. */
+  get node(): MemoryNode {
+    return this.#node;
+  }
+
   /** A `fetch` that calls this cluster, whatever the host of the URL. */
   readonly fetch: Fetch = (input, init) => this.#send(input, init);
 

@@ -84,6 +84,7 @@ export function namesIn(command: Command): readonly string[] {
       return command.ids;
     case "group":
     case "configure":
+    case "convert":
     case "withdraw":
     case "forget":
     case "expire":

@@ -98,7 +98,7 @@ function resultsOf(selects: readonly Select[]): Result[] {
 }
 
 /**
- * A take that stands for a send to a gate (earlier-limits.ts) is shown as that send once it has its result. A worker of 0.3.0
+ * A take that stands for a send to a gate (select/gates/) is shown as that send once it has its result. A worker of 0.3.0
  * reads the answer of the gate from the result's `Data`, if the send shows no ticket.
  */
 function asAsked(select: Select): Select {

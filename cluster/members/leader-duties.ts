@@ -1,6 +1,6 @@
 /**
- * What only the leader does: replicates the settings and raises the cluster version, runs the timers, ends the waits of dead nodes, makes
- * learners that have caught up voters, and lets another member lead when its own disk is nearly full.
+ * What only the leader does: replicates the settings and raises the cluster version, converts gates, runs the timers, ends the waits of
+ * dead nodes, makes learners that have caught up voters, and lets another member lead when its own disk is nearly full.
  */
 import type { Logger } from "pino";
 import { has } from "../../protocol/features.js";
@@ -12,6 +12,7 @@ import { promoteLagMax } from "../../raft/membership.js";
 import type { Raft } from "../../raft/raft.js";
 import type { NodeId, RaftStatus, Term } from "../../raft/types.js";
 import { systemEnvironment, type Environment } from "../environment.js";
+import { conversionOf } from "../requests/conversion.js";
 import type { Timers } from "../requests/timers.js";
 import type { Committed } from "../node.js";
 import type { Store } from "../storage.js";
@@ -19,7 +20,7 @@ import { Learners } from "./learners.js";
 
 export interface DutiesOptions {
   readonly raft: Raft;
-  readonly store: Pick<Store, "get">;
+  readonly store: Pick<Store, "get" | "range">;
   readonly timers: Timers;
   readonly settings: Settings;
   /** The newest cluster version that this node agrees to. */
@@ -114,22 +115,38 @@ export class LeaderDuties {
     const same =
       meta !== undefined &&
       (Object.keys(settings) as (keyof Settings)[]).every((name) => meta.settings[name] === settings[name]);
-    if (same) return true;
+    if (same && !meta.settings.isConverting) return true;
     const after = (pauseMs: number) => {
       if (term === this.#term) this.#configureAtMs = this.#environment.time.nowMs() + pauseMs;
     };
     this.#configureAtMs = Infinity;
-    this.#options.submit({ kind: "configure", seed: this.#environment.secret(), settings }).then(
+    const work: Promise<unknown> = same
+      ? this.#convert(term)
+      : this.#options.submit({ kind: "configure", seed: this.#environment.secret(), settings });
+    work.then(
       () => {
         if (version > versionOf(meta)) this.#options.logger.info({ version }, "the cluster version is new");
         after(0);
       },
       (error: unknown) => {
-        this.#options.onError("the settings were not replicated yet", error);
+        this.#options.onError(
+          same ? "the gates were not converted yet" : "the settings were not replicated yet",
+          error,
+        );
         after(retryMs);
       },
     );
     return false;
+  }
+
+  /** Completes the rise to cluster version 3. */
+  async #convert(term: Term): Promise<void> {
+    const { store, submit, logger } = this.#options;
+    for await (const command of conversionOf(store)) {
+      if (term !== this.#term) return;
+      await submit(command);
+    }
+    logger.info("the gates of limits are converted");
   }
 
   /** The newest version that every member agrees to. One that is not connected may come back with an old program. */

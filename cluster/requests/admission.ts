@@ -10,7 +10,7 @@ import { restrictions, type Restriction } from "../links.js";
 
 /** Commands that nodes propose by themselves. */
 export function isHousekeeping({ kind }: Pick<Command, "kind">): boolean {
-  return kind === "configure" || kind === "withdraw" || kind === "forget" || kind === "expire";
+  return kind === "configure" || kind === "convert" || kind === "withdraw" || kind === "forget" || kind === "expire";
 }
 
 /** No alarm bars one of them and admits the other. */
@@ -21,6 +21,7 @@ export function areAdmittedAlike(one: Command, other: Command): boolean {
 export function admits(command: Command, restriction: Restriction): boolean {
   switch (command.kind) {
     case "configure":
+    case "convert":
     case "withdraw":
     case "forget":
     case "expire":

@@ -3,10 +3,12 @@
  *
  * A draft has the value of its limit. So open one only when no part of the entry can change a limit any more.
  */
-import { peekState, type DraftTxn } from "../draft.js";
+import { dataOf } from "../data.js";
+import { peekState, stateExists, type DraftTxn } from "../draft.js";
+import { gateOf, limitIn } from "../gates/stored.js";
 import { dueOf, keys } from "../keys.js";
 import { arm, disarm, wholeMs, type TimerTxn } from "../timer.js";
-import type { Bound, Limit, Need } from "../types.js";
+import type { Bound, Limit, Need, Settings } from "../types.js";
 import { fitsAt, recent, spreadOf, withStart } from "./starts.js";
 import type { Pool, PoolId } from "./types.js";
 
@@ -15,11 +17,14 @@ export type PoolDraft = {
 } & {
   readonly id: PoolId;
   readonly limit: Limit | undefined;
+  /** A gate of an earlier release has holders or starts that the pool does not count yet. */
+  isGated: boolean;
   changed: boolean;
 };
 
 /** The part of a transaction (txn.ts) that pools use. */
 export interface PoolTxn extends DraftTxn, TimerTxn {
+  readonly settings: Settings;
   readonly limits: {
     readonly pools: Map<PoolId, PoolDraft>;
     /** Pools in which a take may be able to move. */
@@ -37,8 +42,12 @@ export function openPool(txn: PoolTxn, id: PoolId): PoolDraft {
   const known = txn.limits.pools.get(id);
   if (known) return known;
   const record = txn.get<Pool>(keys.pool(id)) ?? empty;
-  const limit = peekState(txn, id.slice(0, id.indexOf("\0")))?.limit;
-  const pool = { fallback: undefined, deadlineKey: undefined, ...record, id, limit, changed: false };
+  const [name = "", key = ""] = id.split("\0");
+  const [state, { isConverting }] = [peekState(txn, name), txn.settings];
+  const limit = state?.limit ?? (isConverting && state && limitIn(name, dataOf(txn, state)));
+  const gate = isConverting && gateOf({ limit: name, key });
+  const isGated = gate !== undefined && stateExists(txn, gate);
+  const pool = { fallback: undefined, deadlineKey: undefined, ...record, id, limit, isGated, changed: false };
   txn.limits.pools.set(id, pool);
   return pool;
 }
@@ -64,7 +73,7 @@ export function isRate(pool: PoolDraft): boolean {
 
 /** Nothing passes, and nothing is dropped or replaced. */
 export function isStopped(pool: PoolDraft, nowMs: number): boolean {
-  return boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
+  return pool.isGated || boundOf(pool).count === 0 || pool.restsUntilMs > nowMs;
 }
 
 /** When the first take of the queue can pass. One that may be dropped counts the whole period, so it is not spread. */
@@ -113,7 +122,7 @@ function dueMsOf({ nowMs, limits }: PoolTxn, pool: PoolDraft, first: Need | unde
   if (first && limits.due.has(pool)) return nowMs;
   // After a rest, a take may replace or displace others although it does not fit.
   if (pool.restsUntilMs > nowMs) return pool.restsUntilMs;
-  if (first) return opensAt(pool, first, nowMs);
+  if (first) return pool.isGated ? Infinity : opensAt(pool, first, nowMs);
   const [lastMs = Infinity] = pool.starts.at(-1) ?? [];
   return lastMs + (boundOf(pool).periodMs ?? 0);
 }

@@ -66,7 +66,12 @@ export const matrix: readonly Row[] = [
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
   {
     from: within("api"),
-    may: [within("api", "runs"), /^select\/(types|command|outcome)\.ts$/, builtin, /^(express|ajv|prom-client)(\/|$)/],
+    may: [
+      within("api", "runs"),
+      /^select\/(types|command|outcome|gates\/translation)\.ts$/,
+      builtin,
+      /^(express|ajv|prom-client)(\/|$)/,
+    ],
     mayTypes: [/^cluster\/(node|links)\.ts$/, /^pino$/],
   },
   { from: sdk("values"), may: [sdk("values")] },

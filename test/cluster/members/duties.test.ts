@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { LeaderDuties } from "../../../cluster/members/leader-duties.js";
+import { LeaderDuties, type DutiesOptions } from "../../../cluster/members/leader-duties.js";
 import { Timers } from "../../../cluster/requests/timers.js";
 import { votersOf } from "../../../raft/configuration.js";
 import { SlctError } from "../../../protocol/errors.js";
@@ -26,15 +26,19 @@ function open(wanted: Settings = settings, versions: Record<string, number> = {}
   const prepared = { yes: true };
   /** Members whose disks are nearly full. */
   const low = new Set<string>();
+  const store: DutiesOptions["store"] = {
+    get: (key) => engine.get(key),
+    range: (options) => Promise.resolve(engine.range(options)),
+  };
   const timers = new Timers({
-    store: { get: (key) => engine.get(key), range: (options) => Promise.resolve(engine.range(options)) },
+    store,
     submit: engine.submit,
     clock: () => engine.nowMs,
     observeLateness: () => undefined,
     onError: (error) => errors.push(String(error)),
   });
   const duties = new LeaderDuties({
-    ...{ raft, store: engine, timers, settings: wanted, forgetAfterMs, submit: engine.submit },
+    ...{ raft, store, timers, settings: wanted, forgetAfterMs, submit: engine.submit },
     ...{
       promoteAfterMs,
       isPrepared: () => prepared.yes,

@@ -118,6 +118,7 @@ export class Model {
       case "select":
         return runSelect(this.world, command);
       case "demand":
+      case "convert":
         return accept();
       case "claim":
         return runClaim(this.world, command, (id) => this.#token(id));
