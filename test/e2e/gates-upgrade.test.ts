@@ -38,7 +38,7 @@ test("no limit is exceeded, and no run is lost", { timeout: 3 * withinMs }, asyn
   let mostAtOnce = 0;
   const job = old.process("job", { version: 1, concurrency: holders }, async (p: ProcessContext, n: number) => {
     await p.step("begin", () => (mostAtOnce = Math.max(mostAtOnce, begun.add(n).size - ended.size)));
-    await p.recv("go");
+    await p.select({ go: p.recv("go") });
     await p.step("end", () => void ended.add(n));
   });
   const client = old.createClient({ endpoints: ids.map((id) => cluster.member(id).api) });
