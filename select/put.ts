@@ -2,6 +2,7 @@
  * PUT and PATCH of a state: put it back under its lock, or change it by force. start.ts has the PUT without a lock.
  */
 
+import { applyClose } from "./channels.js";
 import { clearDelay, checkLock, dropLease, renewLease, resume } from "./lock.js";
 import { checkCondition, checkVersion, missing } from "./condition.js";
 import { nestData, writeData } from "./data.js";
@@ -36,6 +37,7 @@ export function patchState(txn: Txn, command: PatchCommand): Handled {
   const draft = openState(txn, command.id);
   if (!draft) return missing(command);
   if (txn.has("callbackCorrection") && isCorrection(draft, command)) return correct(txn, draft, command);
+  if (isConditionalClose(command)) return closeIf(txn, draft, command);
   return repeat(txn, draft, command) ?? putBack(txn, draft, command);
 }
 
@@ -53,6 +55,20 @@ function correct(txn: Txn, draft: Draft, command: PatchCommand): Handled {
   draft.now.callback = command.callback ?? undefined;
   touch(draft, "state.changed");
   note(txn, draft, "changed");
+  return finish(txn, draft, { command, reports: undefined, created: false });
+}
+
+/** A PATCH that has only `If` and `Close` leaves the state as it is, so it needs no lock. */
+function isConditionalClose(command: PatchCommand): boolean {
+  return command.if !== undefined && Object.keys(command).every((member) => closeMembers.has(member));
+}
+
+const closeMembers = new Set(["kind", "id", "digest", "if", "close", "ifVersion", "requestId"]);
+
+function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
+  const mismatch = checkConditions(draft, command);
+  if (mismatch) return mismatch;
+  for (const one of command.close ?? []) txn.parts.push(() => applyClose(txn, one));
   return finish(txn, draft, { command, reports: undefined, created: false });
 }
 

@@ -37,6 +37,10 @@ function useId(txn: Txn, command: PutCommand, found: Draft): Started | Refusal {
   if (isEnded(status) && command.ifEnded === "replace") return replace(txn, command, found);
   if (command.send === undefined) return lockRefusal(found.now, "exists", "the state exists");
   if (isEnded(status)) return refuse("ended", `the state is ${status}`, { Version: version });
+  // A state can announce its end while a lease, a pause or a last result keeps it open. It would never read the value.
+  const notice = command.atEnd?.[0]?.chan;
+  if (notice !== undefined && openChan(txn, notice).closed)
+    return refuse("ended", `channel ${notice} is closed`, { Version: version });
   return { ok: true, draft: found, reports: undefined, created: false };
 }
 
