@@ -309,6 +309,7 @@ export const runBodies = {
   CancelBody: Type.Object({ Reason: json("Any JSON. The code of the run gets it.") }),
   TerminateBody: Type.Object({ Reason: reason }),
   RetryRunBody: Type.Object({ From: point, DryRun: dryRun }, strict),
+  ResetBody: Type.Object({ From: point, DryRun: dryRun }, strict),
   ForkBody: Type.Object({
     ID: maybe(["string"], { description: "Of the new run, or only its key. Default: a new key." }),
     From: point,

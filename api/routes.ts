@@ -17,7 +17,7 @@ import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
 import { getRun } from "./handlers/run-wait.js";
 import { cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
-import { retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
+import { resetRun, retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
@@ -86,6 +86,7 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/cancel", right: "names", methods: { POST: overStates(cancelRun) } },
   { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },
   { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },
+  { path: "/run/:id/reset", right: "names", methods: { POST: overStates(resetRun) } },
   { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
   { path: "/queue/:queue/poll", right: "names", methods: { GET: overStates(pollQueue) }, unsafeGet: true },
   { path: "/run/:id/heartbeat", right: "names", methods: { POST: overStates(beatTask) } },

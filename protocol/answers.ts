@@ -143,9 +143,9 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly Attempt?: number;
   /** Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it. */
   readonly Life?: number;
-  /** Channels that close when the state ends or is deleted. A hand-out does not have it. */
+  /** Channels that close when the state ends or is deleted. Most hand-outs lack it. */
   readonly AtEnd?: readonly { readonly Chan: string; readonly Value: Json }[];
-  /** The select whose result ends a pause. A hand-out does not have it. */
+  /** The select whose result ends a pause. Most hand-outs lack it. */
   readonly ResumeOn?: string;
   /** The state is a limit. */
   readonly Limit?: LimitTraitOut;

@@ -1,8 +1,10 @@
 /**
  * The data of a run that has ended, whoever ends it: a worker of the SDK, a node for a worker that has only HTTP, or an operator.
  */
-import { endedFormat } from "./format.js";
-import type { Completion, DoneData, RunningData } from "./run.js";
+import { endedFormat, readAs } from "./format.js";
+import { inboxChannel } from "./names.js";
+import type { Json } from "./answers.js";
+import type { Completion, DoneData, JournalEntry, RunningData } from "./run.js";
 import type { RunStatus } from "./runs.js";
 
 export interface End {
@@ -36,4 +38,21 @@ export function endOf(
 export function endStatusOf(result: Completion, isCancelled: boolean): End["status"] {
   if (!("error" in result)) return "completed";
   return isCancelled ? "cancelled" : "failed";
+}
+
+/** What the callers of a run get if it is deleted before its end. */
+export const deletedResult = { error: { message: "the run was deleted", code: "deleted", maybeDone: true } } as const;
+
+/** The message that the object `id` has received with this entry, if it has. */
+export function messageIn(entry: JournalEntry, id: string): Json | undefined {
+  return entry.is === `recv ${inboxChannel(id)}` ? readAs(entry, "wait")?.data : undefined;
+}
+
+/** No channel has a longer name. */
+const replyLengthMax = 256;
+
+/** The channel on which the sender of a message to an object awaits the reply. Anybody can send any value there. */
+export function replyChannelOf(message: Json | undefined): string | undefined {
+  const reply = (message as { readonly reply?: unknown } | null | undefined)?.reply;
+  return typeof reply === "string" && reply.length <= replyLengthMax ? reply : undefined;
 }

@@ -74,7 +74,7 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
 }
 
 /** Makes placeholder entries for open steps and waits, so that `from` can name them. */
-function placeholdersOf(seen: Seen, { journal, retries = {}, begun = [], past }: RunningData): JournalEntry[] {
+export function placeholdersOf(seen: Seen, { journal, retries = {}, begun = [], past }: RunningData): JournalEntry[] {
   const recorded = new Set(journal.map(({ op }) => op));
   const waits = seen.state.Selects.map((select) => ({ op: select.ID, is: labelOfBodies(casesOf(select, seen)) }));
   const steps = [...begun, ...Object.entries(retries).map(([op, { is }]) => ({ op, is }))];
@@ -83,7 +83,7 @@ function placeholdersOf(seen: Seen, { journal, retries = {}, begun = [], past }:
   return open.map(({ op, is }) => ({ op, is, did: true }));
 }
 
-function names({ is }: JournalEntry, chan: string): boolean {
+export function names({ is }: JournalEntry, chan: string): boolean {
   const operation = parseLabel(is);
   return operation !== undefined && namesChannel(operation, chan);
 }

@@ -70,6 +70,15 @@ export function cancelChannel(id: string): string {
   return `${id}/cancel`;
 }
 
+/** It is closed when the run is terminated or deleted. The activities that the run has called listen there. */
+export function endChannel(id: string): string {
+  return `${id}/~end`;
+}
+
+export function isEndChannel(chan: unknown): boolean {
+  return typeof chan === "string" && chan.endsWith("/~end");
+}
+
 /** The channels that every process has. They belong to its state, and go with it. */
 export function ownChannels(id: string): readonly string[] {
   return [cancelChannel(id), resultChannel(id)];
@@ -132,7 +141,8 @@ export function isPrivateTo(id: string, chan: string): boolean {
 }
 
 /** All channel names that a process uses, with its ID in front. */
-const own = /^(.+)\/(?:result|cancel|in|~(?:in|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+const own =
+  /^(.+)\/(?:result|cancel|in|~end|~(?:in|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the process that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {

@@ -30,6 +30,10 @@ export function isOwedMark(entry: JournalEntry): entry is OwedMark {
   return entry.op.startsWith(`${marks.undo}.`);
 }
 
+export function owedAt({ did: error }: OwedMark): Owed {
+  return { error };
+}
+
 /** Of a run that a worker up to 0.3 has ended, this knows only what the journal in its data shows. */
 export function owedBy(done: DoneData): Owed | undefined {
   if (!mayOweUnmarked(done)) return done.owed || undefined;

@@ -34,7 +34,7 @@ export interface FailedRun {
 }
 
 export interface RetryPlan {
-  readonly run: FailedRun;
+  readonly run: Omit<FailedRun, "done">;
   readonly from: string | undefined;
   readonly rollback: Rollback;
   /** It only finishes the compensations that have failed. */
@@ -180,8 +180,8 @@ export function noSuchPoint(id: string, { journal, past }: RunningData, from: st
   return `The journal of ${id} has no step or call ${JSON.stringify(from)}.${offer}`;
 }
 
-export function retriedSelects(id: string, data: RunningData): SelectBody[] {
-  return [startNow, interruption({ id, data })];
+export function retriedSelects(id: string, data: RunningData, caller?: string): SelectBody[] {
+  return [startNow, interruption({ id, data, caller })];
 }
 
 /** If the caller dies while it holds an ended run, this timer fires, and a worker closes the result again. */

@@ -4,7 +4,7 @@
  */
 import type { Json } from "./answers.js";
 import { formatFor, withFacts } from "./format.js";
-import { cancelChannel, ownChannels } from "./names.js";
+import { cancelChannel, endChannel, ownChannels } from "./names.js";
 import { caseOps } from "./operation.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
 import { cancelSelect, startSelect } from "./run.js";
@@ -17,6 +17,8 @@ export interface NewRun {
   readonly startAt?: number | string;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly priority?: number | undefined;
+  /** The ID of a run that this one must not outlive. */
+  readonly caller?: string | undefined;
 }
 
 /** Without a version, the first worker takes its newest one. */
@@ -85,12 +87,15 @@ function start({ startAt }: NewRun): SelectBody {
   return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
 }
 
-/** The select that interrupts a run: by its cancellation, or at the end of its time. */
-export function interruption({ id, data: { timeoutMs }, startAt }: NewRun): SelectBody {
+/** The select that interrupts a run: by its cancellation, at the end of its time, or at the end of its caller. */
+export function interruption({ id, data: { timeoutMs }, startAt, caller }: NewRun): SelectBody {
   const Cases: CaseBody[] = [{ Op: caseOps.recv, Chan: cancelChannel(id) }];
-  if (timeoutMs === undefined) return { ID: cancelSelect, Cases };
-  const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
-  return { ID: cancelSelect, Cases: [...Cases, { Op: caseOps.time, ...end }] };
+  if (timeoutMs !== undefined) {
+    const end = startAt === undefined ? { After: timeoutMs } : { At: msOf(startAt) + timeoutMs };
+    Cases.push({ Op: caseOps.time, ...end });
+  }
+  if (caller !== undefined) Cases.push({ Op: caseOps.recv, Chan: endChannel(caller) });
+  return { ID: cancelSelect, Cases };
 }
 
 /** The error of a run when this case of its {@link interruption} has fired. */

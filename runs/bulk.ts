@@ -109,5 +109,5 @@ async function change(
   checkChange(service, ID, action);
   if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun, requestId }));
   if (DryRun) return true;
-  return action === "cancel" ? cancel(service, ID, Reason) : terminate(service, ID, Reason);
+  return (action === "cancel" ? cancel : terminate)(service, ID, { reason: Reason, requestId });
 }

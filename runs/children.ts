@@ -44,7 +44,7 @@ export function repeatedBy({ run, rollback, isOwed }: RetryPlan, goesOn: Readonl
 }
 
 /** The children that these entries of a run have started, without those that have given a result. */
-function unfinishedIn({ seed, journal }: Pick<RunningData, "seed" | "journal">): Child[] {
+export function unfinishedIn({ seed, journal }: Pick<RunningData, "seed" | "journal">): Child[] {
   const all = journal.flatMap(withLastIteration);
   const results = all.filter((entry) => !errorOf(entry)).map(closedChannelOf);
   const finished = new Set(results.map(resultOwner));

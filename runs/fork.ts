@@ -11,6 +11,7 @@ import { withoutMark } from "../protocol/labels.js";
 import { isSpillEntry } from "../protocol/spill.js";
 import { firstState } from "../protocol/start.js";
 import type { Seen } from "../protocol/summary.js";
+import { requestIdFor } from "./change.js";
 import { originals, readOutline, storedLength } from "./outline.js";
 import type { Service } from "./service.js";
 import { checkId, create, taken } from "./start.js";
@@ -52,6 +53,7 @@ export async function fork(
   const key = options.id ?? (requestId === undefined ? service.newSeed() : longFingerprint(`${id}\n${requestId}`));
   const newId = key.includes("/") ? (namespaceOf(key) ? key : namespaceOf(id) + key) : `${typeOf(id)}/${key}`;
   const request = longFingerprint(JSON.stringify([id, from, version]));
+  const createId = requestIdFor(`fork ${request}`, requestId);
   return withRun(service, id, async (seen) => {
     const { state, run, space } = seen;
     checkReadable(service, seen);
@@ -83,9 +85,9 @@ export async function fork(
     };
     const { ID, Selects = [], ...content } = firstState(own, await encode(service, writeRun(data)), state.Callback);
     if (!factsOf(data).isApart) {
-      if (!(await create(service, ID, { ...content, Selects }))) throw taken(service, ID, "is not this fork");
+      if (!(await create(service, ID, { ...content, Selects }, createId))) throw taken(service, ID, "is not this fork");
     } else {
-      if (!known) await create(service, ID, { Data: endOf(data, unfinished), Failed: true });
+      if (!known) await create(service, ID, { Data: endOf(data, unfinished), Failed: true }, createId);
       const Lock = await storeJournal(service, ID, copiesOf(service, seen, data.journal, given.id));
       await patchState(service, ID, { ...content, Lock, Add: Selects });
     }

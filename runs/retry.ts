@@ -1,24 +1,26 @@
 /**
- * Opens a run that has ended: to retry it, or to free its ID. protocol/retry.ts decides what a retry keeps.
+ * Continues a failed run, in one entry for it and one for each failed child. protocol/retry.ts decides what a retry keeps.
  */
 import type { StateOut } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
 import { journalChange, writeRun } from "../protocol/format.js";
-import { ownChannels, resultChannel } from "../protocol/names.js";
+import { ownChannels } from "../protocol/names.js";
 import { owedBy, retriedRun } from "../protocol/owed.js";
+import { channelPath } from "../protocol/paths.js";
 import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
-import { repairTimer, retriedData, retriedSelects } from "../protocol/retry.js";
+import { retriedData, retriedSelects } from "../protocol/retry.js";
 import type { FailedRun, RetryPlan } from "../protocol/retry.js";
 import type { DoneData, RunningData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import type { PatchBody } from "../protocol/requests.js";
+import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { checkRepeated, repeatedBy } from "./children.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
+import { forget } from "./restart.js";
 import type { Service } from "./service.js";
-import { checkReadable, encode, getChannel, hasEnded, holdMs, lockState, patchState, unless } from "./states.js";
-import { channelPath, statePath } from "../protocol/paths.js";
-import { apart, openSelects, seeRun, unlock, withRun } from "./states.js";
+import { retryInSteps } from "./several-requests.js";
+import { apart, checkReadable, encode, seeRun, unless, withRun } from "./states.js";
 
 export interface RetryOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
@@ -38,12 +40,14 @@ interface Revival extends RetryOptions {
   readonly lists: Lists;
   /** The run that the user has named, if this one is below it. */
   readonly top?: Seen;
+  /** The run that has awaited this one. */
+  readonly parent?: Seen;
 }
 
 /** Of each list in the answer. */
 const listedMax = 1000;
-/** The lease for a deletion. If its caller dies, others who restart the run wait so long. */
-const deleteMs = 2000;
+/** The service reopens so many channels in one request. Further promises of a run are deleted before, one by one. */
+const reopenedMax = 1024;
 /** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
 const movedLengthMax = 20 * 1024 * 1024;
 
@@ -54,39 +58,39 @@ const movedLengthMax = 20 * 1024 * 1024;
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
   const { isDryRun = false, requestId } = options;
   return withRun(service, id, async (seen) => {
-    const { status, done, run } = seen;
-    if (status === "failed" || isOwing(seen)) checkReadable(service, seen);
+    const { retried } = seen.run ?? {};
     const lists: Lists = { Again: [], MaybeAgain: [], Owed: [] };
-    const isRepeated = !isDryRun && requestId !== undefined && run?.retried?.request === fingerprint(requestId);
-    const mayRetry = done !== undefined && (done.failed === true || isOwing(seen));
-    if (!isRepeated && !mayRetry) {
-      const advice = status === "paused" ? " Resume it instead." : done ? " Fork it to run it again." : "";
-      throw service.error("not_failed", `Only a failed run can be retried, and ${id} is ${status}.${advice}`);
-    }
-    if (!isRepeated && done) await revive(service, seen, done, { ...options, lists });
-    const Owed = isRepeated && run?.retried?.isOwed ? [id] : lists.Owed.slice(0, listedMax);
-    const [Again, MaybeAgain] = [lists.Again.slice(0, listedMax), lists.MaybeAgain.slice(0, listedMax)];
-    const Complete = Math.max(lists.Again.length, lists.MaybeAgain.length) <= listedMax;
-    return { ID: id, DryRun: isDryRun, Again, MaybeAgain, ...(Owed.length > 0 && { Owed }), Complete };
+    // The run remembers its last retry, and the service remembers the earlier ones.
+    const isLast = !isDryRun && requestId !== undefined && retried?.request === fingerprint(requestId);
+    const acceptRepeated = async (error: unknown) => {
+      unless("not_failed", "bad_request")(error);
+      if (isDryRun || !(await isRepeated(service, seen.state, requestIdFor("retry", requestId)))) throw error;
+    };
+    const isNew = !isLast && (await reviveFailed(service, seen, { ...options, lists }).catch(acceptRepeated));
+    return retryOut(id, isDryRun, isNew ? lists : { Owed: isLast && retried.isOwed ? [id] : [] });
   });
 }
 
-/** Deletes a run if it has ended. @param isOver a narrower condition. @returns whether its ID is free */
-export async function forget(service: Service, id: string, isOver = hasEnded): Promise<boolean> {
-  const remove = async (seen: Seen) => {
-    if (!isOver(seen)) return false;
-    // While its result is closed, it gets no message that would be deleted with it. Channels that it owns go with it.
-    const isOwner = (await getChannel(service, resultChannel(id)))?.Owners?.includes(id);
-    const { Lock } = await (isOwner ? lockEnded(service, seen.state, deleteMs) : reopen(service, seen.state, []));
-    await service.request({ method: "DELETE", path: statePath(id), lock: Lock });
-    return true;
+export function retryOut(ID: string, DryRun: boolean, lists: Partial<Lists>): RetryOut {
+  const { Again = [], MaybeAgain = [], Owed = [] } = lists;
+  return {
+    ...{ ID, DryRun, Again: Again.slice(0, listedMax), MaybeAgain: MaybeAgain.slice(0, listedMax) },
+    ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
+    Complete: Math.max(Again.length, MaybeAgain.length) <= listedMax,
   };
-  return (await withRun(service, id, remove).catch(unless("not_found"))) ?? true;
 }
 
-/** Children come first, because the run must know which of them go on. */
-async function revive(service: Service, seen: Seen, done: DoneData, options: Revival): Promise<void> {
-  const { state, space } = seen;
+async function reviveFailed(service: Service, seen: Seen, options: Revival): Promise<boolean> {
+  const { state, status, done } = seen;
+  if (status === "failed" || isOwing(seen)) checkReadable(service, seen);
+  if (done && (done.failed ?? isOwing(seen))) return revive(service, seen, done, options);
+  const advice = status === "paused" ? " Resume it instead." : done ? " Fork it to run it again." : "";
+  throw service.error("not_failed", `Only a failed run can be retried, and ${state.ID} is ${status}.${advice}`);
+}
+
+/** Children come first, because the run must know which of them go on. @returns false for a repeated request */
+async function revive(service: Service, seen: Seen, done: DoneData, options: Revival): Promise<boolean> {
+  const { state } = seen;
   const { isDryRun, requestId, lists, top = seen } = options;
   const plan = await checkedPlan(service, seen, done, options);
   if (plan.isOwed) lists.Owed.push(state.ID);
@@ -94,27 +98,58 @@ async function revive(service: Service, seen: Seen, done: DoneData, options: Rev
   // One more than is listed shows that the list is not complete.
   lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
   lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
-  const { children, inTheWay } = await reviveChildren(service, plan, { isDryRun, lists, top });
-  if (isDryRun) return dropOutline(service, state);
-  for (const id of inTheWay) await apart(service, (own) => forget(own, id, hasError));
+  const { children, failed, inTheWay } = await childrenOf(service, plan, top);
+  const changesOthers = !isDryRun && failed.length + inTheWay.length > 0;
+  if (changesOthers && (await isRepeated(service, state, requestIdFor("retry", requestId)))) return false;
+  const act = async (child: Seen) =>
+    child.done && canContinue(child) && revive(service, child, child.done, { isDryRun, lists, top, parent: seen });
+  for (const id of failed) await withRun(service, id, act).catch(unless("not_found"));
+  for (const id of isDryRun ? [] : inTheWay) await apart(service, (own) => forget(own, id, hasError));
+  const isNew = isDryRun === true || (await store(service, seen, plan, { ...options, children }));
+  await dropOutline(service, state);
+  return isNew;
+}
+
+/** @returns false for a repeated request */
+async function store(
+  service: Service,
+  { state, space }: Seen,
+  plan: RetryPlan,
+  { requestId, parent, children }: Revival & { readonly children: Readonly<Record<string, boolean>> },
+): Promise<boolean> {
   const request = requestId === undefined ? undefined : fingerprint(requestId);
   const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
-  const patch = await patchOf(service, state, data, plan.run.data);
-  const held = await reopen(
-    service,
-    state,
-    plan.channels.map((chan) => space + chan),
-  );
-  await patchState(service, state.ID, {
-    ...patch,
-    Add: retriedSelects(state.ID, data),
-    ...held,
+  // The end of a terminated parent is still closed, and would cancel the task at once.
+  const isCalled = data.task && parent?.ownId === data.parent && parent?.status !== "terminated";
+  const body = {
+    ...(await patchOf(service, state, data, plan.run.data)),
+    Add: retriedSelects(state.ID, data, isCalled ? parent?.state.ID : undefined),
+    Reopen: [...plan.channels.map((chan) => space + chan), ...ownChannels(state.ID)],
     Own: ownChannels(state.ID),
-  }).catch((error: unknown) => {
-    if (patch.Journal?.Add?.length) unless("too_large", "too_many")(error);
-    throw patch.Journal?.Add?.length ? movesTooMuch(service, state) : error;
-  });
-  await dropOutline(service, state);
+  };
+  try {
+    if (!(await service.has("atomicChanges"))) return await retryInSteps(service, state, body);
+    return await rewrite(service, state, body, requestIdFor("retry", requestId));
+  } catch (error) {
+    if (body.Journal?.Add?.length) unless("too_large", "too_many")(error);
+    throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
+  }
+}
+
+/** Replaces the run as it was read. @returns false for a repeated request. @throws `version_mismatch` */
+export async function rewrite(
+  service: Service,
+  state: StateOut,
+  body: PatchBody,
+  requestId?: string,
+): Promise<boolean> {
+  const chans = body.Reopen ?? [];
+  const [more, Reopen] = [chans.slice(0, -reopenedMax), chans.slice(-reopenedMax)];
+  if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;
+  for (const chan of more)
+    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
+  const headers = { requestId, ifVersion: state.Version };
+  return isAfter(await writeChange(service, state, { ...body, Reopen, Force: true }, headers), state);
 }
 
 /** @throws `bad_request` */
@@ -151,7 +186,12 @@ async function planOf(
 }
 
 /** Both have the outline of their journal, and the patch has the stored entries and their positions. */
-async function patchOf(service: Service, state: StateOut, data: RunningData, old: RunningData): Promise<PatchBody> {
+export async function patchOf(
+  service: Service,
+  state: StateOut,
+  data: RunningData,
+  old: RunningData,
+): Promise<PatchBody> {
   const change = journalChange(data, old.journal);
   if (change === undefined) return { Data: await encode(service, writeRun(data)) };
   const Add: object[] = [];
@@ -175,11 +215,10 @@ function movesTooMuch(service: Service, { ID }: StateOut): Error {
 }
 
 /**
- * Retries the called runs that can continue. The code starts the others again.
- * @returns `gaps.children` for the worker, and the runs whose IDs the new children need
+ * Finds the called runs that have failed and can continue. The code starts the others again.
+ * @returns `gaps.children` for the worker, those runs, and the runs whose IDs the new children need
  */
-async function reviveChildren(service: Service, plan: RetryPlan, options: Revival & { readonly top: Seen }) {
-  const { top } = options;
+async function childrenOf(service: Service, plan: RetryPlan, top: Seen) {
   const children: Record<string, boolean> = {};
   const failed: string[] = [];
   for (const id of new Set([...plan.children, ...plan.calls])) {
@@ -191,9 +230,7 @@ async function reviveChildren(service: Service, plan: RetryPlan, options: Reviva
     if (seen !== undefined && canContinue(seen)) failed.push(top.space + id);
   }
   const inTheWay = await checkRepeated(service, top, repeatedBy(plan, children));
-  const act = async (seen: Seen) => seen.done && canContinue(seen) && revive(service, seen, seen.done, options);
-  for (const id of failed) await withRun(service, id, act).catch(unless("not_found"));
-  return { children, inTheWay };
+  return { children, failed, inTheWay };
 }
 
 function canContinue({ done }: Seen): boolean {
@@ -202,23 +239,4 @@ function canContinue({ done }: Seen): boolean {
 
 function hasError({ done }: Seen): boolean {
   return done !== undefined && "error" in done.result;
-}
-
-/** Locks a run that has ended, and deletes its closed channels, so that others can wait there again. */
-async function reopen(service: Service, state: StateOut, more: readonly string[]) {
-  const { ID, Version } = state;
-  const { Lock, Selects } = await lockEnded(service, state);
-  const timer = repairTimer(Version, 2 * holdMs);
-  await patchState(service, ID, { Lock, Hold: true, Add: [timer], Cancel: openSelects(Selects) });
-  for (const chan of [...more, ...ownChannels(ID)])
-    await service.request({ method: "DELETE", path: channelPath(chan) }).catch(unless("not_found", "busy"));
-  return { Lock, Cancel: [timer.ID] };
-}
-
-/** @throws `version_mismatch`, also if a new run has the ID by now, and has reached the same version */
-async function lockEnded(service: Service, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
-  const held = await lockState(service, ID, { ifVersion: Version, forMs });
-  if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
-  await unlock(service, ID, held.Lock);
-  throw service.error("version_mismatch", `${ID} is a new run.`);
 }

@@ -65,6 +65,18 @@ export function unlock(service: Service, id: string, lock: string): Promise<unkn
   return service.request({ method: "DELETE", path: statePath(id, "/lock"), lock });
 }
 
+export function resume(service: Service, id: string, requestId?: string): Promise<unknown> {
+  return service.request({ method: "PUT", path: statePath(id, "/resume"), body: {}, requestId });
+}
+
+/** @throws `version_mismatch`, also if a new run has the ID by now, and has reached the same version */
+export async function lockEnded(service: Service, { ID, Version, CreatedAt, Selects }: StateOut, forMs = holdMs) {
+  const held = await lockState(service, ID, { ifVersion: Version, forMs });
+  if (held.CreatedAt === CreatedAt && held.Selects.length === Selects.length) return held;
+  await unlock(service, ID, held.Lock);
+  throw service.error("version_mismatch", `${ID} is a new run.`);
+}
+
 export function openSelects(selects: StateOut["Selects"]): string[] {
   return selects.flatMap(({ ID, Result }) => (Result ? [] : ID));
 }
@@ -105,6 +117,10 @@ export async function seeRun(service: Service, id: string, query?: Request["quer
 /** Also without its codec: a run that goes on has a select. */
 export function hasEnded({ done, state }: Seen): boolean {
   return done !== undefined || state.Selects.length === 0;
+}
+
+export function endedError(service: Service, { state, status }: Seen): Error {
+  return service.error("ended", `${state.ID} has ended: it is ${status}.`);
 }
 
 /** @param state that with this ID, if there is one */
@@ -159,8 +175,9 @@ export async function storedEntries(
 export async function* journalPages(
   service: JournalService,
   state: JournalHead,
+  first = 0,
 ): AsyncGenerator<readonly JournalEntry[]> {
-  for (let from = 0; from < (state.JournalLength ?? 0);) {
+  for (let from = first; from < (state.JournalLength ?? 0);) {
     const entries = await storedEntries(service, state, from);
     from += entries.length;
     yield entries;

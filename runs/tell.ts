@@ -4,8 +4,9 @@
 import type { ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { inboxChannel, resultChannel } from "../protocol/names.js";
-import type { CaseBody } from "../protocol/requests.js";
+import type { CallbackBody, CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";
+import type { NewRun } from "../protocol/start.js";
 import { see } from "../protocol/summary.js";
 import type { Service } from "./service.js";
 import { encode, noRun, stateOf, unless } from "./states.js";
@@ -19,6 +20,13 @@ export interface Message {
   readonly requestId?: string | undefined;
   /** A state that is no run gets an inbox too. */
   readonly isForAnyState?: true;
+}
+
+export interface StartAndTell extends Omit<Message, "isForAnyState"> {
+  readonly run: NewRun;
+  readonly callback?: CallbackBody | null | undefined;
+  /** Default: a run that has ended refuses the message. */
+  readonly ifEnded?: "restart" | undefined;
 }
 
 /** It waits neither for the run nor for a worker. @throws `not_found`, `ended`; `too_many` if the inbox is full */

@@ -10,6 +10,7 @@ import { Registry } from "prom-client";
 import { urlHost } from "../api/addresses.js";
 import { translated } from "../api/earlier-limits.js";
 import { checkNewFields } from "../api/features.js";
+import { withRunTraits } from "../api/run-traits.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
@@ -77,7 +78,8 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     parseReturned: async (state, body) => {
       const [command, node] = [parseReturned(state, body, rules), await starting];
       await checkNewFields(node, command);
-      return tokens.checkAnswer(translated(command, node.clusterVersion), state, node);
+      const { clusterVersion } = node;
+      return tokens.checkAnswer(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
     },
   };
   const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));

@@ -6,6 +6,7 @@ import { cancel, terminate } from "../../runs/end.js";
 import { fork } from "../../runs/fork.js";
 import { listRuns } from "../../runs/list.js";
 import { readRun } from "../../runs/read.js";
+import { reset } from "../../runs/reset.js";
 import { retry } from "../../runs/retry.js";
 import type { Service } from "../../runs/service.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
@@ -89,16 +90,18 @@ export const tellRun: RunHandler = async (exchange, service) => {
 };
 
 export const cancelRun: RunHandler = async (exchange, service) => {
-  const { id } = changeOf(exchange);
+  const { id, requestId } = changeOf(exchange);
   checkChange(service, id, "cancel");
-  const isChanged = await cancel(service, id, valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason"));
+  const reason = valueOf((await bodyOf(exchange, "CancelBody")).Reason, "Reason");
+  const isChanged = await cancel(service, id, { reason, requestId });
   return answer(exchange, await readRun(service, id), { isChanged });
 };
 
 export const terminateRun: RunHandler = async (exchange, service) => {
-  const { id } = changeOf(exchange);
+  const { id, requestId } = changeOf(exchange);
   checkChange(service, id, "terminate");
-  const isChanged = await terminate(service, id, textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason"));
+  const reason = textOf((await bodyOf(exchange, "TerminateBody")).Reason, "Reason");
+  const isChanged = await terminate(service, id, { reason, requestId });
   return answer(exchange, await readRun(service, id), { isChanged });
 };
 
@@ -109,6 +112,15 @@ export const retryRun: RunHandler = async (exchange, service) => {
   checkChange(service, id, "retry");
   const retried = await retry(service, id, { from: pointOf(From), isDryRun, requestId });
   return answer(exchange, retried, { isChanged: !isDryRun });
+};
+
+export const resetRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  checkNoQuery(exchange);
+  const { From, DryRun: isDryRun } = await neededBodyOf(exchange, "ResetBody");
+  const from = pointOf(From) ?? refuse("A reset needs From: the name of a step, or an Op of the timeline.");
+  checkChange(service, id, "reset");
+  return answer(exchange, await reset(service, id, { from, isDryRun, requestId }), { isChanged: !isDryRun });
 };
 
 export const forkRun: RunHandler = async (exchange, service) => {

@@ -28,6 +28,7 @@ import { ownEarlySignals, startsSignalledRun } from "./early-signals.js";
 import { lightened } from "../memory/lightened.js";
 import { translated } from "../earlier-limits.js";
 import { checkFeature, checkNewFields } from "../features.js";
+import { withRunTraits } from "../run-traits.js";
 import { afterOf, flagOf, limitOf, msOf, oneOf, wholeOf, workerOf } from "../wire/query.js";
 import { lockOf, mutation, patchCommand, putCommand } from "../wire/commands.js";
 import { handOutChunks, journalChunks, putAnswerOut, stateChunks } from "../wire/answers.js";
@@ -46,7 +47,7 @@ export async function patchState(exchange: Exchange): Promise<Reply> {
 
 async function write(exchange: Exchange, asked: PutCommand | PatchCommand): Promise<Reply> {
   const { api, query } = exchange;
-  const command = translated(asked, api.node.clusterVersion);
+  const command = withRunTraits(translated(asked, api.node.clusterVersion), api.node.clusterVersion);
   if (command.journal) await checkFeature(api.node, "journal");
   if ([command, ...(command.spawn ?? [])].some(({ labels, priority }) => labels ?? priority))
     await checkFeature(api.node, "labels");

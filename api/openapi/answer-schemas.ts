@@ -117,7 +117,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "integer",
       },
       AtEnd: {
-        description: "Channels that close when the state ends or is deleted. A hand-out does not have it.",
+        description: "Channels that close when the state ends or is deleted. Most hand-outs lack it.",
         type: "array",
         items: {
           type: "object",
@@ -125,7 +125,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           required: ["Chan", "Value"],
         },
       },
-      ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
+      ResumeOn: { description: "The select whose result ends a pause. Most hand-outs lack it.", type: "string" },
       Limit: {
         description: "The state is a limit.",
         type: "object",
@@ -209,7 +209,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "integer",
       },
       AtEnd: {
-        description: "Channels that close when the state ends or is deleted. A hand-out does not have it.",
+        description: "Channels that close when the state ends or is deleted. Most hand-outs lack it.",
         type: "array",
         items: {
           type: "object",
@@ -217,7 +217,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           required: ["Chan", "Value"],
         },
       },
-      ResumeOn: { description: "The select whose result ends a pause. A hand-out does not have it.", type: "string" },
+      ResumeOn: { description: "The select whose result ends a pause. Most hand-outs lack it.", type: "string" },
       Limit: {
         description: "The state is a limit.",
         type: "object",

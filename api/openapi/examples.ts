@@ -20,6 +20,7 @@ export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   TellBody: { Inbox: "approve", Data: { yes: true } },
   CancelBody: { Reason: "the customer has called" },
   TerminateBody: { Reason: "its code is gone" },
+  ResetBody: { From: "charge", DryRun: true },
   RetryRunBody: { DryRun: true },
   ForkBody: { ID: "18" },
   EndRunsBody: { Type: "order", Labels: { tenant: "acme" }, Status: "paused", DryRun: true },

@@ -107,6 +107,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Retried" },
     errors: [...body, "not_found", "not_failed", "encoded", "busy"],
   },
+  "POST /run/{id}/reset": {
+    summary: "Send an open run back to the step From, or say what that would run again. Nothing is undone.",
+    parameters: runMutation,
+    body: "ResetBody",
+    bodyRequired: true,
+    answers: { 200: "Retried" },
+    errors: [...body, "not_found", "ended", "encoded", "busy", "not_ready"],
+  },
   "POST /run/{id}/fork": {
     summary: "Start a new run that has the results of this one before From. 200 if that fork exists.",
     parameters: runMutation,

@@ -3,6 +3,8 @@
  *
  * Only {@link handOutChunks} shows the lock of a state: it is for the holder.
  */
+import { inboxChannel } from "../../protocol/names.js";
+import { shownCase } from "../run-traits.js";
 import type { Event, JournalRecord, Node } from "../../cluster/node.js";
 import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
@@ -28,7 +30,7 @@ export function stateChunks(state: State, data: Raw | undefined): Chunk[] {
   return out;
 }
 
-/** A hand-out leaves them out: they stay through its put-back, and would only make it larger. */
+/** Most hand-outs leave them out: they stay through its put-back, and would only make it larger. */
 function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
   if (resumeOn !== undefined) out.push(`,"ResumeOn":${JSON.stringify(resumeOn)}`);
   if (atEnd === undefined) return;
@@ -42,6 +44,8 @@ function pushEndTraits(out: Chunk[], { atEnd, resumeOn }: State): void {
 /** A state for its holder: with `Lock`, `LockUntil` and `Attempt`. */
 export function handOutChunks({ state, data }: HandOut): Chunk[] {
   const out = stateHead(state, data);
+  // The worker of an object adds the reply to the message that it handles.
+  if (state.atEnd?.some(({ chan }) => chan === inboxChannel(state.id))) pushEndTraits(out, state);
   const { lock } = state;
   if (lock) {
     out.push(`,"Lock":${JSON.stringify(lock.token)},"LockUntil":${lock.untilMs},"Attempt":${state.attempt}`);
@@ -172,7 +176,7 @@ export function resultChunks(result: Result): Chunk[] {
 function pushResult(out: Chunk[], result: Result, before: string): void {
   const { chan, closed, error } = result;
   out.push(
-    `${before}{"Select":${JSON.stringify(result.select)},"Case":${result.case},"Op":${opNumbers[result.op]}` +
+    `${before}{"Select":${JSON.stringify(result.select)},"Case":${shownCase(result)},"Op":${opNumbers[result.op]}` +
       (chan === undefined ? "" : `,"Chan":${JSON.stringify(chan)}`),
   );
   if (result.op === "recv" || result.data) out.push(`,"Data":`, result.data ?? "null");

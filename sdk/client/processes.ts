@@ -6,7 +6,7 @@ import { serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
 import { decode, sealed } from "../values/codec.js";
 import { limitMs, type Duration } from "../values/duration.js";
-import { isSlctError, readError, SlctError, unless } from "../values/errors.js";
+import { readError, SlctError, unless } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { explainBriefly } from "../../protocol/explanation.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
@@ -20,7 +20,8 @@ import { processId, type ProcessRef } from "../values/reference.js";
 import { bugReason } from "../../protocol/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { retryCalls } from "./retries.js";
-import { forget } from "../../runs/retry.js";
+import { restart } from "../../runs/restart.js";
+import { create } from "../../runs/start.js";
 import { streamCalls } from "./streams.js";
 import {
   newData,
@@ -132,22 +133,14 @@ function starts(access: Access) {
     const called = callback === undefined ? null : { Type: 1 as const, URI: callback };
     const limits = signal === undefined ? {} : { signal };
     if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
-    const create = async (mayRestart: boolean): Promise<Started<Output>> => {
+    return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const plain = newStates(newSpawn(process, id, data, { ...options, headers }), called);
       const [state, ...others] = await Promise.all(plain.map((one) => encodedState(one, codecs)));
-      try {
-        await states.putState(id, { ...state, Spawn: others }, limits);
-        return { id, created: true };
-      } catch (error) {
-        if (!isSlctError(error, "lock_error") || error.details["reason"] !== "exists") throw error;
-        if (mayRestart && (await forget(serviceOf(access, limits), id))) return create(false);
-        if (request !== undefined) await checkRequest(id, request);
-        return { id, created: false };
-      }
-    };
-    return intercept(interceptors, "client", { kind: "start", id, input, headers }, () =>
-      create(ifEnded === "restart"),
-    );
+      const write = ifEnded === "restart" ? restart : create;
+      const created = await write(serviceOf(access, limits), id, { ...state, Spawn: others });
+      if (!created && request !== undefined) await checkRequest(id, request);
+      return { id, created };
+    });
   }
 
   return { start };
@@ -184,7 +177,7 @@ function runs(access: Access) {
         checkChange(serviceOf(access, others), id, "cancel");
         const done = ahead
           ? undefined
-          : await cancel(serviceOf(access, others), id, toJson(reason, "a reason")).catch(
+          : await cancel(serviceOf(access, others), id, { reason: toJson(reason, "a reason") }).catch(
               unless("not_found", "ended", "forbidden"),
             );
         if (done !== undefined) return done;

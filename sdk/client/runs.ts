@@ -85,7 +85,7 @@ export interface ChangeRunsOptions extends RetryRunOptions {
   readonly reason?: string;
 }
 
-/** Runs that one request of `changeRuns` changes. Each takes several writes. */
+/** Runs that one request of `changeRuns` changes. Each takes a write of its own. */
 const changedMax = pageMax / 10;
 
 export type RunCalls = ReturnType<typeof runCalls>;

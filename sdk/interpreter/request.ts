@@ -2,11 +2,13 @@
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
+import { deletedResult, messageIn, replyChannelOf } from "../../protocol/end.js";
 import { writeRun } from "../../protocol/format.js";
 import {
   cancelChannel,
   inboxChannel,
   isInboxOf,
+  isMessage,
   isPromiseOf,
   ownChannels,
   resultChannel,
@@ -15,7 +17,7 @@ import { caseOps } from "../../protocol/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../../protocol/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../protocol/run.js";
-import { newStates } from "../values/start.js";
+import { newStates, type Spawn } from "../values/start.js";
 import type { Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";
 
@@ -67,6 +69,10 @@ export interface Setting {
   /** That of the state. The runs that it starts get it too. */
   readonly callback?: CallbackBody | null | undefined;
   readonly notices?: LimitNotices | undefined;
+  /** The children that end with an operation of the run, with that operation. */
+  readonly bound?: ReadonlyMap<string, string> | undefined;
+  /** That of the state, if it is an object. */
+  readonly atEnd?: readonly CloseItem[] | undefined;
 }
 
 /** The service takes so many names at once. Other channels stay until `client.collect`. */
@@ -77,13 +83,14 @@ const namesMax = 1024;
  */
 const messagesMax = 512;
 
-export function requestOf(id: string, content: Content, { labels, callback, notices }: Setting): Request {
+export function requestOf(id: string, content: Content, setting: Setting): Request {
+  const { labels, notices, atEnd } = setting;
   const { vars, add, cancel, disown, effects, mark } = content;
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
   const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
   const closes = [...(notices?.closes ?? []), ...closesOf(id, content, covered)];
-  const started = startedBy(effects, callback);
+  const started = startedBy(id, effects, setting);
   for (const state of started) covered.set(state, "value");
   const states = [...(notices?.states ?? []), ...started];
   const own = [...(notices?.closes ?? []).map(({ Chan }) => Chan), ...ownedBy(id, content)];
@@ -101,6 +108,7 @@ export function requestOf(id: string, content: Content, { labels, callback, noti
     ...(own.length > 0 && { Own: own }),
     ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
     ...(newLabels && { Labels: newLabels }),
+    ...(atEnd && withReply(id, content, atEnd)),
   };
   return { body, covered };
 }
@@ -136,8 +144,19 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
   return [...byCode, ...values, ...cancellations];
 }
 
-function startedBy(effects: readonly Effect[], callback: Setting["callback"]): SpawnBody[] {
-  const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [effect.spawn] : []));
+/** If an object is terminated or deleted while it handles a message, that message gets an error. */
+function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): Pick<PatchBody, "AtEnd"> | undefined {
+  const entry = "result" in data ? undefined : data.journal.find((one) => messageIn(one, id) !== undefined);
+  const Chan = entry && replyChannelOf(messageIn(entry, id));
+  if (Chan === undefined || !isMessage(Chan)) return undefined;
+  return { AtEnd: [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }] };
+}
+
+function startedBy(id: string, effects: readonly Effect[], { callback, bound }: Setting): SpawnBody[] {
+  // A task that was only spawned is bound to a scope, whose name does not end with a number.
+  const isCalledTask = (spawn: Spawn) => spawn.data.task && /\d$/.test(bound?.get(spawn.id) ?? "");
+  const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
+  const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [withCaller(effect.spawn)] : []));
   const isTooMany = spawns.length > messagesMax;
   return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));
 }

@@ -268,6 +268,8 @@ class Activation {
       notices,
       labels: this.#labels,
       callback: this.#state.Callback,
+      bound: run.bound,
+      atEnd: this.#state.AtEnd,
     });
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();

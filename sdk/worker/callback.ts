@@ -38,6 +38,7 @@ export class Callback {
       Vars: this.#patches.findLast((one) => one.Vars !== undefined)?.Vars ?? Vars,
       Callback,
       Labels: this.#patches.findLast((one) => one.Labels !== undefined)?.Labels,
+      AtEnd: this.#patches.findLast((one) => one.AtEnd !== undefined)?.AtEnd,
       Selects: [...(kept as readonly SelectBody[]), ...added],
       Cancel: [...cancelled].filter((id) => known.has(id)),
       Make: all((one) => one.Make),

@@ -9,12 +9,13 @@ import {
   withoutSpill,
   type Run,
 } from "../interpreter/for-worker.js";
-import type { StateOut } from "../../protocol/answers.js";
+import type { SelectOut, StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { encode } from "../values/codec.js";
 import { SlctError, unless } from "../values/errors.js";
-import { ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
+import { cancelChannel, isEndChannel, ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
 import {
+  callerEndedReason,
   cancelSelect,
   repairSelect,
   returnedIn,
@@ -78,7 +79,11 @@ export async function completeRetry(
 ): Promise<Patch> {
   const options = await optionsOf(state, data, holder, runtime);
   const ended = state.Selects.filter(({ ID, Result }) => ID === cancelSelect && Result !== undefined);
-  const Add = [startNow, ...ended.map(({ ID, Cases }) => ({ ID, Cases }))];
+  // The token may not cover the caller of a task, so the end of that caller becomes a plain cancellation.
+  const ownCases = ({ ID, Cases }: SelectOut) => ({ ID, Cases: Cases.filter(({ Chan }) => !isEndChannel(Chan)) });
+  const Add = [startNow, ...ended.map(ownCases)];
+  const hasLostCaller = ended.some(({ Result }) => isEndChannel(Result?.Chan));
+  const Close = [{ Chan: cancelChannel(state.ID), Value: callerEndedReason, IfOpen: true }];
   const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) =>
     (await Runner.open({ ...options, data, mayHaveBegun, isProbe: true })).run;
   const given = options.data;
@@ -87,7 +92,7 @@ export async function completeRetry(
     withGapsOfCompensations(given, given.journal.some(isOwedMark) ? undefined : await probe(given));
   let closed = owed?.data ?? given;
   while (closed.gaps) closed = closeGaps(await probe(closed, owed?.mayHaveBegun), closed);
-  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add };
+  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add, ...(hasLostCaller && { Close }) };
 }
 
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */

@@ -8,6 +8,7 @@ import { keys } from "../keys.js";
 import {
   cancelChannel,
   inboxChannel,
+  isEndChannel,
   isHeartbeatOf,
   isMessage,
   isPrivateTo,
@@ -40,7 +41,8 @@ export function partnersOf(reader: Reader, state: State, place: Place): readonly
 
 /** Whether this is a case that the SDK keeps open without needing a value. */
 export function isRoutine(reader: Reader, { id }: State, { chan, side }: Place): boolean {
-  if (side === "send" || !chan.startsWith(id)) return false;
+  if (side === "send") return false;
+  if (isEndChannel(chan)) return true;
   return chan === cancelChannel(id) || isHeartbeatOf(id, chan) || (chan === inboxChannel(id) && isProcess(reader, id));
 }
 

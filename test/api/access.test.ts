@@ -82,6 +82,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/cancel": ["/run/NAME/cancel", writers],
   "POST /run/:id/terminate": ["/run/NAME/terminate", writers],
   "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],
+  "POST /run/:id/reset": ["/run/NAME/reset", writers, { From: "1", DryRun: true }],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
   "GET /queue/:queue/poll": ["/queue/TYPE/poll?serves=none", writers],
   "POST /run/:id/heartbeat": ["/run/NAME/heartbeat", writers, { Lock: "a" }],

@@ -8,7 +8,8 @@ import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixt
 type Released = typeof sdk & { readonly createClient: typeof createClient };
 const released = (await import(new URL("../../released/0.2.0/build/sdk.js", import.meta.url).href)) as Released;
 
-useTestCluster({ namespace: undefined });
+// Version 2 takes several requests, and so has the races. The one entry of version 3: test/runs/one-entry.test.ts.
+useTestCluster({ namespace: undefined, clusterVersion: 2 });
 
 /** Takes messages until none waits. Its runs outlive their ID, in the list that `log` makes. */
 const log = sdk.process("log", { version: 1 }, (_, items: string[]) => Promise.resolve(items));

@@ -144,6 +144,8 @@ function drawSteer({ dice, model, n }: Turn): Steer | undefined {
     verb === "retry" ? status === "failed" : verb === "resume" ? status === "paused" : endedMs === undefined;
   const runs = dice.oneIn(6) ? latest : latest.filter(isFit);
   if (runs.length === 0) return undefined;
+  if (verb === "fork" && dice.oneIn(2))
+    return { kind: "steer", verb: "reset", run: dice.pick(runs).name, from: dice.pick(["begin", "charge"]) };
   const hasRoute = verb !== "pause" && verb !== "resume" && verb !== "delete";
   return {
     ...{ kind: "steer", verb, run: dice.pick(runs).name },

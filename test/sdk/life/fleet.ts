@@ -95,7 +95,10 @@ export class Fleet {
     if (delayMs > 0) {
       this.#slow.add(life);
       await new Promise<void>((resolve) => time.after(delayMs, resolve));
-      if (time.now() >= this.#slowUntilMs) this.#slow.clear();
+      const recover = () => time.now() >= this.#slowUntilMs && this.#slow.clear();
+      // A worker that has given the request up pauses before its next one.
+      if (init.signal?.aborted) time.after(leaseMs, recover);
+      else recover();
     }
     if (life.signal.aborted) return never;
 

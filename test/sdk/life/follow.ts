@@ -58,7 +58,7 @@ function adopt(model: Model, shown: RunSummaryOut, hasCalmStart: boolean): Viola
   const { ID: id, CreatedAt: createdMs, EndedAt } = shown;
   const last = model.find(id);
   const isSame = last?.createdMs === createdMs;
-  if (isSame && (last.endedMs === undefined || last.endedMs === EndedAt)) return [];
+  if (isSame && (last.endedMs === undefined || (last.endedMs === EndedAt && last.status !== "reset"))) return [];
   const origin = isSame ? last : originOf(model, id);
   if (origin === undefined) return [{ rule: "changed", text: `${id} has started, and nothing has asked for that` }];
   const { name, workflow, way, job, priority, timeoutMs, parent, isFork = false } = origin;

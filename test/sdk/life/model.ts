@@ -40,7 +40,7 @@ export interface Run extends Origin {
   readonly repeats: readonly string[];
   /** The steps that it has executed. */
   readonly steps: Set<string>;
-  status: RunStatus | "deleted";
+  status: RunStatus | "deleted" | "reset";
   errorCode?: string | undefined;
   version?: number | undefined;
   shownPriority: number;

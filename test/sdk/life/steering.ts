@@ -25,6 +25,8 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
       if (action.mends) stage.mended.add(run.job.n);
       await noteRetry(stage, run);
       return void (await request(() => client.retry(run.id)));
+    case "reset":
+      return reset(stage, run, action);
     case "fork": {
       const { key = "fork", from } = action;
       const id = `${run.workflow}/${key}`;
@@ -47,6 +49,14 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
     default:
       return unreachable(verb);
   }
+}
+
+/** For the model, the run ends and is retried at the same moment. */
+async function reset(stage: Stage, run: Run, { from: From }: Steer): Promise<void> {
+  const endedMs = stage.nowMs;
+  if (!(await stage.http(run.name, { method: "POST", path: runPath(run.id, "reset"), body: { From } }))) return;
+  Object.assign(run, { status: "reset", endedMs });
+  stage.model.retried.set(run.id, []);
 }
 
 /** The model knows the runs that pass the filter. After a lost answer, the response would not list all of them. */

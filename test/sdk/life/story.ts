@@ -78,13 +78,13 @@ export interface Start {
 
 export interface Steer {
   readonly kind: "steer";
-  readonly verb: "cancel" | "terminate" | "retry" | "fork" | "pause" | "resume" | "delete";
+  readonly verb: "cancel" | "terminate" | "retry" | "reset" | "fork" | "pause" | "resume" | "delete";
   /** The name of the run in the model. */
   readonly run: string;
   readonly byHttp?: boolean;
   /** Before a retry, the cause of the failure goes away. */
   readonly mends?: boolean;
-  /** The key of a fork, and its first step. */
+  /** The key of a fork, and the first step of a fork or a reset. */
   readonly key?: string;
   readonly from?: string;
 }

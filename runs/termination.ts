@@ -1,0 +1,120 @@
+/**
+ * Decides what a termination stores and closes. It only reads: end.ts makes the write.
+ */
+import type { Json, StateOut } from "../protocol/answers.js";
+import { endOf, messageIn, replyChannelOf } from "../protocol/end.js";
+import { markLabel, withMark } from "../protocol/labels.js";
+import { cancelChannel, inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
+import { resultChannel, resultOwner, typeOf } from "../protocol/names.js";
+import { isOwedMark, owedAt } from "../protocol/owed.js";
+import { pageMax, statePath } from "../protocol/paths.js";
+import type { CloseItem, PatchBody } from "../protocol/requests.js";
+import { callerEndedReason, type JournalEntry, type Owed } from "../protocol/run.js";
+import { isEnd, type Seen } from "../protocol/summary.js";
+import { terminatedRun } from "../protocol/timeline.js";
+import type { Service } from "./service.js";
+import { get, getChannel, journalPages, seeState, unless } from "./states.js";
+
+export interface Termination {
+  /** The channels that were still open. */
+  readonly Close: readonly CloseItem[];
+  /** The end without the run, for `Nest` or for a copy of its encoded data. Undefined if the run keeps no timeline. */
+  readonly around: PatchBody | undefined;
+  /** The end with the run as it was read. Undefined also if a codec hides that. */
+  readonly whole: PatchBody | undefined;
+  /** The end that keeps nothing. */
+  readonly bare: PatchBody;
+}
+
+export async function terminationOf(service: Service, seen: Seen, reason: string | undefined): Promise<Termination> {
+  const { state, run, ownId } = seen;
+  const result = {
+    error: { message: reason ?? "the run was terminated", code: "terminated", maybeDone: true as const },
+  };
+  const head = { process: typeOf(ownId), version: run?.version ?? "", request: run?.request };
+  const owed = await owedIn(service, seen);
+  const end = { status: "terminated", result, owed } as const;
+  const Labels = withMark(state.Labels, owed ? "owed" : "terminated");
+  const ran = run && terminatedRun(seen, run, service.nowMs());
+  const closes = [{ Chan: resultChannel(state.ID), Value: result }, ...(await dependents(service, seen, result))];
+  return {
+    Close: await stillOpen(service, closes),
+    around: run && !ran ? undefined : { Labels, Data: endOf(head, end) },
+    whole: ran && { Labels, Data: endOf(head, { ...end, forTimeline: ran }) },
+    bare: { Labels, Data: endOf(head, { ...end, owed: owed && { ...owed, isFinal: true } }), Journal: { Keep: 0 } },
+  };
+}
+
+/** For `catch`: the end is too large with the run in it. */
+export const unlessTooLarge = unless("too_large", "too_many", "too_deep");
+
+/** It also leaves out the channels of which the token knows nothing: their runs continue. */
+export async function stillOpen(service: Service, items: readonly CloseItem[]): Promise<CloseItem[]> {
+  const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
+  const mayClose = await Promise.all(items.map(isOpen));
+  return items.filter((_, at) => mayClose[at]);
+}
+
+/** A compensation has failed while others still run, or a retry has not finished it yet. Its mark is among the last entries. */
+async function owedIn(service: Service, { state, run }: Seen): Promise<Owed | undefined> {
+  let mark = run?.journal?.find(isOwedMark);
+  const from = Math.max(0, (state.JournalLength ?? 0) - pageMax);
+  if (run) for await (const entries of pagesWhileStable(service, state, from)) mark ??= entries.find(isOwedMark);
+  if (mark) return owedAt(mark);
+  const isOwed = run?.retried?.isOwed ?? state.Labels?.[markLabel] === "owed";
+  return isOwed ? { error: { message: "its retry was terminated" } } : undefined;
+}
+
+/** The service closes so many channels in one request. Two are the result and the end of the run. */
+const closesMax = 1022;
+
+/** The messages to an object, and the awaited tasks: those of workers up to 0.3.0 do not listen to the end of their caller. */
+async function dependents(service: Service, seen: Seen, result: object): Promise<CloseItem[]> {
+  const { state, space, ownId } = seen;
+  const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
+  const items: CloseItem[] = [];
+  for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
+    const found = await get<StateOut>(service, statePath(child)).catch(unless("not_found", "forbidden"));
+    const task = found && (await seeState(service, found));
+    const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
+    if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
+  }
+  const inbox = inboxChannel(state.ID);
+  const replies = await repliesOf(service, seen);
+  for (const reply of replies) if (reply !== undefined) items.push({ Chan: space + reply, Value: result });
+  if (replies.size > 0 || awaited.some(({ Chan }) => Chan === inbox)) items.unshift({ Chan: inbox });
+  return items.slice(0, closesMax);
+}
+
+/** The channels for the replies to the messages that an object has taken. Undefined stands for those that expect none. */
+async function repliesOf(
+  service: Service,
+  { state, run, space, ownId }: Seen,
+): Promise<ReadonlySet<string | undefined>> {
+  const replies = new Set<string | undefined>();
+  const add = (message: Json | undefined) => {
+    if (replies.size < closesMax) replies.add(replyChannelOf(message));
+  };
+  const addAll = (entries: readonly JournalEntry[]) => {
+    for (const entry of entries) {
+      const message = messageIn(entry, ownId);
+      if (message !== undefined) add(message);
+    }
+  };
+  for (const { Chan, Data } of state.Results) if (Chan === inboxChannel(state.ID)) add(Data);
+  for (const { Chan } of state.AtEnd ?? [])
+    if (isMessage(Chan) && ownerOf(Chan) !== state.ID) replies.add(Chan.slice(space.length));
+  if (!run?.loops) return replies;
+  addAll(run.journal ?? []);
+  for await (const entries of pagesWhileStable(service, state)) addAll(entries);
+  return replies;
+}
+
+/** A loop may drop entries all the time, and that must not keep its run from being terminated. */
+async function* pagesWhileStable(service: Service, state: StateOut, from = 0): AsyncGenerator<readonly JournalEntry[]> {
+  try {
+    yield* journalPages(service, state, from);
+  } catch (error) {
+    unless("version_mismatch")(error);
+  }
+}
