@@ -29,10 +29,11 @@ export function arrive(txn: Txn, taker: Taker): void {
   if (lacking.filter(isOpen).some(drops)) return resolveTake(txn, taker, "dropped");
 
   const needs = lacking.sort(inOrder).map((need): Need => {
-    const { full } = need;
+    const { full, fallback } = need;
+    const kept = { ...shareOf(need), ...(fallback && { fallback }) };
     // A holder is cancelled only for a take that can have its place.
     const mayReplace = !isRate(openPool(txn, poolId(need))) && lacking.every((one) => isSame(one, need) || isOpen(one));
-    return full === "drop" || (full && mayReplace) ? { ...shareOf(need), full } : shareOf(need);
+    return full === "drop" || (full && mayReplace) ? { ...kept, full } : kept;
   });
   const age = (draft.now.life ??= txn.nextSeq());
   const ticket = { seq: select.seq, state: draft.id, priority: draft.now.priority ?? 0, age, needs, ranks: [] };
@@ -73,9 +74,13 @@ export function currentNeed({ needs, ranks }: Ticket): Need {
 }
 
 function stand(txn: Txn, ticket: Ticket): void {
+  // A pool that counted nothing when the take arrived has no record, so it has forgotten the need.
+  const need = currentNeed(ticket);
+  const { fallback } = openPool(txn, poolId(need));
+  announce(txn, fallback ? { ...need, fallback } : need);
   txn.put(keys.ticket(ticket.seq), ticket);
   addRow(txn, rowKey("queue", ticket, ticket.ranks.length - 1), ticket.state);
-  countWaiting(txn, currentNeed(ticket), 1);
+  countWaiting(txn, need, 1);
 }
 
 function leaveQueue(txn: Txn, ticket: Ticket): void {

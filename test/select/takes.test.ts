@@ -222,6 +222,15 @@ test("a raised limit lets a long queue, and many keys, pass in several entries",
   expect(holders()).toBe(700);
 });
 
+test("a take that has waited at one limit keeps the default of the next", () => {
+  const session = new Session();
+  session.run("configure version=3");
+  session.run("put tenant limit=0");
+  for (const id of ["a", "b"]) session.run(`put ${id}  take tenant@${id},common~1`);
+  session.run("patch tenant force limit=1");
+  expect(["a", "b"].map((id) => session.state(id)?.status)).toEqual(["pending", "waiting"]);
+});
+
 test("takes that drop count the whole period of a high rate, and others are spread over it", () => {
   const session = new Session({ checked: false });
   session.run("configure version=3");
