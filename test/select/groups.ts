@@ -27,7 +27,7 @@ function withCurrentLock(command: Command, view: MapView): Command {
 /** Cuts a random log into groups. */
 export function checkGroups(seed: number): void {
   const random = new Random(seed);
-  const log = [...logOf([1, ...stepsOf(seed, 60)])];
+  const log = [...logOf([1 + (seed % 2), ...stepsOf(seed, 60)])];
   const [apart, together] = [new MapView(), new StrictView()];
   const [single, grouped] = [new Machine(apart), new Machine(together)];
   for (let index = 1; log.length > 0; index++) {

@@ -2,6 +2,7 @@
  * Runs one seeded sequence of commands against the engine, the naive model, and a second engine that restarts midway.
  */
 import { isDeepStrictEqual } from "node:util";
+import { newestVersion } from "../../protocol/features.js";
 import { keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Entry } from "../../select/command.js";
@@ -111,7 +112,7 @@ class Run {
       applied,
       due,
       winner: (state, select) => winnerOf(applied, after, state, select),
-      token: (id) => after.states.get(id)?.lock?.token,
+      records: after,
     });
     const differences = compareRecords(
       this.model.world,
@@ -201,7 +202,7 @@ function winnerOf(applied: Applied, after: Records, state: ModelState, select: M
 
 function play(run: Run, steps: readonly number[]): void {
   const [first = 0] = steps;
-  const version = 1 + (first % 2);
+  const version = Math.min(1 + (first % 4), newestVersion);
   run.apply({ kind: "configure", seed: new Uint8Array(16).fill(first), settings: { ...settings, version } });
   for (const step of steps) run.step(step);
   run.finish();

@@ -4,6 +4,7 @@
  * Each seed enables only some classes of faults (swarm testing), because a fault that is always present can hide a bug.
  * The configuration is plain JSON, so that a failing run can be stored. The rates follow TigerBeetle's vopr.zig.
  */
+import { newestVersion } from "../../protocol/features.js";
 import type { Settings } from "../../select/types.js";
 import type { ClockConfig } from "./cluster/clock.js";
 import { Random, streamSeed } from "../random.js";
@@ -75,10 +76,14 @@ export const storeKinds = ["simulated", "real"] as const;
 export type StoreKind = (typeof storeKinds)[number];
 /** One of this many seeds uses real stores. */
 const realEvery = 10;
+/** One of this many seeds stays at the cluster version before the newest. */
+const earlierEvery = 7;
 
 export interface SimConfig {
   readonly seed: number;
   readonly store: StoreKind;
+  /** The cluster rises to it when all members are connected. */
+  readonly clusterVersion: number;
   /** Nodes in the first configuration. */
   readonly nodes: number;
   /** More nodes with empty disks, which may join. */
@@ -134,6 +139,7 @@ export function drawConfig(seed: number, store: StoreKind = seed % realEvery ===
   const spares = has("members") ? random.pick([1, 2, 3]) : 0;
   return {
     ...{ seed, store, nodes, spares },
+    clusterVersion: newestVersion - Number(seed % earlierEvery === 0),
     clients: random.pick([1, 2, 4, 8]),
     requests: random.pick([100, 200, 400, 800]),
     thinkMs: random.pick([20, 100, 300, 1000]),

@@ -3,7 +3,6 @@
  * without faults, and the cluster must recover.
  */
 import type { NodeConfig } from "../../cluster/config.js";
-import { defaultVersion } from "../../protocol/features.js";
 import { addressOf, clusterId, idOf } from "./cluster/address.js";
 import { Buggify } from "./faults/buggify.js";
 import { Clients } from "./clients.js";
@@ -210,7 +209,7 @@ function nodeConfigOf(config: SimConfig, at: number): NodeConfig {
       waitsMax,
       settings: config.settings,
       eventsMax: 100,
-      clusterVersionMax: defaultVersion,
+      clusterVersionMax: config.clusterVersion,
     },
     ...{ join, logTailBytes: config.logTailBytes, logSegmentBytes: 1 << 20, overlayBytesMax: 1 << 20, diskFreeMin: 0 },
     callback: {

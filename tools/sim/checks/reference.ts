@@ -149,7 +149,7 @@ export class Reference {
         applied,
         due,
         winner: (state, select) => this.#winnerOf(applied, state, select),
-        token: (id) => this.records.states.get(id)?.lock?.token,
+        records: this.records,
       });
       this.#ledger?.check(entry, applied, this.records);
     } catch (error) {

@@ -2,6 +2,7 @@
  * One node: the production `Replica` with a simulated disk, network and clock, in a simulated process that can be
  * started, stopped, paused and killed.
  */
+import { newestVersion } from "../../../protocol/features.js";
 import type { Logger } from "pino";
 import { Registry } from "prom-client";
 import { ConnectionRule } from "../../../cluster/peers/connection-rule.js";
@@ -126,7 +127,7 @@ export class SimNode {
       log,
       store: undefined,
       rule: new ConnectionRule({
-        ...{ clusterId, mark: () => noMark, versions: () => ({ inForce: 1, newest: 2 }) },
+        ...{ clusterId, mark: () => noMark, versions: () => ({ inForce: 1, newest: newestVersion }) },
         ...{ self: this.id, instances: this.disk.instances },
       }),
       member: undefined,

@@ -6,9 +6,10 @@ import { chanSeen, waitersIn } from "../../../select/chan.js";
 import { dataOf } from "../../../select/data.js";
 import { dueOf, keys } from "../../../select/keys.js";
 import type { Deadline } from "../../../select/timer.js";
-import type { Chan, Raw, Select, State } from "../../../select/types.js";
+import type { Chan, Need, Raw, Select, State } from "../../../select/types.js";
 import type { Records } from "./invariants.js";
 import { entriesIn } from "./journals.js";
+import { placesOf } from "./places.js";
 import { canon, sameResult } from "./verdict.js";
 import type { ModelDeadline, ModelSelect, ModelState } from "./records.js";
 import { textOf, type World } from "./world.js";
@@ -51,7 +52,7 @@ function compareSelect(engine: Select, model: ModelSelect, where: string, report
   if (!agree) report(`${where}: engine ${canon(engine.result ?? null)}, model ${canon(model.result ?? null)}`);
 }
 
-function compareState(records: Records, engine: State, model: ModelState, report: Report): void {
+function compareState({ records, world }: Both, engine: State, model: ModelState, report: Report): void {
   const check = (what: string, left: unknown, right: unknown) => same(report, `${model.id} ${what}`, left, right);
   if (!model.anonymous)
     check("selects", engine.selects.map(({ id }) => id).sort(), model.selects.map(({ id }) => id).sort());
@@ -64,6 +65,11 @@ function compareState(records: Records, engine: State, model: ModelState, report
   check("attempt", engine.attempt, model.attempt);
   check("limit of attempts", engine.attemptsMax, model.attemptsMax);
   check("callback", engine.callback?.uri, model.callback);
+  check("limit", engine.limit, model.limit);
+  check("at its end", engine.atEnd, model.atEnd);
+  check("resumed by", engine.resumeOn, model.resumeOn);
+  const places = placesOf(world, model).map(({ need, as, phase }) => ({ ...need, as, phase }));
+  check("places", (engine.places ?? []).map(namePlace).sort(), places.map(namePlace).sort());
   check("vars", textOf(engine.vars), model.vars);
   check("data", textOf(dataOf(records.data, engine)), model.data);
   check("journal", entriesIn(records, engine), model.journal);
@@ -81,6 +87,10 @@ function compareState(records: Records, engine: State, model: ModelState, report
   check("lease", engine.lock?.leaseMs, model.lock?.leaseMs);
   check("details", textOf(engine.lock?.details), model.lock?.details);
   check("delivered", engine.lock && [...engine.lock.delivered].sort(), model.lock && [...model.lock.delivered].sort());
+}
+
+function namePlace({ as, limit, key, weight, phase }: Need & { as: string; phase?: string | undefined }): string {
+  return [as, limit, key, weight, phase].join(" ");
 }
 
 /** The model names the select of an anonymous state after that state. */
@@ -119,7 +129,7 @@ function bySelect(queue: readonly { readonly select: string; readonly at: number
 function compareChan(both: Both, engine: Chan, report: Report): void {
   const { records, world } = both;
   const model = world.chan(engine.id);
-  const owners = world.ownersOf(model).map(({ id }) => id);
+  const owners = world.ownersOf(engine.id).map(({ id }) => id);
   same(report, `${engine.id} owners`, ownersOf(records, engine), owners.sort());
   const values = Array.from({ length: engine.count }, (_, at) => {
     const value = records.values.get(keys.value(engine.id, engine.first + at)) as { readonly data?: Raw } | undefined;
@@ -139,9 +149,13 @@ function compareChan(both: Both, engine: Chan, report: Report): void {
   compareQueue(both, engine, "recv", report);
 }
 
-function ownersOf({ states, meta }: Records, { owners = [] }: Chan): string[] {
+function ownersOf({ states, meta }: Records, { id, owners = [] }: Chan): string[] {
   const nowMs = meta?.nowMs ?? 0;
-  const there = owners.filter((one) => states.get(one.state)?.life === one.life && nowMs < (one.untilMs ?? Infinity));
+  const there = owners.filter((one) => {
+    const { life, inherits } = states.get(one.state) ?? {};
+    const isInherited = inherits !== undefined && one.life >= inherits.sinceLife && id.startsWith(inherits.prefix);
+    return (life === one.life || isInherited) && nowMs < (one.untilMs ?? Infinity);
+  });
   return there.map(({ state }) => state).sort();
 }
 
@@ -213,15 +227,16 @@ export function compareRecords(
   same(report, "states", ids.sort(), [...world.states.keys()].sort());
   for (const state of records.states.values()) {
     const model = world.states.get(names.get(state.id) ?? state.id);
-    if (model && !(skips(state) && !world.touched.has(model))) compareState(records, state, model, report);
+    if (model && !(skips(state) && !world.touched.has(model)))
+      compareState({ records, world, names }, state, model, report);
   }
   const used = new Set([...world.chans.keys(), ...world.parked.map((one) => one.chan)]);
   const chans = [...records.chans.values()].flatMap((chan) => seenBy(records, chan) ?? []);
   same(report, "channels", chans.map(({ id }) => id).sort(), [...used].sort());
   for (const chan of chans) compareChan({ records, world, names }, chan, report);
-  // The model deletes channels and journals with their owners. The engine does it later.
+  // The model deletes channels and journals with their owners. The engine does it later. takes.ts checks the deadlines of pools.
   const armed = [...records.deadlines]
-    .filter(([, { kind }]) => kind !== "owned" && kind !== "values" && kind !== "journal")
+    .filter(([, { kind }]) => kind !== "owned" && kind !== "values" && kind !== "journal" && kind !== "pool")
     .map(([key, one]) => nameDeadline(dueOf(key), one, names));
   same(report, "deadlines", armed.sort(), world.deadlines.map(nameModelDeadline).sort());
   compareDemands(records, world, report);

@@ -10,6 +10,8 @@ import { dataInStateMax } from "../../../select/data.js";
 import type { CaseSpec, Raw, Ref, SelectSpec } from "../../../select/types.js";
 import type { Random } from "../../random.js";
 import { journalOf } from "./journals.js";
+import { conditionOf, endTraitsOf, lifeOf, startOf, takeOf } from "./life-draws.js";
+import { chans, ids } from "./names.js";
 import { digestOf, optional, respell } from "./spelling.js";
 import type { ModelState } from "./records.js";
 import type { World } from "./world.js";
@@ -27,9 +29,6 @@ export interface Context {
   readonly deadlines: readonly string[];
 }
 
-/** One begins with another one, and two are as long as they may be and differ only at their end. */
-const ids = ["заказ", "заказ/👩‍👩‍👧‍👦", ...[1, 2].map((n) => `${"订单处理".repeat(42)}-${n}`), "order-17"] as const;
-const chans = ["支払い", "платежи/".repeat(17), "x"] as const;
 const prefixes = ["", "", "заказ", "订单"] as const;
 const delays = [0, 1, 10, 1_000, 5_000, 40_000] as const;
 
@@ -73,7 +72,10 @@ function casesOf(context: Context, name: string): readonly CaseSpec[] {
 
 function selectOf(context: Context, id: string, name: string): SelectSpec {
   const choice = context.random.chance(0.3) ? "order" : "random";
-  return { id, choice, cases: casesOf(context, `${context.index}.${name}`) };
+  const cases = casesOf(context, `${context.index}.${name}`);
+  if (context.world.version < 3 || context.random.chance(0.6)) return { id, choice, cases };
+  const others = cases.filter(({ op }) => op !== "default" && context.random.chance(0.4));
+  return { id, choice, cases: others.toSpliced(context.random.below(2), 0, takeOf(context.random, context.nowMs)) };
 }
 
 function newSelects(context: Context, taken: readonly string[], name = "s"): readonly SelectSpec[] {
@@ -89,6 +91,7 @@ function spawnOf(context: Context, at: number): SpawnSpec {
     ...(random.chance(0.3) ? { data: raw(`{"spawned":${at}}`) } : {}),
     ...(random.chance(0.1) ? { callback: { type: 1, uri: "http://x" } } : {}),
     ...optional("own", ownOf(random)),
+    ...(context.world.version > 2 && endTraitsOf(random)),
     selects: newSelects(context, [], `p${at}.`),
   };
 }
@@ -229,6 +232,32 @@ export function patchOf(context: Context): PatchCommand {
   const id = state?.id ?? random.pick(ids);
   const head = { kind: "patch" as const, id, ...mutationOf(context, state), ...lockOf(context, state) };
   return { ...head, ...body, digest: digestOf({ patch: body }), ...waitOf(context) };
+}
+
+/** Adds the fields of cluster version 3. */
+export function withLife<C extends PutCommand | PatchCommand>({ world, random }: Context, command: C): C {
+  if (world.version < 3) return command;
+  const more = lifeOf(random, command.id, world.states.get(command.id));
+  return { ...command, ...more, digest: command.digest + digestOf(more) };
+}
+
+/** A change of cluster version 3 that needs no lock. */
+export function unlockedOf(context: Context): Command {
+  const { random, index } = context;
+  const dice = random.next();
+  const state = stateOf(context, (one) => dice > 0.25 || one.selects.length === 0);
+  const head = { id: state?.id ?? random.pick(ids), ...mutationOf(context, state), digest: `${index}` };
+  if (dice < 0.45)
+    return withLife(context, { ...createOf(context), ...(dice < 0.35 && head), ...startOf(random, index) });
+  if (dice < 0.5)
+    return { kind: "patch", ...head, if: conditionOf(random, state), close: [{ chan: random.pick(chans) }] };
+  if (dice < 0.6) return { kind: "pause", id: head.id, reason: "request" };
+  const body = {
+    ...{ ...bodyOf(context), ...extrasOf(context, state), failed: random.chance(0.6) },
+    ...(random.chance(0.3) && { data: someData(random), nest: "ran" }),
+    add: random.chance(0.3) ? [] : newSelects(context, []),
+  };
+  return withLife(context, { kind: "patch", ...head, force: true, ...body, ...waitOf(context) });
 }
 
 export function anonymousOf(context: Context): Command {

@@ -7,6 +7,7 @@
  */
 import type { HandOut } from "../../../select/outcome.js";
 import { demand } from "./model-error.js";
+import { placesOf } from "./places.js";
 import type { ModelDemand, ModelState } from "./records.js";
 import type { World } from "./world.js";
 
@@ -41,6 +42,7 @@ export function lease(
   world.disarm(state, "retain");
   state.lock = { ...how, untilMs, delivered };
   state.attempt += 1;
+  for (const place of placesOf(world, state)) place.phase &&= "delivered";
   delete state.delayedUntilMs;
   delete state.retainUntilMs;
   world.deadlines.push({ kind: "lease", dueMs: untilMs, state });
@@ -62,6 +64,8 @@ export function grant(world: World, seen: readonly GrantSeen[], tokenOf: (id: st
       const older = world.demands.slice(0, world.demands.indexOf(to)).filter((one) => takes(one, known));
       const starved = older.find((one) => one.slots > (seen.find((g) => g.to === one)?.handOuts.length ?? 0));
       demand(!starved || to.kind === "state", `${state.id}: an older demand was passed over`);
+      const isAwaited = world.version > 2 && world.demands.some((one) => one.kind === "state" && takes(one, known));
+      demand(!isAwaited || to.kind === "state", `${state.id}: a poll has got it before the request that waits for it`);
     }
   }
   for (const { to, handOuts } of seen) {

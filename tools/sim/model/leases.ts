@@ -3,6 +3,8 @@
  * are due.
  */
 import type { Command } from "../../../select/command.js";
+import { resume } from "./ends.js";
+import { revokeDelivered } from "./places.js";
 import { lease } from "./grants.js";
 import { objectToLock, type Objections } from "./rules.js";
 import { demand } from "./model-error.js";
@@ -40,6 +42,7 @@ export function remove(world: World, state: ModelState): void {
   for (const select of state.selects) world.forget(select);
   for (const kind of ["lease", "delay", "retain"] as const) world.disarm(state, kind);
   world.states.delete(state.id);
+  world.removed.push(state);
   world.dropOwned();
 }
 
@@ -93,6 +96,7 @@ export function runVerb(world: World, command: StateCommand, state: ModelState, 
       return;
     case "unlock":
       endLease(world, state, false);
+      revokeDelivered(world, state);
       delay(world, state, command.delayMs);
       return;
     case "pause":
@@ -101,16 +105,7 @@ export function runVerb(world: World, command: StateCommand, state: ModelState, 
       state.paused = command.reason;
       return;
     case "resume":
-      if (state.paused === undefined) return;
-      world.touched.add(state);
-      world.disarm(state, "delay");
-      delete state.paused;
-      delete state.delayedUntilMs;
-      state.lastError = undefined;
-      state.lastErrorAtMs = undefined;
-      state.failingSinceMs = undefined;
-      state.attempt = 0;
-      return;
+      return resume(world, state);
     case "callbackFailed":
       endLease(world, state, true);
       fail(world, state, command.error);

@@ -93,12 +93,11 @@ export class Ledger {
   }
 
   #sentBy(command: Command): readonly string[] {
-    const cases =
-      command.kind === "select"
-        ? command.cases
-        : "selects" in command
-          ? (command.selects ?? []).flatMap((one) => one.cases)
-          : [];
+    if (command.kind === "select") return command.cases.flatMap((one) => this.#sent(one) ?? []);
+    if (command.kind !== "put" && command.kind !== "patch") return [];
+    const [selects = [], send] =
+      command.kind === "put" ? [command.selects, command.send] : [command.force && command.add];
+    const cases = [...selects.flatMap((one) => one.cases), ...(send ? [{ ...send, op: "send" }] : [])];
     return cases.flatMap((one) => this.#sent(one) ?? []);
   }
 

@@ -3,12 +3,16 @@
  * records.
  *
  * Where the engine may choose, the model takes over its choice and checks that it is allowed. Channels and selects are
- * in world.ts, refusals in rules.ts, PUT and PATCH in puts.ts, leases in leases.ts and grants.ts.
+ * in world.ts, refusals in rules.ts, PUT and PATCH in puts.ts, leases in leases.ts and grants.ts, limits in places.ts
+ * and takes.ts.
  */
 import type { Command, Entry } from "../../../select/command.js";
 import type { Answer, Applied } from "../../../select/outcome.js";
 import type { Ref } from "../../../select/types.js";
 import { runClaim, runHold } from "./claims.js";
+import { closeAtEnds, isOver, resumeDue } from "./ends.js";
+import type { Records } from "./invariants.js";
+import { settleTakes } from "./takes.js";
 import { grant, isPending, oldestPending, type GrantSeen } from "./grants.js";
 import { expire, objectToVerb, runVerb, type StateCommand } from "./leases.js";
 import { holdersBefore, runChan, runSelect, withdraw } from "./plain.js";
@@ -23,8 +27,8 @@ export interface Seen {
   readonly applied: Applied;
   /** The case that won a select, if any did. */
   readonly winner: (state: ModelState, select: ModelSelect) => number | undefined;
-  /** Token of the lease that a state has after the entry. */
-  readonly token: (state: string) => string | undefined;
+  /** After the entry. */
+  readonly records: Records;
   /** The deadlines of the model that belong to the keys of an `expire` command, in the order of the keys. */
   readonly due: readonly ModelDeadline[];
 }
@@ -37,6 +41,8 @@ export class Model {
   #recalled = false;
   /** Tokens of all leases so far: none may be used twice. */
   readonly #tokens = new Set<string>();
+  #lastLife = 0;
+
   /** @throws ModelError when the engine's answer or one of its choices is not allowed */
   apply(entry: Entry, seen: Seen): void {
     this.#entry = entry;
@@ -97,13 +103,17 @@ export class Model {
 
   #run(command: Command): Verdict {
     demand(command.kind !== "group", "the model takes one command at a time");
+    const { outcome } = this.#seen.applied;
     switch (command.kind) {
       case "configure":
-        this.world.settings = { version: this.world.version, ...command.settings };
+        this.world.settings = {
+          ...command.settings,
+          version: Math.max(this.world.version, command.settings.version ?? 1),
+        };
         return accept();
       case "put":
       case "patch":
-        return runPut(this.world, command);
+        return runPut(this.world, command, outcome.ok ? undefined : outcome.code);
       case "delete":
       case "lock":
       case "unlock":
@@ -114,7 +124,7 @@ export class Model {
       case "make":
       case "close":
       case "drop":
-        return runChan(this.world, command, this.#seen.applied.outcome.ok);
+        return runChan(this.world, command, outcome.ok);
       case "select":
         return runSelect(this.world, command);
       case "demand":
@@ -160,7 +170,7 @@ export class Model {
   }
 
   #token(id: string): string {
-    const token = this.#seen.token(id);
+    const token = this.#seen.records.states.get(id)?.lock?.token;
     demand(token !== undefined, `${id} has no lease after the entry`);
     demand(!this.#tokens.has(token), `${id}: the token ${token} was given before`);
     this.#tokens.add(token);
@@ -170,6 +180,10 @@ export class Model {
   /** Ends the entry: hands out what became pending, and raises the version of what changed. */
   #settle(): void {
     const { world } = this;
+    this.#learnLives();
+    closeAtEnds(world);
+    settleTakes(world, this.#seen.records, this.#seen.applied.effects);
+    resumeDue(world);
     for (const state of world.states.values()) {
       if (!isPending(state)) state.pendingSince = undefined;
       else state.pendingSince ??= world.index;
@@ -183,14 +197,27 @@ export class Model {
     }
     for (const state of world.states.values()) {
       if (!isPending(state)) state.pendingSince = undefined;
+      state.before = { isOver: isOver(world, state), delivered: state.lock?.delivered };
       this.#retain(state);
+    }
+  }
+
+  /** A state keeps its life, and a later life has a higher number. */
+  #learnLives(): void {
+    const last = this.#lastLife;
+    for (const state of this.world.states.values()) {
+      const life = this.#seen.records.states.get(state.id)?.life;
+      if (life === state.life) continue;
+      demand(state.life === undefined && life !== undefined && life > last, `${state.id} has the life ${life}`);
+      state.life = life;
+      this.#lastLife = Math.max(this.#lastLife, life);
     }
   }
 
   #retain(state: ModelState): void {
     const { world } = this;
     const busy = state.lock !== undefined || state.paused !== undefined || state.anonymous !== undefined;
-    if (busy || state.selects.length > 0) {
+    if (busy || state.limit || state.selects.length > 0) {
       world.disarm(state, "retain");
       state.retainUntilMs = undefined;
     } else if (state.retainUntilMs === undefined) {
@@ -225,15 +252,19 @@ export class Model {
       const waits = to.memory !== undefined && world.memory.has(to.memory) && world.memory.get(to.memory) === undefined;
       if (to.memory !== undefined && waits) world.memory.set(to.memory, canon(effect.handOuts));
     }
-    const gone = world.demands.filter((one) => one.kind === "state" && !world.states.has(one.match));
-    demand(gone.length === 0, "a request waits for a state that was removed");
+    const gone = world.demands.filter((one) => this.#isInVain(one));
+    demand(gone.length === 0, "a request waits for a state that was removed or changed by force");
     return found;
   }
 
-  /** The state that the request waited for was removed. The earlier answer to its PUT remains valid. */
+  #isInVain(one: ModelDemand): boolean {
+    return one.kind === "state" && (!this.world.states.has(one.match) || this.world.dismissed.includes(one));
+  }
+
+  /** The request gets no state. The earlier answer to its PUT remains valid. */
   #endUnserved(one: ModelDemand): void {
     const { world } = this;
-    demand(one.kind === "state" && !world.states.has(one.match), "a grant of nothing");
+    demand(this.#isInVain(one), "a grant of nothing");
     world.demands = world.demands.filter((other) => other !== one);
     if (one.memory !== undefined && world.memory.has(one.memory)) world.memory.set(one.memory, one.otherwise);
   }

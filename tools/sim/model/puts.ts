@@ -1,12 +1,16 @@
 /**
- * PUT and PATCH in the naive model, in the order Cancel, Make, Close, Own, own selects, Spawn, Disown.
+ * PUT and PATCH in the naive model, in the order Cancel, Reopen, Make, Close, Own, own selects, Spawn, Disown, Send.
  */
-import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec } from "../../../select/command.js";
+import type { ErrorCode } from "../../../protocol/errors.js";
+import type { MakeSpec, PatchCommand, PutCommand, SpawnSpec, Traits } from "../../../select/command.js";
 import type { Answer } from "../../../select/outcome.js";
 import type { SelectSpec } from "../../../select/types.js";
 import { changeJournal } from "./journals.js";
-import { objectTo, settle } from "./rules.js";
-import { accept, canon, putOf, refuse, type Verdict } from "./verdict.js";
+import { forgetFailures, hasEnded, resume } from "./ends.js";
+import { placesOf, releaseNamed } from "./places.js";
+import { objectTo, settle, type Objections } from "./rules.js";
+import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.js";
+import { accept, canon, putOf, type Verdict } from "./verdict.js";
 import { demand } from "./model-error.js";
 import type { ModelState } from "./records.js";
 import { textOf, type World } from "./world.js";
@@ -27,7 +31,14 @@ function create(world: World, spec: SpawnSpec | PutCommand): ModelState {
   };
   world.states.set(spec.id, state);
   world.touched.add(state);
+  writeTraits(state, spec);
   return state;
+}
+
+function writeTraits(state: ModelState, { limit, atEnd, resumeOn }: Traits): void {
+  if (limit !== undefined) state.limit = limit ?? undefined;
+  if (atEnd !== undefined) state.atEnd = atEnd ?? undefined;
+  if (resumeOn !== undefined) state.resumeOn = resumeOn ?? undefined;
 }
 
 export function registerAll(world: World, state: ModelState, specs: readonly SelectSpec[]): void {
@@ -48,11 +59,14 @@ export function make(world: World, { chan, buffer }: MakeSpec): boolean {
 /** The part of a PUT or PATCH that ends or extends the lease. */
 function takeBack(world: World, state: ModelState, command: PutCommand | PatchCommand): void {
   const { lock } = state;
-  demand(lock, "put back under a lock");
   const whole = command.kind === "put";
   const field = (given: Uint8Array | null | undefined, before: string | undefined) =>
     given === undefined && !whole ? before : textOf(given ?? undefined);
-  state.data = field(command.data, state.data);
+  const [old = "null", data] = [state.data, field(command.data, state.data)];
+  state.data = whole || command.nest === undefined ? data : `${data?.slice(0, -1)},"${command.nest}":${old}}`;
+  writeTraits(state, command);
+  if (!whole && command.force) takeOver(world, state);
+  else for (const place of placesOf(world, state)) if (place.phase === "delivered") place.phase = undefined;
   state.vars = field(command.vars, state.vars);
   if (whole || command.callback !== undefined) state.callback = command.callback?.uri;
   if (world.version > 1 && command.attemptsMax !== undefined) state.attemptsMax = command.attemptsMax ?? undefined;
@@ -62,13 +76,21 @@ function takeBack(world: World, state: ModelState, command: PutCommand | PatchCo
   }
   if (command.hold) return renew(world, state);
   world.disarm(state, "lease");
-  state.selects = state.selects.filter((select) => !lock.delivered.has(select.id));
-  state.attempt = 0;
+  state.selects = state.selects.filter((select) => !lock?.delivered.has(select.id));
   state.lastDetails = undefined;
-  state.lastError = undefined;
-  state.lastErrorAtMs = undefined;
-  state.failingSinceMs = undefined;
+  forgetFailures(world, state);
   delete state.lock;
+}
+
+function takeOver(world: World, state: ModelState): void {
+  for (const select of state.selects.splice(0)) world.forget(select);
+  state.pendingSince = undefined;
+  resume(world, state);
+  dismissWaits(world, state);
+}
+
+function dismissWaits(world: World, { id }: ModelState): void {
+  world.dismissed = world.demands.filter(({ kind, match }) => kind === "state" && match === id);
 }
 
 /** Extends the lease at a checkpoint, even a repeated one, but never shortens it. */
@@ -100,18 +122,81 @@ function spawnAll(world: World, parent: ModelState, specs: readonly SpawnSpec[])
   });
 }
 
-export function runPut(world: World, command: PutCommand | PatchCommand): Verdict {
-  const known = world.states.get(command.id);
-  if (command.kind === "put" && command.lock === undefined && known) {
-    return refuse("lock_error", ...objectTo(world, command, known));
+/** @param refusal that of the engine */
+export function runPut(world: World, command: PutCommand | PatchCommand, refusal: ErrorCode | undefined): Verdict {
+  const found = world.states.get(command.id);
+  const objections: Objections = new Set(meetsConditions(world, command, found) ? [] : ["version_mismatch"]);
+  const start = command.kind === "put" && command.lock === undefined ? command : undefined;
+  const old = start?.ifEnded && found && hasEnded(world, found) ? found : undefined;
+  if (start && found && !old) return tell(world, start, { state: found, objections, refusal });
+  if (found && isConditionalClose(command)) return closeIf(world, command, { state: found, objections });
+
+  // The other parts of the command find the channels as the replacement and `Reopen` leave them.
+  const [known, chans, inherits] = [
+    old ? undefined : found,
+    new Map(world.chans),
+    old && start && inheritanceOf(old, start),
+  ];
+  if (old) world.states.set(old.id, { ...old, inherits, limit: undefined });
+  world.dropOwned();
+  reopen(world, command);
+  for (const code of objectTo(world, command, known)) objections.add(code);
+  if (start && refusal && explainsRefusal(world, start, refusal)) objections.add(refusal);
+  if (objections.size > 0) {
+    if (old) world.states.set(old.id, old);
+    world.chans = chans;
+    return { refuse: objections };
   }
-  const objections = objectTo(world, command, known);
+  if (old) {
+    for (const kind of ["retain", "delay"] as const) world.disarm(old, kind);
+    dismissWaits(world, old);
+  }
+  return write(world, command, {
+    state: known ?? Object.assign(create(world, command as PutCommand), { inherits }),
+    known: known !== undefined,
+  });
+}
+
+interface Target {
+  readonly state: ModelState;
+  readonly objections: Objections;
+  readonly refusal?: ErrorCode | undefined;
+}
+
+/** A PUT without a lock has found a state that stays. Only `Send` counts, unless the first channel of `AtEnd` announces the end. */
+function tell(world: World, command: PutCommand, { state, objections, refusal }: Target): Verdict {
+  const { kind, id, digest, send, atEnd } = command;
+  if (send === undefined) return { refuse: objections.add("lock_error") };
+  if (hasEnded(world, state) || (atEnd?.[0] && world.chan(atEnd[0].chan).closed)) objections.add("ended");
+  if (refusal && explainsRefusal(world, { kind, id, digest, send, selects: [] }, refusal)) objections.add(refusal);
   if (objections.size > 0) return { refuse: objections };
-  const state = known ?? create(world, command as PutCommand);
+  deliver(world, state, send);
+  return accept((answer) => checkAnswer(answer, command, { state, created: false, spawned: [] }));
+}
+
+/** Every other random PATCH has `Add`. */
+function isConditionalClose(command: PutCommand | PatchCommand): command is PatchCommand & { add?: never } {
+  return command.kind === "patch" && command.if !== undefined && command.add === undefined;
+}
+
+function closeIf(world: World, command: PatchCommand, { state, objections }: Target): Verdict {
+  const { close = [] } = command;
+  if (close.some(({ chan, ifOpen }) => !ifOpen && world.chan(chan).closed)) objections.add("closed");
+  if (objections.size > 0) return { refuse: objections };
+  for (const { chan, value } of close) world.close(chan, textOf(value));
+  return accept((answer) => checkAnswer(answer, command, { state, created: false, spawned: [] }));
+}
+
+function write(
+  world: World,
+  command: PutCommand | PatchCommand,
+  { state, known }: { state: ModelState; known: boolean },
+): Verdict {
   world.touched.add(state);
   if (known) takeBack(world, state, command);
   if (!command.hold) state.failed = world.version > 1 && command.failed === true;
   changeJournal(world, state, command);
+  releaseNamed(world, state, command);
   for (const one of command.make ?? []) make(world, one);
   for (const { chan, value } of command.close ?? []) world.close(chan, textOf(value));
   for (const one of [...(known ? [] : [command]), ...(command.spawn ?? []).filter(({ id }) => !world.states.has(id))])
@@ -125,6 +210,7 @@ export function runPut(world: World, command: PutCommand | PatchCommand): Verdic
   );
   const spawned = spawnAll(world, state, command.spawn ?? []);
   if (world.version > 1) for (const id of command.disown ?? []) world.disown(state, id);
+  if (command.kind === "put" && command.send) deliver(world, state, command.send);
   return accept((answer) => {
     checkAnswer(answer, command, { state, created: !known, spawned });
     if (known && command.lock !== undefined) {

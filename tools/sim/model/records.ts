@@ -2,7 +2,7 @@
  * The records of the naive model: what it keeps of states, selects, channels and deadlines.
  */
 import type { Deadline } from "../../../select/timer.js";
-import type { Case, Choice, Ref } from "../../../select/types.js";
+import type { Case, Choice, Closing, Limit, Need, Ref, Take } from "../../../select/types.js";
 
 export type Value = string | undefined;
 
@@ -49,6 +49,15 @@ export interface ModelState {
   pendingSince?: number | undefined;
   retainUntilMs?: number | undefined;
   lastPut?: { readonly lock: string; readonly digest: string; readonly answer: string };
+  /** The engine chooses the number. */
+  life?: number | undefined;
+  limit?: Limit | undefined;
+  atEnd?: readonly Closing[] | undefined;
+  resumeOn?: string | undefined;
+  /** It owns the channels of these earlier states that begin with the prefix. */
+  inherits?: { readonly prefix: string; readonly from: readonly ModelState[] } | undefined;
+  /** How the last entry has left it: whether it was over, and what its lease had delivered. */
+  before?: { readonly isOver: boolean; readonly delivered: ReadonlySet<string> | undefined };
   /** The requests that wait for a plain request, and where its answer is remembered. */
   anonymous?: { holders: Ref[]; readonly memory?: string };
 }
@@ -69,6 +78,28 @@ export interface Parked {
   readonly case: number;
   readonly chan: string;
   readonly side: "send" | "recv";
+}
+
+/** A take that waits since the entry `index`. */
+export interface Taking extends Pick<Parked, "state" | "select" | "case"> {
+  readonly take: Take;
+  readonly index: number;
+  /** Those for which its state had no place. */
+  needs: readonly Need[];
+}
+
+export interface ModelPlace {
+  readonly state: ModelState;
+  readonly take: Take;
+  readonly need: Need;
+  readonly as: string;
+  phase: "granted" | "delivered" | undefined;
+}
+
+/** A start at a rate, or a rest. */
+export interface Passing {
+  readonly need: Need;
+  readonly untilMs: number;
 }
 
 /** Due at a log time. For a case, it names that case. */

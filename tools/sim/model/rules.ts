@@ -7,6 +7,7 @@ import type { CloseSpec, MakeSpec, PatchCommand, PutCommand } from "../../../sel
 import type { Case, CaseSpec, SelectSpec } from "../../../select/types.js";
 import { keepsTooMany } from "./journals.js";
 import type { ModelSelect, ModelState } from "./records.js";
+import { canon } from "./verdict.js";
 import { textOf, type World } from "./world.js";
 
 /** The codes of all reasons to refuse a request. Empty: it must be accepted. */
@@ -31,7 +32,7 @@ function sameCase(one: Case, spec: CaseSpec | undefined): boolean {
     const data = (textOf(one.data) ?? "null") === (textOf(spec.data) ?? "null");
     return data && one.chan === spec.chan && one.notBeforeMs === spec.notBeforeMs;
   }
-  return true;
+  return one.op !== "take" || canon(one) === canon(spec);
 }
 
 export function unchanged(select: ModelSelect, spec: SelectSpec): boolean {
@@ -64,8 +65,8 @@ function objectToChans(
     made.set(chan, buffer);
   }
   const closed = new Set<string>();
-  for (const { chan } of command.close ?? []) {
-    if (closed.has(chan) || world.chan(chan).closed) found.add("closed");
+  for (const { chan, ifOpen } of command.close ?? []) {
+    if (!ifOpen && (closed.has(chan) || world.chan(chan).closed)) found.add("closed");
     closed.add(chan);
   }
 }
@@ -114,11 +115,12 @@ function objectToListed(state: ModelState, command: PutCommand, found: Objection
   }
 }
 
-/** All reasons to refuse `command`, in any order; `state` is undefined if it does not exist. */
+/** All reasons to refuse `command` but its conditions, in any order; `state` is undefined if it does not exist. */
 export function objectTo(world: World, command: PutCommand | PatchCommand, state: ModelState | undefined): Objections {
   const found: Objections = new Set();
   const listed = command.kind === "put" ? command.selects : (command.add ?? []);
-  const cancelled = state?.selects.filter((select) => command.cancel?.includes(select.id)) ?? [];
+  const isForced = command.kind === "patch" && command.force === true;
+  const cancelled = state?.selects.filter((select) => isForced || command.cancel?.includes(select.id)) ?? [];
   if (keepsTooMany(world, command, state)) found.add("bad_request");
   objectToShape(listed, found);
   objectToChans(world, command, cancelled, found);
@@ -128,19 +130,30 @@ export function objectTo(world: World, command: PutCommand | PatchCommand, state
       spawn.id === command.id || world.states.has(spawn.id) || all.findIndex((one) => one.id === spawn.id) < at,
   );
   if (command.strict && taken.length > 0) found.add("exists");
+  const stays = (id: string) =>
+    !isForced && state?.selects.some((one) => one.id === id) && (command.hold || !state.lock?.delivered.has(id));
+  const children = (command.spawn ?? []).filter((spawn) => !taken.includes(spawn));
+  const added = [...listed.filter(({ id }) => !stays(id)), ...children.flatMap(({ selects }) => selects)];
+  if (needsUnknownLimit(world, command, added)) found.add("bad_request");
   if (!state) {
     if (listed.some(({ carriesResult }) => carriesResult)) found.add("bad_request");
     if (command.kind === "patch" || command.lock !== undefined) found.add("not_found");
     if (command.hold || (command.cancel && command.cancel.length > 0)) found.add("bad_request");
-    if (command.ifVersion !== undefined) found.add("version_mismatch");
     return found;
   }
-  if (command.ifVersion !== undefined && command.ifVersion !== state.version) found.add("version_mismatch");
+  if (isForced) return found;
   for (const code of objectToLock(state, command.lock, world.nowMs)) found.add(code);
   objectToCancel(state, command, found);
   if (command.kind === "put") objectToListed(state, command, found);
   else objectToAdded(state, command, found);
   return found;
+}
+
+function needsUnknownLimit(world: World, command: PutCommand | PatchCommand, added: readonly SelectSpec[]): boolean {
+  const limitOf = (id: string) =>
+    (id === command.id && command.limit !== undefined ? command : world.states.get(id))?.limit;
+  const needs = added.flatMap(({ cases }) => cases).flatMap((one) => (one.op === "take" ? one.needs : []));
+  return needs.some(({ limit, fallback }) => !fallback && !limitOf(limit));
 }
 
 function objectToAdded(state: ModelState, command: PatchCommand, found: Objections): void {

@@ -13,6 +13,8 @@ import {
   patchOf,
   putBackOf,
   stateOf,
+  unlockedOf,
+  withLife,
   type Context,
 } from "./generator.js";
 import { holdersOf } from "./plain.js";
@@ -95,17 +97,18 @@ function goneOf(context: Context): Command {
 
 export function commandOf(context: Context): Command {
   const { random } = context;
+  if (context.world.version > 2 && random.chance(0.2)) return unlockedOf(context);
   const dice = random.next();
   const full = [...context.world.states.values()].filter((state) => !state.anonymous).length >= 5;
   if (dice < 0.2 && full && random.chance(0.8)) {
     const state = stateOf(context, (one) => one.lock === undefined);
     return random.chance(0.6) ? { kind: "delete", id: state?.id ?? "заказ", force: true } : anonymousOf(context);
   }
-  if (dice < 0.2) return createOf(context);
+  if (dice < 0.2) return withLife(context, createOf(context));
   const held = [...context.world.states.values()].some((state) => state.lock);
   if (dice < 0.42 && !held && random.chance(0.9)) return demandOf(context);
-  if (dice < 0.36) return putBackOf(context);
-  if (dice < 0.42) return patchOf(context);
+  if (dice < 0.36) return withLife(context, putBackOf(context));
+  if (dice < 0.42) return withLife(context, patchOf(context));
   if (dice < 0.56) return demandOf(context);
   if (dice < 0.7) return anonymousOf(context);
   if (dice < 0.8) return verbOf(context);
@@ -113,11 +116,11 @@ export function commandOf(context: Context): Command {
   if (dice < 0.9) return goneOf(context);
   if (dice < 0.905) {
     const attemptsMax = random.pick([2, 3, 10]);
-    const second = { version: 2, callbackRetryMs: attemptsMax === 10 ? 86_400_000 : null };
+    const later = { version: 2 + (context.index % 2), callbackRetryMs: attemptsMax === 10 ? 86_400_000 : null };
     return {
       kind: "configure",
       seed: new Uint8Array(16).fill(9),
-      settings: { ...settings, attemptsMax, ...(random.chance(0.3) ? second : {}) },
+      settings: { ...settings, attemptsMax, ...(random.chance(0.3) ? later : {}) },
     };
   }
   return expireOf(context);

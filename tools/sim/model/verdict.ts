@@ -24,8 +24,10 @@ export function sameHolders(a: readonly Ref[], b: readonly Ref[] | undefined): b
 
 /** Text with sorted keys: equal values have equal texts. */
 export function canon(value: unknown): string {
-  return JSON.stringify(value, (_, one: unknown) => {
-    if (one instanceof Uint8Array) return `raw:${Buffer.from(one).toString()}`;
+  return JSON.stringify(value, function (this: Record<string, unknown>, key, one: unknown) {
+    // A `Buffer` has turned itself into an object by now.
+    const original = this[key];
+    if (original instanceof Uint8Array) return `raw:${Buffer.from(original).toString()}`;
     if (typeof one !== "object" || one === null || Array.isArray(one)) return one;
     return Object.fromEntries(Object.entries(one).sort(([a], [b]) => (a < b ? -1 : 1)));
   });

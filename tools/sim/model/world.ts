@@ -11,10 +11,13 @@ import type {
   ModelChan,
   ModelDeadline,
   ModelDemand,
+  ModelPlace,
   ModelResult,
   ModelSelect,
   ModelState,
   Parked,
+  Passing,
+  Taking,
   Value,
 } from "./records.js";
 
@@ -26,16 +29,24 @@ export class World {
   index = 0;
   settings: Settings | undefined;
   readonly states = new Map<string, ModelState>();
-  readonly chans = new Map<string, ModelChan>();
+  chans = new Map<string, ModelChan>();
   /** Names of channels that went with their owners. */
   readonly abandoned = new Set<string>();
   parked: Parked[] = [];
+  takes: Taking[] = [];
+  places: ModelPlace[] = [];
+  starts: Passing[] = [];
+  rests: Passing[] = [];
   deadlines: ModelDeadline[] = [];
   demands: ModelDemand[] = [];
   /** Remembered answers; `undefined` while the first request still waits. */
   readonly memory = new Map<string, string | undefined>();
   /** States whose version this entry raises. */
   touched = new Set<ModelState>();
+  /** States that this entry has deleted. */
+  removed: ModelState[] = [];
+  /** Requests that waited for a state that this entry has replaced, or changed by force. */
+  dismissed: ModelDemand[] = [];
   /** Plain requests that were waiting and got a result in this entry. */
   answered: { readonly state: ModelState; readonly result: ModelResult }[] = [];
   #oracle: Oracle = () => undefined;
@@ -49,6 +60,10 @@ export class World {
     this.index = entry.index;
     this.nowMs = entry.nowMs;
     this.touched = new Set();
+    this.removed = [];
+    this.dismissed = [];
+    this.starts = this.starts.filter(({ untilMs }) => untilMs > this.nowMs);
+    this.rests = this.rests.filter(({ untilMs }) => untilMs > this.nowMs);
     this.answered = [];
     this.#oracle = oracle;
     this.dropOwned();
@@ -90,7 +105,9 @@ export class World {
 
   own(state: ModelState, id: string): void {
     const chan = this.chan(id);
-    this.chans.set(id, { ...chan, owners: new Map([...(chan.owners ?? []), [state, Infinity]]) });
+    const inherited = this.#inherited(id, state.id);
+    const others = [...(chan.owners ?? [])].filter(([one]) => !inherited.includes(one));
+    this.chans.set(id, { ...chan, owners: new Map([...others, [state, Infinity]]) });
   }
 
   disown(state: ModelState, id: string): void {
@@ -100,15 +117,24 @@ export class World {
     this.chans.set(id, { ...chan, owners: new Map([...owners, [state, untilMs]]) });
   }
 
-  ownersOf({ owners = new Map() }: ModelChan): readonly ModelState[] {
-    const there = [...owners].filter(([one, untilMs]) => this.nowMs < untilMs && this.states.get(one.id) === one);
-    return there.map(([one]) => one);
+  ownersOf(chan: string): readonly ModelState[] {
+    const isThere = (owner: ModelState) => {
+      const now = this.states.get(owner.id);
+      return now === owner || (now?.inherits?.from.includes(owner) === true && chan.startsWith(now.inherits.prefix));
+    };
+    const owners = [...(this.chan(chan).owners ?? [])];
+    return owners.filter(([one, untilMs]) => this.nowMs < untilMs && isThere(one)).map(([one]) => one);
+  }
+
+  /** The earlier states with this ID from which today's has the channel. */
+  #inherited(chan: string, id: string): readonly ModelState[] {
+    return this.ownersOf(chan).filter((one) => one.id === id && one !== this.states.get(id));
   }
 
   /** Deletes the channels whose owners are gone. */
   dropOwned(): void {
     for (const [id, chan] of this.chans) {
-      if (!chan.owners || this.ownersOf(chan).length > 0) continue;
+      if (!chan.owners || this.ownersOf(id).length > 0) continue;
       this.chans.delete(id);
       this.abandoned.add(id);
     }
@@ -116,14 +142,14 @@ export class World {
 
   /** A new state does not find what belonged to an earlier one with its ID. */
   free(chan: string, state: string): void {
+    if (this.#inherited(chan, state).length > 0) return;
     if ([...(this.chan(chan).owners ?? [])].some(([{ id }]) => id === state)) this.chans.delete(chan);
   }
 
   #ready(select: ModelSelect, at: number): boolean {
     const one = select.cases[at];
     demand(one, "no such case");
-    demand(one.op !== "take", "test/select/takes.test.ts has the model of takes");
-    if (one.op === "default") return false;
+    if (one.op === "default" || one.op === "take") return false;
     if (one.op === "time") return one.deadlineMs <= this.nowMs;
     if (one.chan === null || this.#later(one)) return false;
     const { closed, values, buffer } = this.chan(one.chan);
@@ -134,7 +160,7 @@ export class World {
   }
 
   #later(one: Case): boolean {
-    return (one.op === "recv" || one.op === "send") && one.notBeforeMs !== undefined && one.notBeforeMs > this.nowMs;
+    return "notBeforeMs" in one && one.notBeforeMs !== undefined && one.notBeforeMs > this.nowMs;
   }
 
   /** Like Go's select: takes a ready case, else the default case, else waits on all cases. */
@@ -147,24 +173,26 @@ export class World {
       return;
     }
     const otherwise = select.cases.findIndex((one) => one.op === "default");
-    if (otherwise >= 0) this.#resolve(state, select, otherwise, { ok: true });
+    if (otherwise >= 0) this.resolve(state, select, otherwise, { ok: true });
     else select.cases.forEach((_, at) => this.#park(state, select, at));
   }
 
   #park(state: ModelState, select: ModelSelect, at: number): void {
     const one = select.cases[at];
-    demand(one && one.op !== "default" && one.op !== "take", "a default never parks");
+    demand(one && one.op !== "default", "a default never parks");
     if (one.op === "time") this.deadlines.push({ kind: "time", dueMs: one.deadlineMs, state, select, case: at });
-    else if (one.chan === null) return;
+    else if (one.op !== "take" && one.chan === null) return;
     else if (this.#later(one)) {
       this.deadlines.push({ kind: "notBefore", dueMs: one.notBeforeMs ?? 0, state, select, case: at });
-    } else this.parked.push({ state, select, case: at, chan: one.chan, side: one.op });
+    } else if (one.op === "take")
+      this.takes.push({ state, select, case: at, take: one, needs: one.needs, index: this.index });
+    else if (one.chan !== null) this.parked.push({ state, select, case: at, chan: one.chan, side: one.op });
   }
 
   #run(state: ModelState, select: ModelSelect, at: number): void {
     const one = select.cases[at];
     demand(one && one.op !== "default" && one.op !== "take", "a default never runs like this");
-    if (one.op === "time") this.#resolve(state, select, at, { ok: true });
+    if (one.op === "time") this.resolve(state, select, at, { ok: true });
     else {
       demand(one.chan !== null, "a nil case never runs");
       if (one.op === "send") this.#send(state, select, at, { chan: one.chan, value: textOf(one.data) });
@@ -175,12 +203,12 @@ export class World {
   #send(state: ModelState, select: ModelSelect, at: number, what: { chan: string; value: Value }): void {
     const chan = this.chan(what.chan);
     if (chan.closed) {
-      this.#resolve(state, select, at, { ok: false, error: "closed" });
+      this.resolve(state, select, at, { ok: false, error: "closed" });
       return;
     }
     const partner = this.#oldest(what.chan, "recv", select);
-    this.#resolve(state, select, at, { ok: true });
-    if (partner) this.#resolve(partner.state, partner.select, partner.case, { ok: true, data: what.value });
+    this.resolve(state, select, at, { ok: true });
+    if (partner) this.resolve(partner.state, partner.select, partner.case, { ok: true, data: what.value });
     else chan.values.push(what.value);
   }
 
@@ -188,17 +216,17 @@ export class World {
     const chan = this.chan(id);
     const sender = this.#oldest(id, "send", select);
     if (chan.closed && chan.values.length === 0) {
-      this.#resolve(state, select, at, { ok: false, closed: true, data: chan.closed.value });
+      this.resolve(state, select, at, { ok: false, closed: true, data: chan.closed.value });
       return;
     }
     if (sender) this.#moveUp(chan, sender);
-    this.#resolve(state, select, at, { ok: true, data: chan.values.shift() });
+    this.resolve(state, select, at, { ok: true, data: chan.values.shift() });
   }
 
   #moveUp({ values }: ModelChan, { state, select, case: at }: Parked): void {
     const one = select.cases[at];
     values.push(one?.op === "send" ? textOf(one.data) : undefined);
-    this.#resolve(state, select, at, { ok: true });
+    this.resolve(state, select, at, { ok: true });
   }
 
   /** Senders that wait put their values into the new buffer. */
@@ -212,7 +240,7 @@ export class World {
     }
   }
 
-  #resolve(
+  resolve(
     state: ModelState,
     select: ModelSelect,
     at: number,
@@ -230,6 +258,7 @@ export class World {
 
   /** Removes the select from all queues and deadlines. */
   forget(select: ModelSelect): void {
+    this.takes = this.takes.filter((one) => one.select !== select);
     this.parked = this.parked.filter((one) => one.select !== select);
     this.deadlines = this.deadlines.filter((one) => one.select !== select);
   }
@@ -258,7 +287,7 @@ export class World {
     for (const side of ["recv", "send"] as const) {
       const how = side === "recv" ? { closed: true as const, data: value } : { error: "closed" as const };
       for (let one = this.#oldest(id, side, undefined); one; one = this.#oldest(id, side, undefined))
-        this.#resolve(one.state, one.select, one.case, { ok: false, ...how });
+        this.resolve(one.state, one.select, one.case, { ok: false, ...how });
     }
     this.chans.set(id, { ...chan, explicit: true, closed: { value } });
     return true;

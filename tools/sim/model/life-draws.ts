@@ -1,0 +1,86 @@
+/**
+ * The random parts of commands that cluster version 3 adds: takes, limits, changes without a lock, and what ends with a state.
+ */
+import type { Condition, Extras, PatchCommand, PutCommand, Traits } from "../../../select/command.js";
+import { rawOf } from "../../../select/json.js";
+import type { Closing, Limit, Need, Take } from "../../../select/types.js";
+import type { Random } from "../../random.js";
+import { chans, ids } from "./names.js";
+import type { ModelState } from "./records.js";
+
+/** Three of the states can be limits. Each keeps its period, so the model knows how long a start counts. */
+const limits: readonly Need[] = [
+  { limit: ids[0], fallback: { count: 1 } },
+  { limit: ids[1], fallback: { count: 2, periodMs: 5_000 } },
+  { limit: "order-17" },
+];
+const key = "ключ";
+const placeNames = ["1", "2", "own"];
+
+export function takeOf(random: Random, nowMs: number): Take {
+  const pools = limits.flatMap((need) => [need, { ...need, key }]);
+  const some = pools.filter(({ fallback }) => random.chance(fallback ? 0.3 : 0.02));
+  const needs = (some.length > 0 ? some : pools.slice(0, 1)).map((need): Need => {
+    const full = random.pick([undefined, undefined, undefined, "drop", "replace"] as const);
+    const isWeighed = full !== "replace" && random.chance(0.2);
+    return { ...need, ...(isWeighed && { weight: random.pick([2, 3]) }), ...(full && { full }) };
+  });
+  return {
+    ...{ op: "take", needs },
+    ...(random.chance(0.3) && { as: random.pick(placeNames) }),
+    ...(random.chance(0.5) && { evict: closingOf(random) }),
+    ...(random.chance(0.4) && { isRevocable: true }),
+    ...(random.chance(0.1) && { notBeforeMs: nowMs + random.pick([-5, 10, 1_000]) }),
+  };
+}
+
+function closingOf(random: Random): Closing {
+  return { chan: random.pick(chans), ...(random.chance(0.7) && { value: rawOf(random.below(100)) }) };
+}
+
+export function endTraitsOf(random: Random): Traits {
+  return {
+    ...(random.chance(0.15) && { atEnd: random.chance(0.2) ? null : [closingOf(random), closingOf(random)] }),
+    ...(random.chance(0.4) && { resumeOn: random.pick(["1", "1", "2", null]) }),
+  };
+}
+
+function limitOf(random: Random, { fallback }: Need): Limit {
+  const bound = () => ({ ...fallback, count: random.pick([0, 1, 1, 2, 3, null]) });
+  return { ...bound(), ...(random.chance(0.3) && { keys: [[key, bound()]] }) };
+}
+
+export function conditionOf(random: Random, state: ModelState | undefined): Condition {
+  return {
+    ...(random.chance(0.6) && { life: (state?.life ?? 0) + random.pick([0, 0, 0, 1]) }),
+    ...(random.chance(0.6) && { is: random.pick(["open", "open", "ended", "failed"] as const) }),
+  };
+}
+
+/** For any PUT or PATCH of the state `id`. */
+export function lifeOf(
+  random: Random,
+  id: string,
+  state: ModelState | undefined,
+): Extras & Traits & Pick<PatchCommand, "if"> {
+  const own = limits.find(({ limit }) => limit === id);
+  const names = () => placeNames.filter(() => random.chance(0.6));
+  const rest = { limit: random.pick(limits).limit, ...(random.chance(0.3) && { key }), forMs: 1_500 };
+  return {
+    ...endTraitsOf(random),
+    ...(own && random.chance(0.3) && { limit: random.chance(0.15) ? null : limitOf(random, own) }),
+    ...(random.chance(state ? 0.15 : 0.02) && { if: conditionOf(random, state) }),
+    ...(random.chance(0.2) && { reopen: chans.filter(() => random.chance(0.6)) }),
+    ...(random.chance(0.03) && { close: [{ ...closingOf(random), ifOpen: true }] }),
+    ...(random.chance(0.3) && { free: names() }),
+    ...(random.chance(0.3) && { spend: names() }),
+    ...(random.chance(0.04) && { rest: [rest] }),
+  };
+}
+
+/** For a PUT without a lock. @param index makes the value unique */
+export function startOf(random: Random, index: number): Pick<PutCommand, "send" | "ifEnded" | "inherit"> {
+  const send = { chan: random.pick(chans), data: rawOf(`${index}.sent`), buffer: random.pick([1, 2]) };
+  const inherit = random.chance(0.8) && { inherit: random.pick(["", "", "пла"]) };
+  return { ...(random.chance(0.5) && { send }), ...(random.chance(0.7) && { ifEnded: "replace", ...inherit }) };
+}
