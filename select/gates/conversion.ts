@@ -36,7 +36,7 @@ import type { Fields, PoolName } from "./stored.js";
 import { evictionOf, gateAt, spentAfter, takeOf, withTake } from "./translation.js";
 
 /** Waiting runs that one entry converts. */
-const sendersMax = 200;
+const sendersMax = 100;
 
 /** A gate, and the pool that takes its place. */
 interface Site {

@@ -11,11 +11,15 @@ interface NodeStatus {
  * @returns index and hash that all nodes agree on
  * @throws Error when hashes differ at the same index, or the indexes stay different
  */
-export async function agreedHash(cluster: TestCluster, withinMs = 30_000): Promise<{ index: number; hash: string }> {
+export async function agreedHash(
+  cluster: TestCluster,
+  withinMs = 30_000,
+  ids = cluster.ids,
+): Promise<{ index: number; hash: string }> {
   return waitFor(
     "equal indexes on all nodes",
     async () => {
-      const nodes = await Promise.all(cluster.ids.map((id) => ownStatus(cluster, id)));
+      const nodes = await Promise.all(ids.map((id) => ownStatus(cluster, id)));
       const hashes = nodes.map(({ StateHash }) => StateHash);
       const [first] = hashes;
       if (first === undefined || hashes.some((one) => one?.Index !== first.Index)) return undefined;

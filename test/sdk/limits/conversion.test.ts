@@ -23,7 +23,7 @@ const reversed = {
 };
 
 /** The input of a run is its weight. */
-function deploy(version: Old, limits: Limits<number>, codec?: WorkerOptions["codec"]) {
+function deploy(version: Old | "today", limits: Limits<number>, codec?: WorkerOptions["codec"]) {
   const [{ process, worker, createClient }, own] = [releases[version], cluster];
   const begun = new Map<string, { atMs: number; weight: number }>();
   const job = process("job", { version: 1, ...limits }, async (p: ProcessContext, weight: number) => {
@@ -37,9 +37,10 @@ function deploy(version: Old, limits: Limits<number>, codec?: WorkerOptions["cod
     retry: { timeoutMs: Infinity, attemptTimeoutMs: Infinity },
     fetch: (url, init) => own.fetch(url, init).catch((error: Error) => (isOver ? never : Promise.reject(error))),
   });
-  own.guests.add(worker({ processes: [job], client, clock: own.time, warn: () => undefined, ...(codec && { codec }) }));
+  const running = worker({ processes: [job], client, clock: own.time, warn: () => undefined, ...(codec && { codec }) });
+  own.guests.add(running);
   const start = (id: number, weight = 1, priority = 0) => client.start(job, weight, { id: `${id}`, priority });
-  return { begun, start, client };
+  return { begun, start, client, stop: () => running.stop() };
 }
 
 function expectSoundRecords(): void {
@@ -121,6 +122,19 @@ test("converted runs look like translated ones, and keep their order", async () 
   await cluster.advance("3m");
   expect(holder).toEqual(shapeOf(4));
   expect([...begun.keys()]).toEqual(["job/1", "job/2", "job/3", "job/4"]);
+});
+
+test.for(["0.2.0", "0.3.0"] as const)("today's worker takes over the converted runs of %s", async (version) => {
+  const limits = { concurrency: 2, rate: "1/20s" };
+  const [old, startMs] = [deploy(version, limits), cluster.time.now()];
+  for (const id of [1, 2, 3, 4]) await old.start(id).then(() => cluster.advance(0));
+  await cluster.advance("10s");
+  await cluster.complete(old.stop());
+  await cluster.node.rise(3);
+  const { begun } = deploy("today", limits);
+  await cluster.advance("3m");
+  const times = [...old.begun, ...begun].map(([id, { atMs }]) => `${id} at ${Math.floor((atMs - startMs) / 1000)} s`);
+  expect(times).toEqual(["job/1 at 0 s", "job/2 at 20 s", "job/3 at 60 s", "job/4 at 80 s"]);
 });
 
 test("an operator's stop holds during the conversion, and a key without a gate does not wait for it", async () => {
