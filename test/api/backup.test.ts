@@ -4,6 +4,7 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { defaultVersion } from "../../protocol/features.js";
 import type { ArchivePart } from "../../cluster/snapshots/archive-format.js";
 import { readArchive } from "../../cluster/snapshots/archive.js";
 import { backupsMax } from "../../cluster/snapshots/backups.js";
@@ -51,7 +52,7 @@ describe("a backup", () => {
       "content-type": "application/octet-stream",
       "content-disposition": 'attachment; filename="memory-101.slctarc"',
       "slct-index": "101",
-      "slct-cluster-version": "2",
+      "slct-cluster-version": `${defaultVersion}`,
       "cache-control": "no-store",
     });
     const parts = await partsOf(answer);

@@ -11,7 +11,7 @@ import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
 import { mainFile } from "../../src/cli/local/node-process.js";
 import { builtFile } from "../../src/cli/local/project.js";
 import { TestCluster } from "./harness.js";
-import { channelOf, closed, farAhead, held, pathOf, states, stock } from "./released/contents.js";
+import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "./released/contents.js";
 import { needs } from "../needs.js";
 
 interface State {
@@ -44,17 +44,32 @@ async function restore(folder: string, root: string): Promise<number> {
   return port;
 }
 
-const cases = versions.flatMap((version) => [
+async function expectLimits(cluster: TestCluster): Promise<void> {
+  const statusOf = async (name: string) => (await cluster.call<{ Status: string }>(pathOf(limited + name))).body.Status;
+  const statuses = () => Promise.all(["first", "second", "late", "paused"].map(statusOf));
+  const force = (name: string, body = {}) =>
+    cluster.call(pathOf(limited + name), { method: "PATCH", body: { Force: true, ...body } });
+  expect(await statuses()).toEqual(["waiting", "waiting", "waiting", "paused"]);
+  await force("holder", { Free: ["go"] });
+  expect(await statuses()).toEqual(["pending", "waiting", "waiting", "pending"]);
+  await force("first");
+  await force("rate", { Limit: { Count: 4, Period: "10000d" } });
+  expect(await statuses()).toEqual(["done", "pending", "pending", "pending"]);
+}
+
+const cases = [...versions, "version-3"].flatMap((version) => [
   { version, kind: "data directory", open: unpack },
   { version, kind: "backup", open: restore },
 ]);
 
 describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open }) => {
+  const hasLimits = version === "version-3";
+  const folder = hasLimits ? join(import.meta.dirname, "released", version) : join(released, version);
   let cluster: TestCluster;
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));
-    cluster = TestCluster.over(root, await open(join(released, version), root), 1);
-    await cluster.startBuild("n1", mainFile);
+    cluster = TestCluster.over(root, await open(folder, root), 1);
+    await cluster.startBuild("n1", mainFile, ["--cluster-version-max", "3"]);
   });
   afterAll(() => cluster.close());
 
@@ -68,7 +83,8 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     // The second list comes from the search index, which 0.1.0 did not have.
     for (const order of ["id", "oldest"]) {
       const { body } = await cluster.call<{ States: State[] }>(`/state?limit=1000&order=${order}`);
-      expect(body.States.map(({ ID }) => ID).sort()).toEqual([...states.map(({ name }) => name), held].sort());
+      const ids = body.States.map(({ ID }) => ID).filter((id) => !id.startsWith(limited));
+      expect(ids.sort()).toEqual([...states.map(({ name }) => name), held].sort());
     }
     for (const { name, data } of states) {
       const state = await stateOf(name);
@@ -94,6 +110,8 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     const done = { Lock: body[0]?.Lock, Selects: [] };
     expect((await cluster.call(pathOf(held), { method: "PUT", body: done })).body).toMatchObject({ Status: "done" });
   });
+
+  if (hasLimits) test("has its places, queues and starts, and what ends with a state", () => expectLimits(cluster));
 
   test("delivers a value to each state, and its timers still wait", async () => {
     for (const { name, chan } of states) {

@@ -152,10 +152,15 @@ async function startCluster(version: Version): Promise<void> {
   await waitFor("cluster version 2", async () => (await agreed()) === 2);
 }
 
-/** Starts two workers and a customer of a release, and a customer of today. */
+/** Starts three workers and a customer of a release, and a customer of today. */
 async function startPrograms(release: Version) {
   onTestFailed(() => console.error(site.output));
-  const workers = await Promise.all([site.start("worker", release), site.start("worker", release)]);
+  // In cluster version 2, today's workers leave workflows with limits to those of a release.
+  const [limited, ...workers] = await Promise.all([
+    site.start("limited", release),
+    site.start("worker", release),
+    site.start("worker", release),
+  ]);
   const [old, today] = await Promise.all([site.start("customer", release), site.start("customer", "today")]);
   /** The customers that get the commands of `both` and `across`. */
   const customers = new Set([old, today]);
@@ -173,7 +178,7 @@ async function startPrograms(release: Version) {
     workers.push(await site.start("worker", version));
   };
   const expectEnd = async () => {
-    await Promise.all(workers.map((one) => one.stop()));
+    await Promise.all([limited, ...workers].map((one) => one.stop()));
     expect((await site.cluster.call("/state?status=paused")).body).toMatchObject({ States: [] });
     expectEffects();
     await agreedHash(site.cluster);

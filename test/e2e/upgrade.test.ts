@@ -3,6 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { defaultVersion } from "../../protocol/features.js";
 import { openCluster } from "../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { mainFile } from "../../src/cli/local/node-process.js";
@@ -53,7 +54,7 @@ test("no write is lost or waits long, replicas stay equal, and waiting processes
   expect(await version()).toBe(1);
   await replaceAll(released);
   await replaceAll(mainFile);
-  await waitFor("the new cluster version", async () => (await version()) === 2);
+  await waitFor("the new cluster version", async () => (await version()) === defaultVersion);
   for (const name of names) {
     const path = `/channel/${encodeURIComponent(`c ${name}`)}/send`;
     expect((await cluster.call(path, { method: "POST", body: { Data: name } })).status, name).toBe(200);
@@ -67,7 +68,7 @@ test("after the upgrade, the old release refuses to start, and the new one start
   await cluster.kill("n1", "SIGTERM");
   const { end, log } = await cluster.refusedBuild("n1", released);
   expect(end).toBe("exit code 70");
-  expect(log).toContain("the store has format 3");
+  expect(log).toContain(`the store has format ${defaultVersion + 1}`);
   await cluster.startBuild("n1", mainFile);
   await agreedHash(cluster);
 });

@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { defaultVersion } from "../../../protocol/features.js";
 import { readSettings } from "../../../src/cli/init.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
@@ -98,7 +99,9 @@ test("the others are upgraded while a job waits", async () => {
     start(n, program);
     await ok("wait", "--healthy");
   }
-  await waitFor("the new version", async () => (await slct("status")).out.includes("cluster version 2: healthy"));
+  await waitFor("the new version", async () =>
+    (await slct("status")).out.includes(`cluster version ${defaultVersion}: healthy`),
+  );
   await ok("send", "upgraded", "true");
   expect(await job).toMatchObject({ code: 1, err: "" });
   expect(await run(api(2), ["status"])).toMatchObject({ code: 77, out: "" });

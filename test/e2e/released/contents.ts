@@ -61,6 +61,34 @@ export async function writeOthers(cluster: TestCluster): Promise<void> {
   await write(cluster, "PATCH", pathOf(held), { Lock, Data: Lock, Hold: true });
 }
 
+/** The prefix of the states and channels with records of cluster version 3. */
+export const limited = "limited/";
+
+/** One state holds the only slot of a key, and most of a rate. Others wait for each of them, and for its end. */
+export async function writeLimits(cluster: TestCluster): Promise<void> {
+  const put = (name: string, body: object) => write(cluster, "PUT", pathOf(limited + name), body);
+  const take = (...Needs: object[]) => [
+    { ID: "go", Cases: [{ Op: "take", Needs, Evict: { Chan: `${limited}evict` } }] },
+  ];
+  const [slot, rate] = [
+    { Limit: `${limited}slots`, Key: "ключ" },
+    { Limit: `${limited}rate`, Weight: 2 },
+  ];
+  await put("slots", { Limit: { Count: 5, Keys: { ключ: { Count: 1 } } } });
+  await put("rate", { Limit: { Count: 3, Period: "10000d" } });
+  await put("holder", { Selects: take(slot, rate), AtEnd: [{ Chan: `${limited}end`, Value: "over" }] });
+  await put("second", { Selects: take(slot) });
+  await put("first", { Selects: take(slot), Priority: 1 });
+  await put("late", { Selects: take({ ...slot, Key: "other" }, rate) });
+  await put("paused", { Selects: [{ ID: "end", Cases: [{ Op: "recv", Chan: `${limited}end` }] }], ResumeOn: "end" });
+  await write(cluster, "PUT", `${pathOf(`${limited}paused`)}/pause`, {});
+}
+
+export async function spendRate(cluster: TestCluster): Promise<void> {
+  const Add = [{ ID: "late", Cases: [{ Op: "time", At: farAhead }] }];
+  await write(cluster, "PATCH", pathOf(`${limited}holder`), { Force: true, Spend: ["go"], Add });
+}
+
 async function write(
   cluster: TestCluster,
   method: string,

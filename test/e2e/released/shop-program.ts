@@ -1,6 +1,7 @@
 /**
  * A worker or a customer of shop.ts, as a child process: `shop-program.js ROLE VERSION DIR ENDPOINT…`.
  *
+ * The role `limited` is a worker for only the workflows that have limits.
  * It sends a message when it is ready, and a customer sends one after each command.
  */
 import { join } from "node:path";
@@ -19,8 +20,9 @@ for (const file of files) Object.assign(release, await import(pathToFileURL(join
 const client = release.createClient({ endpoints, namespace });
 
 process.on("disconnect", () => process.exit(1));
-if (role === "worker") {
-  const { processes, activities } = shopOf(release, dir);
+if (role !== "customer") {
+  const shop = shopOf(release, dir);
+  const { processes, activities } = role === "worker" ? shop : { processes: [shop.pack, shop.report], activities: [] };
   // Without a lease of its own, a worker that stalls for 3.5 s on a busy machine loses its runs, and steps may repeat.
   const worker = release.worker({ processes, activities, client, lease: "20s", grace: "1m", stopOn: ["SIGTERM"] });
   void worker.stopped.then(() => process.exit(0));

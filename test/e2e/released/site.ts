@@ -56,7 +56,9 @@ export class Site {
   }
 
   startNode(id: string, version: Version): Promise<void> {
-    return this.cluster.startBuild(id, mainOf(version), this.#flags);
+    // Nodes can go back to a release only while the cluster has a version that it knows.
+    const limit = version === "today" ? ["--cluster-version-max", "2"] : [];
+    return this.cluster.startBuild(id, mainOf(version), [...this.#flags, ...limit]);
   }
 
   /** Runs the command of a release. @throws Error unless its exit code is 0 */
@@ -66,7 +68,7 @@ export class Site {
   }
 
   /** Its token allows only the namespace of the shop. */
-  async start(role: "worker" | "customer", version: Version): Promise<Program> {
+  async start(role: "worker" | "limited" | "customer", version: Version): Promise<Program> {
     const args = [role, version, this.cluster.dir, ...this.endpoints];
     const env = { ...this.#env, SLCT_TOKEN: "shop-token" };
     const child = fork(builtFile("test/e2e/released/shop-program.js"), args, { env, execArgv: [], silent: true });
