@@ -210,7 +210,13 @@ function channelPurpose(
 export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {
   const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
   const wait = readAs(entry, "wait");
-  if (wait === undefined) return { ...open, Status: "cancelled" };
+  // The run has stopped waiting. A child may go on, so this is not the end of a call.
+  if (wait === undefined)
+    return {
+      ...open,
+      ...(open.Kind === "call" && { Kind: "select", Name: selectName(cases, place) }),
+      Status: "cancelled",
+    };
   const { t, ms } = entry;
   const won = cases[wait.case];
   // Clocks differ, and a value may have waited for the code.

@@ -4,12 +4,12 @@
  * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
  * of each state decides.
  */
-import type { StatesOut, Status } from "../protocol/answers.js";
+import type { CountsOut, StatesOut, Status } from "../protocol/answers.js";
 import { hiddenPrefixes, isHiddenFrom } from "../protocol/internal.js";
 import { prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
 import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
-import { isEnd, isOwing, summaryOf, type Seen } from "../protocol/summary.js";
+import { isEnd, isOwing, see, summaryOf, type Seen } from "../protocol/summary.js";
 import { nameLimit } from "./place.js";
 import type { Service } from "./service.js";
 import { get, seeState, workersOf } from "./states.js";
@@ -33,6 +33,8 @@ export interface RunQuery {
 const limitDefault = 100;
 /** Pages of states that one page of runs reads, if many of them are not wanted. */
 const readsMax = 10;
+/** A count reads its states if there are fewer than this. */
+const exactCountMax = 500;
 /** Begins a cursor among the cancelled runs that owe a compensation. No cursor of states has a colon. */
 const amongOwed = "owed:";
 /** The cursor behind the last of them. */
@@ -107,27 +109,51 @@ function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
   return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
 }
 
-/** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
-async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
-  const ask = (mark: Mark | undefined, prefix: string | undefined) => {
-    const states = statesOf({ ...query, prefix, status: mark });
-    const asked = { ...states, status: undefined, cursor: undefined, limit: 1, data: false };
-    return get<Required<StatesOut>>(service, "/state", asked);
+/** Counts the runs of a query by the status of their states: all of them, or those with a mark. */
+type Counter = (mark?: Mark) => Promise<CountsOut>;
+
+function countStates(service: Service, query: RunQuery, mark?: Mark): Promise<CountsOut> {
+  const states = statesOf({ ...query, status: mark });
+  return get(service, "/state", { ...states, status: undefined, cursor: undefined, limit: 1, data: false });
+}
+
+/** Only its data tells whether a state is a run. Undefined if the states do not fit into one page. */
+async function exactCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter | undefined> {
+  if (Object.values(total.Counts).reduce((sum, count) => sum + count) >= exactCountMax) return undefined;
+  const asked = { ...query, status: undefined, counts: undefined, cursor: undefined, limit: exactCountMax };
+  const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
+  if (Cursor !== null) return undefined;
+  const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && see(state));
+  return (mark) => {
+    const Counts = { ...total.Counts };
+    const marked = runs.filter(({ Labels }) => mark === undefined || Labels?.[markLabel] === mark);
+    for (const status of Object.keys(Counts) as Status[])
+      Counts[status] = marked.filter(({ Status }) => Status === status).length;
+    return Promise.resolve({ Counts, Complete: true });
   };
+}
+
+/** The index counts states, also those that are no runs. Those of the SDK are taken off, in the namespace of the query. */
+async function indexCounter(service: Service, query: RunQuery, total: CountsOut): Promise<Counter> {
   const internal = await Promise.all(
-    hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await ask(undefined, prefix) })),
+    hiddenPrefixes(query).map(async (prefix) => ({ prefix, all: await countStates(service, { ...query, prefix }) })),
   );
   const inUse = internal.filter(({ all }) => Object.values(all.Counts).some((count) => count > 0));
-  const count = async (mark?: Mark) => {
-    const { Counts, Complete } = await ask(mark, query.prefix);
+  return async (mark) => {
+    const { Counts, Complete } = mark === undefined ? total : await countStates(service, query, mark);
     const left = { ...Counts };
     for (const { prefix, all } of inUse) {
-      const hidden = mark === undefined ? all : await ask(mark, prefix);
+      const hidden = mark === undefined ? all : await countStates(service, { ...query, prefix }, mark);
       for (const status of Object.keys(left) as Status[])
         left[status] = Math.max(0, left[status] - hidden.Counts[status]);
     }
     return { Counts: left, Complete };
   };
+}
+
+async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
+  const total = await countStates(service, query);
+  const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);
   const [{ done, ...others }, marked] = [all[0].Counts, all[1].Counts];
   const [cancelled, terminated] = [all[2].Counts.done + all[4].Counts.done, all[3].Counts.done];
