@@ -281,6 +281,8 @@ export interface Notes extends StepNotes {
   /** The ID of the run that was started, and its activity if it is a task. */
   readonly child?: string;
   readonly activity?: string;
+  /** Of a loop within a loop: what it leaves to the outer one. See {@link LoopFrame.spared}. */
+  readonly spared?: readonly string[];
 }
 
 /** How the timeline shows a step that has a result. */
@@ -375,6 +377,11 @@ export interface LoopFrame {
   readonly vars?: { readonly [name: string]: Json };
   /** The process was cancelled before this iteration began, and the code was told of it or not. */
   readonly cancelled?: true | "untold";
+  /**
+   * IDs of the children and promises of earlier iterations that keep their channels, because the carry names them. Workers up
+   * to 0.3 drop it.
+   */
+  readonly spared?: readonly string[] | undefined;
   /** When the loop began. */
   readonly t?: number;
 }
@@ -474,6 +481,8 @@ export interface Letter extends Omit<Stored, "none"> {
   /** The run or the token that has sent it, and when. They come first, because a list of values shows only beginnings. */
   readonly from?: string;
   readonly t?: number;
+  /** It came by HTTP. A window passes this on to the run that it starts: see {@link Raw}. */
+  readonly raw?: "outside";
 }
 
 /** A value that was sent to the raw channel is the message itself. */

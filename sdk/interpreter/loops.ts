@@ -1,6 +1,7 @@
 /**
  * Loops. Only the carry of the iteration that runs is kept: with each iteration, everything that it asked for is dropped.
  */
+import { isPromiseOf, ownChannels } from "../../protocol/names.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope } from "./operations.js";
@@ -10,6 +11,8 @@ import { notePast, nowNotes, spanNotes } from "./notes.js";
 
 /** JSON text of a failed iteration that is kept for a retry. A larger iteration begins again. */
 const lastMax = 256 * 1024;
+/** IDs in the carry that a loop keeps track of. The channels of further ones stay as long as the run. */
+const sparedMax = 1000;
 
 /** What a replay has to wait for at a loop: its recorded end, or a cancellation that came before its iteration. */
 export function waitOfLoop({ journal, loops }: Run, loop: Named): OpenLoop | undefined {
@@ -30,12 +33,13 @@ export function resumeLoop({ loops, vars }: Run, { op }: Named): void {
 export function keepCarry(run: Run, { op, thread }: Named, n: number, { value: carry, ...notes }: Stored): void {
   const vars = Object.keys(run.vars).length > 0 && { vars: { ...run.vars } };
   const cancelled = thread.cancellation.isUntold(thread) ? "untold" : true;
-  const { t } = run.loops.get(op) ?? nowNotes(run);
+  const { t, spared }: Partial<LoopFrame> = run.loops.get(op) ?? nowNotes(run);
   run.loops.set(op, {
     n,
     carry,
     ...notes,
     ...vars,
+    ...(spared && { spared }),
     ...(t !== undefined && { t }),
     ...(thread.cancellation.reason && { cancelled }),
   });
@@ -50,19 +54,50 @@ export function beginIteration(run: Run, scope: Scope, { op }: Named): { frame: 
 
 /** Drops all records of an iteration. Promises and processes that `next` knows by their IDs keep their channels. */
 export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
-  notePast(run, dropIteration(run, iteration, next));
+  const loop = iteration.path.slice(0, iteration.path.lastIndexOf("@"));
+  const frame = run.loops.get(loop);
+  const { dropped, spared } = dropIteration(run, iteration, { next, earlier: frame?.spared });
+  if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }));
+  notePast(run, dropped);
 }
 
-function dropIteration(run: Run, iteration: Scope, next: unknown): readonly JournalEntry[] {
+interface Remains {
+  readonly dropped: readonly JournalEntry[];
+  readonly spared: LoopFrame["spared"];
+}
+
+function dropIteration(
+  run: Run,
+  iteration: Scope,
+  { next, earlier = [] }: { readonly next: unknown; readonly earlier: LoopFrame["spared"] },
+): Remains {
   const inside = `${iteration.path}.`;
   endScope(run, iteration);
-  const used = [...run.used].filter(([op]) => op.startsWith(inside));
-  const known = used.length === 0 ? "" : (JSON.stringify(next) ?? "");
-  for (const [, { id, chans }] of used)
-    if (!known.includes(JSON.stringify(id).slice(1, -1))) for (const chan of chans) addName(run, "disowned", chan);
+  const spared = disownUnknown(run, new Set([...earlier, ...madeIn(run, inside)]), next);
   for (const map of [run.used, run.stopped, run.loops, run.ended])
     for (const op of map.keys()) if (op.startsWith(inside)) map.delete(op);
-  return run.journal.drop(iteration.path);
+  return { dropped: run.journal.drop(iteration.path), spared };
+}
+
+/** IDs of the children and promises of the operations with this prefix, and those that their loops have spared. */
+function* madeIn({ used, loops, journal }: Run, prefix: string): Iterable<string> {
+  for (const [op, id] of used) if (op.startsWith(prefix)) yield id;
+  for (const [op, { spared }] of loops) if (spared && op.startsWith(prefix)) yield* spared;
+  for (const { op, spared } of journal.entries) if (spared && op.startsWith(prefix)) yield* spared;
+}
+
+/** Gives up the channels of the IDs that `value` does not name. @returns the other IDs */
+function disownUnknown(run: Run, ids: ReadonlySet<string>, value: unknown): LoopFrame["spared"] {
+  if (ids.size === 0) return undefined;
+  const text = JSON.stringify(value) ?? "";
+  // Most IDs are whole strings, and need no search.
+  const strings = new Set(ids.size > 1 ? text.split('"') : []);
+  const spared: string[] = [];
+  for (const id of ids) {
+    if (strings.has(id) || text.includes(JSON.stringify(id).slice(1, -1))) spared.push(id);
+    else for (const chan of isPromiseOf(run.origin.id, id) ? [id] : ownChannels(id)) addName(run, "disowned", chan);
+  }
+  return spared.length > 0 ? spared.slice(0, sparedMax) : undefined;
 }
 
 type LoopEnd = Stored | { readonly error: WrittenError; readonly causes: readonly string[] };
@@ -73,11 +108,17 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
     (!isCancelled(run) || run.slot) && { last: failedIteration(run, op, iteration, end.causes) };
   const head = { op, is, ...spanNotes(run, run.loops.get(op)?.t) };
   const entry: JournalEntry = "error" in end ? { ...head, error: end.error, ...last } : { ...head, ...end };
-  const dropped = dropIteration(run, iteration, "value" in end ? end.value : undefined);
+  const earlier = run.loops.get(op)?.spared;
+  // A retry of a failed loop begins with the same carry.
+  const { dropped, spared } = dropIteration(run, iteration, { next: "value" in end ? end.value : earlier, earlier });
   if (!last || last.last.journal.length === 0) notePast(run, dropped);
   run.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
-  run.journal.push({ ...entry, ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }) });
+  run.journal.push({
+    ...entry,
+    ...(spared && iteration.parent?.inLoop && { spared }),
+    ...(thread.knowsOfEnd && thread.cancellation.reason && { told: true }),
+  });
 }
 
 /** Lets the code around a loop ask for operations again. */

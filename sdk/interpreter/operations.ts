@@ -125,9 +125,9 @@ export function addEffect(run: Run, { op, is }: Named, make: (op: string) => Eff
 }
 
 /** The operation has made a promise or started a process. In a loop its channels are given up with the iteration. */
-export function use(run: Run, scope: Scope, op: string, made: { id: string; chans: readonly string[] }): void {
-  if (scope.inLoop) run.used.set(op, made);
-  if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, made.id);
+export function use(run: Run, scope: Scope, op: string, id: string): void {
+  if (scope.inLoop) run.used.set(op, id);
+  if (run.probe?.asked.get(op)?.kind === "spawn") run.probe.spawned.set(op, id);
 }
 
 /** The process `id` is cancelled when the operation ends. Without one it goes on. */

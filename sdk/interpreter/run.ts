@@ -65,8 +65,8 @@ export interface Run {
   readonly stopped: Map<string, Open>;
   /** IDs of called processes that are cancelled when their caller or its iteration ends, with the operation of the call. */
   readonly bound: Map<string, string>;
-  /** Promises and called processes of loops that run, with their channels, by operation. */
-  readonly used: Map<string, { readonly id: string; readonly chans: readonly string[] }>;
+  /** IDs of the promises and children of iterations that run, by operation. */
+  readonly used: Map<string, string>;
   /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
   readonly wentOn: string[];
   /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */

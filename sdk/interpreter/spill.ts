@@ -63,9 +63,9 @@ type Parts = Pick<StoredData, "input" | "dates" | "loops">;
 
 function valuesOf({ input, dates, loops = {} }: Parts): [key: string, Value][] {
   const some = (value: Value) => Object.fromEntries(Object.entries(value).filter(([, one]) => one !== undefined));
-  const frames = Object.entries(loops).map(([op, { carry, dates, vars }]): [string, Value] => [
+  const frames = Object.entries(loops).map(([op, { carry, dates, vars, spared }]): [string, Value] => [
     op,
-    some({ carry, dates, vars }),
+    some({ carry, dates, vars, spared }),
   ]);
   return [[inputKey, some({ input, dates })], ...frames];
 }
@@ -145,7 +145,7 @@ function cutOf(placed: readonly Placed[], needed: ReadonlySet<JournalEntry>, sto
 
 function without<Data extends StoredData>(data: Data, spilled: NonNullable<StoredData["spilled"]>): Data {
   if (Object.keys(spilled).length === 0) return data;
-  const empty = { carry: null, dates: undefined, vars: undefined };
+  const empty = { carry: null, dates: undefined, vars: undefined, spared: undefined };
   const loops = Object.entries(data.loops ?? {}).map(
     ([op, frame]) => [op, op in spilled ? { ...frame, ...empty } : frame] as const,
   );

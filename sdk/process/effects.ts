@@ -13,7 +13,7 @@ import { writeThrown } from "../values/frames.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
-import { cancelChannel, ownChannels, privateChannel, promiseChannel, resultChannel } from "../../protocol/names.js";
+import { cancelChannel, privateChannel, promiseChannel, resultChannel } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
@@ -62,7 +62,7 @@ function begin<Input, Output>(
   const notes = { given, ...(prefix && { keyed: true as const }), ...(retried && { round: retried.round }) };
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
-  use(run, scope, op, { id, chans: ownChannels(id) });
+  use(run, scope, op, id);
   return {
     id,
     op,
@@ -131,7 +131,7 @@ export function channels(scope: Scope, instance: Instance): Channels {
     promise: () => {
       const { op } = instance.name(scope, { kind: "promise" });
       const promise = promiseId(id, run.data.seed, op);
-      use(run, scope, op, { id: promise, chans: [promise] });
+      use(run, scope, op, promise);
       return awaiting(scope, instance, promise);
     },
     resolve: (promise, value) =>

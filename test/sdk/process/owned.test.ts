@@ -2,7 +2,7 @@
  * The channels of a process belong to it: they stay while somebody may ask for them, and then go by themselves.
  */
 import { expect, test } from "vitest";
-import { object, process, type ObjectContext } from "../../../sdk/sdk.js";
+import { object, process, type ObjectContext, type ProcessContext } from "../../../sdk/sdk.js";
 import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
@@ -115,4 +115,35 @@ test("W52 a buffer goes with its process, although nobody has taken its values",
   expect(await cluster.client.getChannel("fills/a/c/1")).toMatchObject({ Values: 2 });
   await cluster.advance("30 days");
   expect(await chans()).toEqual([]);
+});
+
+test.for<[string, (p: ProcessContext) => PromiseLike<string> | string]>([
+  ["a child", (p) => p.spawn(echo, "").id],
+  [
+    "a child of an inner loop",
+    (p) => p.loop<null, string>(null, (_, p) => Promise.resolve(p.done(p.spawn(echo, "").id))),
+  ],
+  ["a child, in a large carry", (p) => p.spawn(echo, "").id + " ".repeat(5000)],
+  [
+    "a promise",
+    async (p) => {
+      const promise = p.promise();
+      p.resolve(promise.id, null);
+      await promise;
+      return `https://shop.example/confirm/${promise.id}`;
+    },
+  ],
+])("a loop gives up the channels of %s when its carry no longer has the ID", async ([, make]) => {
+  const recent = process("recent", { version: 1 }, (p) =>
+    p.loop<string[]>([], async (ids, p) => {
+      const id = await make(p);
+      await p.sleep("20 days");
+      return [id, ...ids].slice(0, 2);
+    }),
+  );
+  cluster.worker({ processes: [echo, recent], cached: 0 });
+  await cluster.client.start(recent, null);
+  await cluster.advance("119 days");
+  // Two are in the carry, and one belongs to the current iteration.
+  expect((await chans()).filter((chan) => /^echo.*result$|\/p\//.test(chan))).toHaveLength(3);
 });
