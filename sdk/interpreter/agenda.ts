@@ -132,6 +132,13 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   return isAnswer(run, entry) ? give(run, entry) : undefined;
 }
 
+/** Whether a worker has stored all that the code did with its last result. A portion may end within the turn of its last wait. */
+export function isTurnStored(run: Run): boolean {
+  if (isRecorded(run)) return true;
+  const [task] = run.agenda;
+  return task?.kind === "replay" && run.origin.data.journal.findLastIndex((entry) => readAs(entry, "wait")) >= task.at;
+}
+
 /** Whether the code waits for such an entry. It gets the others at once, when it asks for their operations. */
 function isAnswer(run: Run, entry: JournalEntry): boolean {
   switch (readEntry(entry).kind) {

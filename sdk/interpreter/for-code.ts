@@ -3,7 +3,7 @@
  *
  * Other folders import the interpreter only through for-code.ts and for-worker.ts.
  */
-export { takeTurn, type Delivery, type Turn } from "./agenda.js";
+export { isTurnStored, takeTurn, type Delivery, type Turn } from "./agenda.js";
 export { hasBegunAround } from "./begun.js";
 export { notice, type Cancellation } from "./cancellation.js";
 export type { Commit, Outgoing } from "./commit.js";

@@ -4,16 +4,19 @@
  * A key is a run that senders start and tell. The commit that ends a window starts its run. The key's run ends on `p.idle`,
  * so only with an empty inbox. Why that loses nothing: docs/decisions/040-start-and-tell.md.
  */
-import { partOf } from "../../protocol/names.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
+import type { ResultOut } from "../../protocol/answers.js";
+import { letterOf } from "../../protocol/run.js";
 import type { Client, StartAndTellOptions } from "../client.js";
 import type { LoopContext, LoopDone, ProcessContext } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 import type { OwnContext } from "../process/instance.js";
+import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { kind, problemsOf, required, timeLimit, type Kinds, type KindsOf } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
+import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
+import type { Sender, StoredTarget, Target } from "./window-runs.js";
 
 /** When the window of a {@link debounce} ends. */
 export interface DebounceOptions {
@@ -53,11 +56,20 @@ interface Rule {
   readonly waitMs: number | null;
   /** Null: it keeps only its last event. */
   readonly most: { readonly events: number; readonly bytes: number } | null;
+  /** Workers of 0.3.0 neither write nor read it. Without it, the window starts the target of its last worker. */
+  readonly target?: StoredTarget | undefined;
 }
 
-interface Arrival {
+type BatchRule = Rule & { readonly most: object };
+
+/** What this worker has for new windows. */
+interface Code {
+  readonly rule: Rule;
+  readonly target: Target;
+}
+
+interface Arrival extends Sender {
   readonly value: unknown;
-  readonly headers: ProcessHeaders;
   /** Log time at which the key's run has received it. */
   readonly atMs: number;
 }
@@ -81,6 +93,8 @@ const bytesDefault = 256 * 1024;
 const bytesMax = 1024 * 1024;
 /** JSON values of a batch. The service takes 50,000 in a request, and a run may store its input and a copy together. */
 const valuesMax = 20_000;
+/** Levels of an event that the key's run stores. The service takes 64 in a request, and the carry of a loop needs the others. */
+const levelsMax = 54;
 const encoder = new TextEncoder();
 
 const upTo = (max: number) =>
@@ -141,11 +155,16 @@ function timesOf({ quiet, maxWait }: Partial<DebounceOptions>): Omit<Rule, "most
   return { quietMs: msOf(quiet), waitMs: msOf(maxWait) };
 }
 
-function windows<Event>(name: string, target: ProcessRef<never, unknown>, rule: Rule): Windows<Event> {
+function windows<Event>(name: string, target: Target, limits: Rule): Windows<Event> {
   if (target.name === name) throw new SlctError("bad_request", `${name}: the windows and their target need two names`);
-  // A cancellation would drop events. The run ends by itself after its window.
-  const run = (p: ProcessContext) =>
-    p.scope((p) => p.loop<Window>({ rule }, (window, p) => collect(p, window, target, rule)), { cancel: "ignore" });
+  const rule = { ...limits, target: storedTarget(target) };
+  const run = (p: ProcessContext, input: unknown) => {
+    failIfUnstarted(input);
+    // A cancellation would drop events. The run ends by itself after its window.
+    return p.scope((p) => p.loop<Window>({ rule }, (window, p) => collect(p, window, { rule, target })), {
+      cancel: "ignore",
+    });
+  };
   const definition = process<null, void>(name, { version: 1, keep: "result" }, run);
   return {
     ...definition,
@@ -156,47 +175,93 @@ function windows<Event>(name: string, target: ProcessRef<never, unknown>, rule: 
   };
 }
 
-/** Collects one window, or one more event of a debounce. @param next the rule for the window after it */
-async function collect(
-  p: LoopContext,
-  { rule, held, sinceMs }: Window,
-  target: ProcessRef<never, unknown>,
-  next: Rule,
-): Promise<Window | LoopDone<void>> {
-  let last = held ?? arrivalOf(p, await p.select({ event: p.inbox(inbox), idle: p.idle(0) }));
-  if (last === undefined) return p.done();
+/** Collects one window, or one more event of a debounce. */
+async function collect(p: LoopContext, window: Window, code: Code): Promise<Window | LoopDone<void>> {
+  const { rule, held, sinceMs } = window;
+  const first = held ?? arrivalOf(p, await p.select({ event: eventCase(p), idle: p.idle(0) }));
+  if (first === undefined) return p.done();
+  if (held === undefined && needsNewWindow(p, rule, code, [first, first])) return open(p, code, first);
+  if (rule.most !== null) return collectBatch(p, { ...rule, most: rule.most }, code, first);
+  const firstMs = sinceMs ?? first.atMs;
+  const later = await nextEvent(p, rule, firstMs, first.atMs);
+  if (later === undefined || code.rule.most !== null) end(p, rule, code, [first]);
+  else if (!isDeep(p, later)) return { rule: { ...rule, target: code.rule.target }, held: later, sinceMs: firstMs };
+  return open(p, code, later);
+}
+
+async function collectBatch(p: ProcessContext, rule: BatchRule, code: Code, first: Arrival): Promise<Window> {
   const { most } = rule;
-  const firstMs = sinceMs ?? last.atMs;
-  if (most === null) {
-    const later = await nextEvent(p, rule, firstMs, last.atMs);
-    if (later) return { rule, held: later, sinceMs: firstMs };
-    begin(p, target, last.value, last.headers);
-    return { rule: next };
-  }
-  const events = [last.value];
+  const events = [first];
   const fits = ({ bytes, values }: Size) => bytes <= most.bytes && values <= valuesMax;
-  let size = sizeWith(last.value);
+  let size = sizeWith(first.value);
   let later: Arrival | undefined;
-  while (events.length < most.events && fits(size)) {
-    later = await nextEvent(p, rule, firstMs, last.atMs);
+  for (let last = first; events.length < most.events && fits(size); [last, later] = [later, undefined]) {
+    later = await nextEvent(p, rule, first.atMs, last.atMs);
     if (later === undefined) break;
     size = sizeWith(later.value, size);
-    if (!fits(size)) break;
-    events.push(later.value);
-    [last, later] = [later, undefined];
+    if (!fits(size) || needsNewWindow(p, rule, code, [last, later])) break;
+    events.push(later);
   }
   // An event that is too large for any window may fill a request, so it shares no commit with this window.
   const isHuge = later !== undefined && !fits(sizeWith(later.value));
   if (isHuge) await p.sleep(0);
-  begin(p, target, events, last.headers);
+  end(p, rule, code, events);
   if (isHuge) await p.sleep(0);
-  // An event that did not fit opens the next window.
-  return { rule: next, ...(later && { held: later }) };
+  return open(p, code, later);
+}
+
+/** Whether the event that has just come cannot join a window with this rule, although that has room. */
+function needsNewWindow(
+  p: ProcessContext,
+  rule: Rule,
+  code: Code,
+  [last, event]: readonly [Arrival, Arrival],
+): boolean {
+  // An event that opens a new window leaves the journal at once. So an earlier worker has let this one join, perhaps with other code.
+  if ((p as OwnContext).instance.isTurnStored) return false;
+  // A schema converts a whole list, or nothing of it.
+  const isOtherForm = code.target.accepts !== undefined && last.isExternal !== event.isExternal;
+  const isOtherKind = (rule.most === null) !== (code.rule.most === null);
+  return isOtherForm || isOtherKind || earlierTarget(rule, code) !== undefined || isDeep(p, event);
+}
+
+/** The next window, with its first event if that has come. */
+function open(p: ProcessContext, code: Code, event: Arrival | undefined): Window {
+  const { rule } = code;
+  if (event && !isDeep(p, event)) return { rule, held: event };
+  if (event) end(p, rule, code, [event]);
+  return { rule };
+}
+
+/** Starts the run of a window. A target that has become that of another kind of window gets the form that it takes now. */
+function end(p: ProcessContext, rule: Rule, code: Code, events: readonly Arrival[]): void {
+  const earlier = earlierTarget(rule, code);
+  const target = earlier ?? code.target;
+  const values = events.map(({ value }) => value);
+  if ((earlier ? rule : code.rule).most === null) for (const event of events) startRun(p, target, event.value, event);
+  else {
+    const { headers } = events.at(-1) as Arrival;
+    startRun(p, target, values, { headers, ...(events.every(({ isExternal }) => isExternal) && { isExternal: true }) });
+  }
+}
+
+/** The target of a window, if this worker has another one. */
+function earlierTarget({ target }: Rule, { rule }: Code): Target | undefined {
+  return target && !(rule.target && isSameTarget(target, rule.target)) ? restoredTarget(target) : undefined;
+}
+
+/** The key's run could not store such an event, so it gets a window that ends at once. */
+function isDeep(p: ProcessContext, { value }: Arrival): boolean {
+  const exceeds = (one: unknown, levels: number): boolean =>
+    typeof one === "object" &&
+    one !== null &&
+    (levels === 0 || Object.values(one).some((member) => exceeds(member, levels - 1)));
+  return !(p as OwnContext).instance.settings.isEncoded && exceeds(value, levelsMax);
 }
 
 /** Undefined if the time of the window is over. */
 async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, firstMs: number, lastMs: number) {
-  const event = p.inbox(inbox);
+  const event = eventCase(p);
   const late = waitMs === null ? {} : { late: p.at(firstMs + waitMs) };
   const quiet = quietMs === null ? {} : { quiet: p.at(lastMs + quietMs) };
   // Events that wait fill a batch, whose size ends it. Only its time ends a debounce that is never quiet.
@@ -204,23 +269,20 @@ async function nextEvent(p: ProcessContext, { quietMs, waitMs, most }: Rule, fir
   return arrivalOf(p, await p.select(cases, { choice: "order" }));
 }
 
+/** As `p.inbox`, and says whether the event came from outside. */
+function eventCase(p: ProcessContext): Case<unknown> {
+  const { body, label, read } = p.inbox(inbox);
+  const isExternal = ({ Data }: ResultOut) => letterOf(Data).raw === "outside";
+  return { body, label, read: (result) => Object.assign(read(result), { isExternal: isExternal(result) }) };
+}
+
 function arrivalOf(p: ProcessContext, selected: { readonly tag: string }): Arrival | undefined {
   if (selected.tag !== "event") return undefined;
-  const { value, headers } = selected as unknown as Arrival;
-  return { value, headers, atMs: p.now() };
+  const { value, headers, isExternal } = selected as unknown as Arrival;
+  return { value, headers, atMs: p.now(), ...(isExternal && { isExternal }) };
 }
 
 function sizeWith(event: unknown, { bytes, values }: Size = { bytes: 0, values: 0 }): Size {
   const text = JSON.stringify(event, (_, value: unknown) => (values++, value));
   return { bytes: bytes + encoder.encode(text).length, values };
-}
-
-/** Starts the run of a window. Its ID begins with the key, so that lists find it. */
-function begin(p: ProcessContext, target: ProcessRef<never, unknown>, input: unknown, headers: ProcessHeaders): void {
-  const { instance } = p as OwnContext;
-  // Those of the sender who has started the key's run must not reach later windows.
-  instance.setHeaders(headers);
-  const { id } = p.spawn(target, input as never, { id: `${partOf(p.info.key)}/${p.uuid()}` });
-  // The scope would remember it, to cancel it after an error.
-  instance.release(id);
 }

@@ -9,6 +9,7 @@ import {
   addOpen,
   bind,
   interrupt,
+  isTurnStored,
   mismatchOf,
   mustStop,
   nameOperation,
@@ -274,6 +275,11 @@ export class Instance {
   }
 
   // ---- for the SDK's own processes
+
+  /** See {@link isTurnStored}. */
+  get isTurnStored(): boolean {
+    return isTurnStored(this.run);
+  }
 
   setHeaders(headers: ProcessHeaders = {}): void {
     for (const name of Object.keys(this.run.headers)) delete this.run.headers[name];

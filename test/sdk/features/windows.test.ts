@@ -1,7 +1,7 @@
 /** Debounce and batches. */
 import { expect, test } from "vitest";
-import type { Client } from "../../../sdk/client.js";
-import { activity, batch, debounce, implement, process, type Windows } from "../../../sdk/sdk.js";
+import type { Client, ProcessRef } from "../../../sdk/client.js";
+import { accepts, activity, batch, debounce, implement, process, type Windows } from "../../../sdk/sdk.js";
 import { explore, type TestCluster } from "../../../testkit/testing.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
@@ -187,6 +187,77 @@ test("the target can be an activity, whose task outlives the key's run", async (
   quietWorker({ activities: [implement(sum, (list) => list.reduce((one, other) => one + other))] });
   const [task] = (await cluster.client.listRuns({ type: "echo" })).Runs;
   expect(await cluster.client.result(task?.ID ?? "")).toBe(3);
+});
+
+/** What the windows have started, as `name version input`. */
+async function startedRuns(): Promise<string[]> {
+  await cluster.advance("2h");
+  const { Runs } = await cluster.client.listRuns();
+  const runs = await Promise.all(Runs.filter(({ ID }) => ID !== "w/k").map(({ ID }) => cluster.client.getRun(ID)));
+  return runs.map(({ Type, CodeVersion, Input }) => `${Type} ${CodeVersion} ${JSON.stringify(Input)}`).sort();
+}
+
+const ref = (name: string, version = "1"): ProcessRef<unknown, unknown> => ({ name, version });
+const last = (target: ProcessRef<unknown, unknown>) => debounce<unknown>("w", target, { quiet });
+const list = (target: ProcessRef<unknown, unknown>) => batch<unknown>("w", target, { maxSize: 9, maxWait: quiet });
+
+test.for<[string, Windows<unknown>, Windows<unknown>, later: number[], started: string[]]>([
+  ["a debounce becomes a batch", last(ref("a")), list(ref("a", "2")), [3, 4], ["a 1 2", "a 2 [3,4]"]],
+  ["a batch becomes a debounce", list(ref("a")), last(ref("a", "2")), [3, 4], ["a 1 [1,2]", "a 2 4"]],
+  ["the same version takes a list now", last(ref("a")), list(ref("a")), [3], ["a 1 [2]", "a 1 [3]"]],
+  ["the same version takes one event now", list(ref("a")), last(ref("a")), [], ["a 1 1", "a 1 2"]],
+  ["a batch gets a new version", list(ref("a")), list(ref("a", "2")), [3], ["a 1 [1,2]", "a 2 [3]"]],
+  ["a debounce gets a new version", last(ref("a")), last(ref("a", "2")), [3], ["a 2 3"]],
+  ["a workflow replaces an activity", last(activity<unknown>("q", "a")), last(ref("b")), [], ["q 1 2"]],
+])("events stay with the code that they were made for: %s", async ([, before, after, later, started]) => {
+  const old = quietWorker({ processes: [before] });
+  for (const event of [1, 2]) await before.add(cluster.client, "k", event);
+  await cluster.untilQuiescent();
+  await old.stop();
+  quietWorker({ processes: [after] });
+  for (const event of later) await after.add(cluster.client, "k", event);
+  expect(await startedRuns()).toEqual(started);
+});
+
+const nested = (levels: number): unknown => (levels === 0 ? 0 : [nested(levels - 1)]);
+
+test.for([
+  { kind: "batch", windows: list(ref("a")), levels: 58, started: ["a 1 [1]", "a 1 [3]"] },
+  { kind: "debounce", windows: last(ref("a")), levels: 59, started: ["a 1 3"] },
+])("an event of a $kind that no run can take fails alone, and is kept", async ({ windows, levels, started }) => {
+  quietWorker({ processes: [windows] });
+  for (const event of [1, nested(levels), 3]) await windows.add(cluster.client, "k", event);
+  expect(await startedRuns()).toEqual([...started, expect.stringContaining(JSON.stringify(nested(levels)))]);
+  expect((await cluster.client.listRuns({ status: "failed" })).Runs).toMatchObject([
+    {
+      Error: { Message: expect.stringContaining("cannot start a: the input of a process is nested deeper") as string },
+    },
+  ]);
+});
+
+test("the ID of a window's run leaves out a key for which it has no room", async () => {
+  const name = "a".repeat(100);
+  const windows = list(ref(name));
+  quietWorker({ processes: [windows] });
+  await windows.add(cluster.client, "k".repeat(48), 1);
+  expect(await startedRuns()).toContain(`${name} 1 [1]`);
+});
+
+test.for([
+  { kind: "batch", define: list, inputs: [[1], [200, 300]] },
+  { kind: "debounce", define: last, inputs: [300] },
+])("the schema converts the events of a $kind that come from outside, and no others", async ({ define, inputs }) => {
+  const cents = (value: unknown): unknown => (Array.isArray(value) ? value.map(cents) : Number(value) * 100);
+  const validate = (value: unknown) => ({ value: cents(value) });
+  const run = accepts({ "~standard": { version: 1, vendor: "test", validate } }, (_, input) =>
+    Promise.resolve({ input }),
+  );
+  const target = process("echo", { version: 1 }, run);
+  const windows = define(target);
+  quietWorker({ processes: [windows, target] });
+  await windows.add(cluster.client, "k", 1);
+  for (const value of [2, 3]) await cluster.client.send("w/k/~in/event", { value, raw: "outside" });
+  expect((await cluster.complete(windowsOf(cluster.client))).map(({ input }) => input)).toEqual(inputs);
 });
 
 test.each([
