@@ -50,10 +50,22 @@ export function owedOf(
   return { Code: "owed", Message, Since, ...(typeof Op === "string" && { Op }) };
 }
 
+/** Whether this is the message of the 429 for `states=`. Nothing else tells it from those for `rate=` and `waits=`. */
+export function isAboutQuota(message: string): boolean {
+  return /^The token .+ has \d+ states\.$/.test(message);
+}
+
 /** The reason stays in the state while the next worker has the run, but that one may go on with it. */
 function returnOf({ state: { Status, LastDetails }, run, workers }: Symptoms): RunProblemOut | undefined {
-  const returned = Status === "pending" ? returnedIn(LastDetails) : undefined;
+  const returned = returnedIn(LastDetails);
   if (returned === undefined) return undefined;
+  if (isAboutQuota(returned.message) && (Status === "pending" || (Status === "running" && !run?.begun))) {
+    // A worker repeats some commits for a while. One that has got past it has stored the steps that it runs.
+    const advice = "Raise states= of the token, or delete runs that have ended.";
+    const Message = `The run cannot start another run, because the quota of states is full. ${returned.message} ${advice}`;
+    return { Code: returned.code, Message, Since: returned.since };
+  }
+  if (Status !== "pending") return undefined;
   // What the workers serve now is newer than what one of them has lacked.
   if (returned.code === "no_version" && run && workers) return undefined;
   const { code: Code, message, since: Since, op: Op } = returned;

@@ -25,6 +25,7 @@
  */
 import type { Json, PutAnswerOut, StateOut } from "../../protocol/answers.js";
 import { pauseReason, type PauseCode } from "../../protocol/pauses.js";
+import { isAboutQuota } from "../../protocol/problem.js";
 import { begunMax, returnedIn } from "../../protocol/run.js";
 import { isTerminated } from "../../protocol/pauses.js";
 import { isLasting, isSlctError, SlctError, writeError } from "../values/errors.js";
@@ -72,6 +73,8 @@ interface Store {
   request: RequestId | undefined;
   sentMs: number;
   relocks: number;
+  /** An attempt has got no answer, and may have been applied. */
+  isUnanswered: boolean;
 }
 
 type Renewal =
@@ -282,10 +285,15 @@ export class Held implements Asker {
       : next === "never"
         ? { by: "lock" }
         : this.#newKey();
-    const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0 };
+    const store = { patch, keepsLock, once, waitMs, request: undefined, sentMs: 0, relocks: 0, isUnanswered: false };
     this.#enter({ is: waitMs > 0 ? "lingering" : "storing", store });
     // The answer of a put-back has the results that arrive in the meantime.
     if (!keepsLock) this.#watch.cancel();
+  }
+
+  /** The client repeats this request. */
+  unanswered(request: RequestId): void {
+    if ("store" in this.phase && this.phase.store.request === request) this.phase.store.isUnanswered = true;
   }
 
   #newKey(): Once {
@@ -319,7 +327,8 @@ export class Held implements Asker {
       return this.#enter({ is: "working" });
     }
     const { error } = outcome;
-    if (this.#core.isWaitRefused(call, outcome)) return void (store.waitMs = 0);
+    const isAtQuota = isSlctError(error, "overloaded") && isAboutQuota(error.message);
+    if (!isAtQuota && this.#core.isWaitRefused(call, outcome)) return void (store.waitMs = 0);
     // No copy of this request can take effect now. With the new version it could lose against the next result again.
     if (isSlctError(error, "version_mismatch") && store.once.by === "version")
       return void (store.once = this.#newKey());
@@ -327,7 +336,10 @@ export class Held implements Asker {
       store.once = this.#newKey();
       return "lock" in call && call.lock === this.#lock ? this.#relock(error) : undefined;
     }
-    this.#isUncertain ||= !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
+    // These refusals can last for days. Without a rescue, each hand-out would repeat the last steps.
+    const isRefused = (isAtQuota || isSlctError(error, "not_ready")) && !store.isUnanswered;
+    this.#isUncertain ||=
+      !isRefused && !isLasting(error) && !isSlctError(error, "already_resolved", "closed", "exists");
     this.#enter({ is: "working" });
     this.#tell({ kind: "refused", error });
   }

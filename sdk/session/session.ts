@@ -83,8 +83,10 @@ export class Session implements Holdings, Arrivals {
         open?.asker?.answered(event.request, open.call, event.outcome);
         return open?.asker instanceof Held ? this.#touch([open.asker]) : undefined;
       }
-      case "unanswered":
-        return this.#polls.unanswered(event.request);
+      case "unanswered": {
+        const asker = core.requests.get(event.request)?.asker;
+        return (asker instanceof Held ? asker : this.#polls).unanswered(event.request);
+      }
       case "unreachable":
         return core.requests.get(event.request)?.call.kind === "poll" ? this.#contact.doubt() : undefined;
       case "run": {
