@@ -11,7 +11,8 @@
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
  * | 0.4.0   | 1 to 8  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
  *
- * The {@link StepNotes} of an entry are new in 0.4.0 too. Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
+ * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
+ * Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
  *
  * A worker leaves a run to others if it does not know the layout. It drops the members of the data that it does not know.
  */

@@ -6,8 +6,8 @@
  */
 import type { CaseBody } from "./requests.js";
 
-/** A case of a select without its value and its times. */
-export type CaseShape = Pick<CaseBody, "Op" | "Chan">;
+/** A case of a select without its value and its times. A take from a label has the list of its limits as `Chan`. */
+export type CaseShape = Pick<CaseBody, "Op" | "Chan" | "Needs">;
 
 export type Operation =
   | { readonly kind: "select"; readonly cases: readonly CaseShape[] }
@@ -34,13 +34,14 @@ export function verbOf(op: CaseShape["Op"]): (typeof verbs)[keyof typeof verbs] 
   return typeof op === "number" ? verbs[op] : op;
 }
 
-export function labelOfCase({ Op, Chan }: CaseShape): string {
+export function labelOfCase({ Op, Chan, Needs }: CaseShape): string {
   const verb = verbOf(Op);
+  if (verb === "take") return `take ${Needs?.map(({ Limit }) => Limit).join(", ") ?? Chan}`;
   return verb === "recv" || verb === "send" ? `${verb} ${Chan ?? "nil"}` : verb;
 }
 
 /** A bar separates two cases only if a whole case follows it. */
-const separator = / \| (?=recv |send |(?:time|default)(?:$| \| ))/;
+const separator = / \| (?=recv |send |take |(?:time|default)(?:$| \| ))/;
 
 /**
  * Reads the label of a journal entry. Undefined for the entries that are no operations, such as `start`.
@@ -71,6 +72,7 @@ export function nameIn(label: string): string | undefined {
 function parseCase(label: string): CaseShape | undefined {
   const [verb, chan] = firstWord(label);
   if (verb === "recv" || verb === "send") return { Op: caseOps[verb], Chan: chan === "nil" ? null : chan };
+  if (verb === "take") return { Op: caseOps.take, Chan: chan };
   return label === "time" ? { Op: caseOps.time } : label === "default" ? { Op: caseOps.default } : undefined;
 }
 

@@ -5,11 +5,11 @@
  * and gives them with their namespace.
  */
 import type { Json } from "./answers.js";
-import { errorOf, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
+import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
 import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
-import { cancelSelect, letterOf, marks } from "./run.js";
+import { cancelSelect, letterOf, marks, readPlaceName } from "./run.js";
 import { withTry } from "./attempts.js";
 import { shortError } from "./shorten.js";
 import { summarize } from "./step-summary.js";
@@ -161,7 +161,14 @@ export function openWait(Op: string, cases: readonly CaseShape[], place: Place):
     const [Inbox] = replacedIn(/\/~in\/([^/]+)$/.exec(String(Chan))?.[1] ?? "", place.run?.names ?? []);
     return { Op: verb, Chan: Chan == null ? null : place.space + Chan, ...(Inbox !== undefined && { Inbox }) };
   });
+  // `Cases` has no form for a take, so the name lists the cases.
+  if (isOperation(readPlaceName(Op) ?? Op) && hasTake(cases))
+    return { Op, Status: "waiting", Kind: "select", Name: selectName(cases, place) };
   return { Op, Status: "waiting", Cases, ...purposeOf(cases, place) };
+}
+
+function hasTake(cases: readonly CaseShape[]): boolean {
+  return cases.some(({ Op }) => Op === caseOps.take);
 }
 
 /** With one channel among timers, a select is a wait for that channel. */
@@ -225,6 +232,7 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
   if (open.Kind === "message" && open.Child !== undefined)
     return wait.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
+  if (won && hasTake(cases) && won.Op !== caseOps.recv) return { ...fired, Name: labelOfCase(won) };
   if (won?.Op !== caseOps.recv)
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
   const purpose = channelPurpose(won, place);

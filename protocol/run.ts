@@ -34,7 +34,7 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
-  /** Older workers would replay it wrongly: it is wide, has refused a value, or finishes a compensation. */
+  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, or finishes a compensation. */
   readonly minRelease?: "0.4" | undefined;
   /**
    * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the
@@ -50,6 +50,8 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly spilled?: { readonly [key: string]: number };
   /** Running loops, by operation. */
   readonly loops?: { readonly [op: string]: LoopFrame };
+  /** The takes of the code for which the state may have places, by operation. See sdk/interpreter/places.ts. */
+  readonly takes?: { readonly [op: string]: "asked" | "held" | "spent" } | undefined;
   /** Steps that wait for their next attempt, by operation. */
   readonly retries?: { readonly [op: string]: StepRetry };
   /** Further ones, without their errors: see failed-steps.ts. */
@@ -529,6 +531,18 @@ export const callerEndedReason = "who called it has ended";
 export const prioritySelect = "priority";
 /** Prefix of the timer that hands an ended process to a worker if a client dies while it retries or restarts it. */
 export const repairSelect = "repair";
+
+const placePrefix = "take.";
+
+/** The name of the places that the select `op` of the code takes. Also the ID of the select that takes them again after a retry. */
+export function placeName(op: string): string {
+  return placePrefix + op;
+}
+
+/** Reverse of {@link placeName}. Undefined for other names. */
+export function readPlaceName(name: string): string | undefined {
+  return name.startsWith(placePrefix) ? name.slice(placePrefix.length) : undefined;
+}
 
 /** ID of the select that waits for the next attempt of a step. */
 export function retrySelect(op: string, attempts: number): string {

@@ -8,7 +8,17 @@ import { readAs } from "./format.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
-import { letterOf, marks, readRetrySelect, retrySelect, sinceOf, startSelect, taskOf, taskOp } from "./run.js";
+import {
+  letterOf,
+  marks,
+  readPlaceName,
+  readRetrySelect,
+  retrySelect,
+  sinceOf,
+  startSelect,
+  taskOf,
+  taskOp,
+} from "./run.js";
 import { shortened } from "./shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
@@ -240,7 +250,7 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
   const recorded = new Set(entries.map(({ op }) => op));
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;
-    if (!/^\d/.test(ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    if (!/^\d/.test(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
     const cases = casesOf(select, seen);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
     if (Result === undefined) return [{ ...openWait(ID, cases, seen), ...times }];
@@ -261,9 +271,10 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
 
 /** The cases of a select as a journal names them. */
 export function casesOf({ Cases }: SelectOut, { space }: Pick<Seen, "space">): CaseShape[] {
-  return Cases.map(({ Op, Chan }) => {
-    const isInSpace = typeof Chan === "string" && Chan.startsWith(space);
-    return Op > 2 ? { Op } : { Op, Chan: isInSpace ? Chan.slice(space.length) : Chan };
+  const local = (name: string) => (name.startsWith(space) ? name.slice(space.length) : name);
+  return Cases.map(({ Op, Chan, Needs }) => {
+    if (Needs) return { Op, Needs: Needs.map(({ Limit }) => ({ Limit: local(Limit) })) };
+    return Op > 2 ? { Op } : { Op, Chan: typeof Chan === "string" ? local(Chan) : Chan };
   });
 }
 

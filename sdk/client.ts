@@ -13,11 +13,15 @@ import { randomHex, Requester } from "./client/request.js";
 import { limitCalls, type LimitCalls } from "./client/limits.js";
 import { runCalls, type RunCalls } from "./client/runs.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
+import { takeCalls, type TakeCalls } from "./client/takes.js";
 import { withTarget } from "./client/target.js";
 import { Transport, type TransportOptions } from "./client/transport.js";
 
 export { after, at, otherwise, recv, send } from "./values/cases.js";
 export type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "./values/cases.js";
+export { take } from "./values/take.js";
+export type { Need, Place, Taken } from "./values/take.js";
+export type { PutLimitOptions, TakeOptions } from "./client/takes.js";
 export { channel } from "./values/channel.js";
 export type {
   Channel,
@@ -190,7 +194,15 @@ const clientKinds: KindsOf<ClientOptions> = {
  * @throws SlctError from every call: the code of the service's answer, or `unreachable`, `bad_answer` or `node_too_old`
  */
 export interface Client
-  extends StateCalls, ChannelCalls, EventCalls, OperationCalls, ProcessCalls, RunCalls, LimitCalls {
+  extends
+    StateCalls,
+    Omit<ChannelCalls, "select">,
+    TakeCalls,
+    EventCalls,
+    OperationCalls,
+    ProcessCalls,
+    RunCalls,
+    LimitCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
   readonly namespace: string | undefined;
@@ -213,6 +225,7 @@ export function createClient(options: ClientOptions | string): Client {
   const access = { calls, requester, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors };
   const all = {
     ...calls,
+    ...takeCalls(calls, transport.clock),
     ...eventCalls(requester),
     ...operationCalls(requester),
     ...processCalls(access, Boolean(given.token)),

@@ -1,11 +1,11 @@
 /**
  * `slct/sdk`: durable processes, and the workers that run them.
  */
-export { after, at, channel, otherwise, recv, send } from "./client.js";
+export { after, at, channel, otherwise, recv, send, take } from "./client.js";
 export { encrypted, packed } from "./values/codec.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export { external } from "./values/start.js";
-export type { Channel, ChannelLike, Codec, Json, Selected, StandardSchema } from "./client.js";
+export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, StandardSchema, Taken } from "./client.js";
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-process.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
 export type { HttpClient } from "./flow/http.js";
@@ -43,6 +43,7 @@ export type {
   PublishOptions,
   StepContext,
   StepOptions,
+  Taking,
   Timer,
 } from "./process/context.js";
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";

@@ -134,6 +134,8 @@ const checks: Readonly<Record<string, Check>> = {
   listQueues: { at: 0, kinds: { prefix: anyText, ...read } },
   listLimits: { at: 0, kinds: read },
   setLimit: { at: 2, kinds: call, first: limitOf },
+  putLimit: { at: 2, kinds: { keys: record, ...call }, narrowing: "keys" },
+  free: { at: 1, kinds: call },
   resumeStates: { at: 1, kinds: call, first: pausedOf },
   deleteChannels: { at: 1, kinds: call, first: prefixOf },
   deleteState: { at: 1, kinds: deletion, narrowing: "ifVersion" },

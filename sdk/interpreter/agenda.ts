@@ -13,6 +13,7 @@ import {
   letterOf,
   marks,
   prioritySelect,
+  readPlaceName,
   readRetrySelect,
   startSelect,
   type JournalEntry,
@@ -24,6 +25,7 @@ import type { Cancellation } from "./cancellation.js";
 import { hasChanges } from "./commit.js";
 import { entryOf } from "./journal.js";
 import type { OpenStep } from "./open.js";
+import { regainPlace } from "./places.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { newSelects } from "./selects.js";
 import { endOperation, isWaiting, takeAnswered, type Answer, type Did, type Mismatch } from "./operations.js";
@@ -169,6 +171,7 @@ function skippedUndo(run: Run, at: number): Mismatch | undefined {
 /** Finds a select that the state has and that the code does not ask for. */
 function unaskedSelect({ registered, open, journal, loops }: Run): Turn | undefined {
   for (const [id, recorded] of registered) {
+    if (readPlaceName(id) !== undefined) continue;
     const op = readRetrySelect(id)?.op ?? id;
     // A select can be in the journal and in the state: the journal was stored while the lock was kept.
     if (open.has(id) || open.get(op)?.kind === "step" || journal.get(op) !== undefined) continue;
@@ -204,6 +207,8 @@ function record(run: Run, result: ResultOut): Turn | undefined {
   const { journal, loops } = run;
   run.registered.delete(op);
   if (op === prioritySelect || journal.get(op) !== undefined || run.takeover.take(result)) return undefined;
+  const retaken = readPlaceName(op);
+  if (retaken !== undefined) return void regainPlace(run, retaken);
   const timer = readRetrySelect(op);
   if (timer !== undefined) return void wakeStep(run, timer);
   const is = op === startSelect || op === cancelSelect ? op : run.open.get(op)?.is;

@@ -10,6 +10,7 @@ import { undoingText } from "../../protocol/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
+import { takesOf, withPlaces } from "./places.js";
 import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
 import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
 import {
@@ -69,7 +70,10 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   const draft = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
   const stored = spilledOf(run, draft, portion?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
-  return Object.assign(draft, { request: requestOf(run.origin.id, draft, input) });
+  const request = requestOf(run.origin.id, draft, input);
+  // The end of a state gives back all its places.
+  if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
+  return Object.assign(draft, { request });
 }
 
 /**
@@ -145,8 +149,9 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     };
   }
   const add = selectsToAdd(run, keepsLock);
+  const takes = takesOf(run, add, keepsLock);
   return {
-    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run)),
+    data: Object.assign(withStreams(dataOf(run, add), outgoing), nextOf(run), takes && { takes }),
     ...common,
     ...(journal && { journal }),
     add,

@@ -34,6 +34,7 @@ export {
   type Did,
   type Mismatch,
 } from "./operations.js";
+export { freePlace, isTake, placesMax } from "./places.js";
 export { withoutValue, type Rewind } from "./refusals.js";
 export {
   brokenBy,

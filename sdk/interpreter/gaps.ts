@@ -59,6 +59,8 @@ export function closeGaps(run: Run, given: RunningData): RunningData {
   return {
     ...data,
     ...(received && { received }),
+    // A reset has freed the places of the state.
+    ...(data.takes && { takes: undefined }),
     journal: kept.filter(({ op }) => !isLost(spawned.get(op))),
     loops: Object.fromEntries(loops),
   };

@@ -13,10 +13,11 @@ import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
 import { hasLegacyCompensation } from "./earlier.js";
 import { callsOf, cancelBound, stopThreads } from "./operations.js";
+import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noTrouble } from "./run.js";
-import { atMostOnce, endAttempt, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
+import { atMostOnce, endAttempt, startableSteps, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
 import { forgetClosed } from "./notes.js";
 
 export type Input =
@@ -114,7 +115,7 @@ export function takeReady(run: Run, hasOutput = false): Ready {
   if (run.portions.length > 0) return { kind: "store", keepsLock: true };
   const { awake, due } = run.open;
   // Steps that follow each other would keep the lock for ever, and with it the selects that have had their results.
-  const yields = due.size === awake.size && needsPutBack(run);
+  const yields = due.size === awake.size && (needsPutBack(run) || startableSteps(run).length === 0);
   const keepsLock = !isOver(run) && awake.size > 0 && !yields;
   return keepsLock && !hasOutput && !mustStore(run)
     ? { kind: "work", start: takeDue(run) }
@@ -125,6 +126,8 @@ export function takeReady(run: Run, hasOutput = false): Ready {
 export function mustStore(run: Run): boolean {
   // A worker of the old version must not get the run once the new code has begun a step.
   const isMoving = run.origin.migrating !== undefined && run.turns === run.origin.data.turn;
+  // A place at a rate stays reserved until it is spent, so that must not wait for the end of a long step.
+  if (hasPlace(run, "used")) return true;
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);
 }
 
@@ -156,6 +159,7 @@ function stored(run: Run, commit: Commit): void {
   run.unstored = noChanges();
   if ("journal" in data)
     run.stored = { data, vars: vars ?? run.stored.vars, registered: new Map(run.registered), spill: spilled?.spill };
+  notePlacesStored(run);
 }
 
 /** Later commits and replays use the accepted input, so that its schema is applied only once. */

@@ -12,6 +12,7 @@ import { Failure, SlctError } from "../values/errors.js";
 import { otherStepAt } from "./begun.js";
 import type { Thread } from "./cancellation.js";
 import type { Named, Open, OpenStep } from "./open.js";
+import { freePlace, isTake, notePlace } from "./places.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
@@ -94,6 +95,7 @@ export function tell({ phase }: Run, thread: Thread): void {
 /** The operation waits for its answer. It gets none if the run has failed and the thread has to stop. */
 export function addOpen(run: Run, open: Open): void {
   noteOpen(run, open);
+  run.needsNewWorker ||= open.kind === "select" && open.cases.some(isTake);
   if (run.phase.is === "stopping" && !mayGoOn(open)) return void run.stopped.set(open.op, open);
   run.open.add(open, run.registered.has(open.op));
   run.isWide ||= run.open.waits >= selectsMax;
@@ -167,6 +169,7 @@ export function takeAnswered(run: Run, entry: JournalEntry): Open | undefined {
   run.open.delete(entry.op);
   run.stopped.delete(entry.op);
   run.registered.delete(entry.op);
+  notePlace(run, open, entry);
   // The cancellation has ended the step, or was told in the loop.
   const work = readAs(entry, "step", "loop");
   if ((open.kind === "step" && open.aborted && work?.error) || work?.isTold) open.thread.knowsOfEnd = true;
@@ -233,7 +236,7 @@ export function stopThreads(run: Run, error: Error): void {
   }
 }
 
-/** Ends an operation and everything inside: selects are withdrawn, steps and calls aborted. @param path empty for all */
+/** Ends an operation and everything inside: selects are withdrawn, steps and calls aborted, places freed. @param path empty for all */
 export function endOperation(run: Run, path: string): void {
   const inside = path && `${path}.`;
   for (const open of run.open.values()) {
@@ -241,6 +244,7 @@ export function endOperation(run: Run, path: string): void {
     if (open.kind === "step") abortStep(run, open, new Failure(`${open.is} is not needed`, { code: "cancelled" }));
     leave(run, open);
   }
+  for (const op of run.places.keys()) if (op.startsWith(inside)) freePlace(run, op);
   cancelBound(run, inside, isRecorded(run));
 }
 

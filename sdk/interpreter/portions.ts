@@ -78,8 +78,15 @@ function portionOf(run: Run): Portion {
   };
   const received = [...run.takeover.received, ...unreadOf(run)];
   const partial = { selects: [...registered.keys()] };
+  const { takes } = run.stored.data;
   return {
-    data: { ...dataOf(run, []), ...(received.length > 0 && { received }), partial, minRelease: "0.4" },
+    data: {
+      ...dataOf(run, []),
+      ...(takes && { takes }),
+      ...(received.length > 0 && { received }),
+      partial,
+      minRelease: "0.4",
+    },
     registered: new Map(registered),
     begun: [...open.atMostOnce]
       .filter((step) => step.isAnnounced && !run.ended.has(step.op))

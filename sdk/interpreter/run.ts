@@ -7,7 +7,7 @@ import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
 import { unpackRetries } from "../../protocol/failed-steps.js";
 import { factsOf } from "../../protocol/format.js";
 import type { Operation } from "../../protocol/operation.js";
-import type { CloseItem, MakeBody } from "../../protocol/requests.js";
+import type { CaseBody, CloseItem, MakeBody } from "../../protocol/requests.js";
 import { sinceOf, type Completion, type JournalEntry, type LoopFrame } from "../../protocol/run.js";
 import type {
   Begun,
@@ -67,6 +67,8 @@ export interface Run {
   readonly bound: Map<string, string>;
   /** IDs of the promises and children of iterations that run, by operation. */
   readonly used: Map<string, string>;
+  /** The places that the code holds at limits, by the operation of their take, the oldest first. */
+  readonly places: Map<string, HeldPlace>;
   /** For the mark `undo`: see `wentOn` of {@link JournalEntry}. */
   readonly wentOn: string[];
   /** What its end keeps. `timeline`: it cannot be retried, because it undoes its work in its own way. */
@@ -130,6 +132,12 @@ export interface Trouble {
 }
 
 export const noTrouble: Trouble = { isTooMuch: false, isTold: false };
+
+/** See places.ts. */
+export interface HeldPlace {
+  readonly take: CaseBody;
+  phase: "lost" | "new" | "used" | "spent";
+}
 
 export interface Slot {
   readonly number: number;
@@ -237,6 +245,8 @@ export interface Changes {
   readonly bound: Set<string>;
   /** Channels that only iterations which have ended could use. */
   readonly disowned: Set<string>;
+  /** Takes whose places the code has freed before the rates have counted them. */
+  readonly spent: Set<string>;
   /** Something else must be stored before a step begins. */
   hasOther: boolean;
   /** Of those behind the last portion. */
@@ -290,6 +300,7 @@ export function newRun(origin: Origin): Run {
     stopped: new Map(),
     bound: new Map(),
     used: new Map(),
+    places: new Map(),
     wentOn: [],
     keeps: "all",
     hasDeferred: false,
@@ -340,6 +351,7 @@ export function noChanges(): Changes {
     handled: new Set(),
     bound: new Set(),
     disowned: new Set(),
+    spent: new Set(),
     hasOther: false,
     load: noLoad(),
   };

@@ -7,6 +7,7 @@
 import { wholeSecond } from "../../protocol/failed-steps.js";
 import type { SelectBody } from "../../protocol/requests.js";
 import type { OpenSelect } from "./open.js";
+import { selectsForLost, withPlaceName } from "./places.js";
 import type { Run, Timer } from "./run.js";
 
 /** What the service takes, with the select for the cancellation. */
@@ -51,6 +52,7 @@ export function selectsToAdd(run: Run, keepsLock: boolean): SelectBody[] {
   const due = first(isShort ? [...timers].sort(([, a], [, b]) => a.dueAt - b.dueAt) : timers, room.timers);
   const selects = [...first(open.newWaits, room.waits), ...first(open.newCalls, room.calls)];
   return [
+    ...selectsForLost(run),
     ...due.map(([ID, timer]) => timerSelect(run, ID, timer)),
     ...selects.sort(({ position: a = 0 }, { position: b = 0 }) => a - b).map((one) => bodyOf(run, one)),
   ];
@@ -72,7 +74,11 @@ function bodyOf({ takeover, isWide, open }: Run, select: OpenSelect): SelectBody
   // A call that has waited in the queue may find both its result and the end of its time.
   const isLate = isWide && select.cases.length > 1 && open.newCalls.has(select);
   const Choice = isLate ? "order" : select.choice;
-  return takeover.keepTimers({ ID: select.op, Cases: select.cases, ...(Choice && { Choice }) });
+  return takeover.keepTimers({
+    ID: select.op,
+    Cases: withPlaceName(select.op, select.cases),
+    ...(Choice && { Choice }),
+  });
 }
 
 function first<T>(all: Iterable<T>, count: number): T[] {

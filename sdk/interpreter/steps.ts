@@ -14,6 +14,7 @@ import type { JournalEntry, StepNotes, StepRetry, Stored, WrittenError } from ".
 import { durationMs, limitMs } from "../values/duration.js";
 import { Failure, readError, writeError } from "../values/errors.js";
 import { isAtMostOnce, type Named, type OpenStep, type Policy } from "./open.js";
+import { hasPlace, usePlaces } from "./places.js";
 import {
   died,
   hasAttemptLeft,
@@ -73,7 +74,8 @@ export function explainLosses({ ended }: Run, why: string): void {
 
 /** Takes the steps that may begin. They count as running from now on. */
 export function takeDue(run: Run): readonly DueStep[] {
-  return [...run.open.due].map((step) => {
+  return startableSteps(run).map((step) => {
+    if (!step.aborted) usePlaces(run);
     run.open.setState(step, "running");
     step.begunMs = run.clockMs;
     const ended = run.ended.get(step.op);
@@ -81,6 +83,12 @@ export function takeDue(run: Run): readonly DueStep[] {
     const known = ended?.is === step.is ? resultIn(ended) : undefined;
     return { step, attempt: attemptOf(run, step.op), known, lastDetails: run.retries.get(step.op)?.details };
   });
+}
+
+/** Steps wait while the run takes its places again. An aborted one only ends. */
+export function startableSteps(run: Run): readonly OpenStep[] {
+  const due = [...run.open.due];
+  return hasPlace(run, "lost") ? due.filter(({ aborted }) => aborted) : due;
 }
 
 /** Takes the steps that were aborted since the last call. The worker tells their attempts. */

@@ -9,6 +9,7 @@ import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "
 import type { Channel, ChannelLike, EndOf, StandardSchema } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";
 import type { Failure } from "../values/errors.js";
+import type { Need, Place, Taken } from "../values/take.js";
 import type { Topic } from "../values/topics.js";
 import type { ProcessHeaders, StepNotes } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
@@ -27,6 +28,8 @@ export interface Receiving<T, End = Json | undefined> extends Case<Received<T, E
 export interface Sending extends Case<Sent>, Awaitable<void> {}
 /** A timer. It does nothing until it is awaited or selected. It uses the clock of the log and never fires early. */
 export interface Timer extends Case<Fired>, Awaitable<void> {}
+/** A take. It does nothing until it is awaited or selected. `await` gives its place. */
+export interface Taking extends Case<Taken>, Awaitable<Place> {}
 
 /** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
 export interface Incoming<T>
@@ -190,6 +193,16 @@ export interface ProcessContext {
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
   /** Stores a message in an inbox of another process. Waits only if that is full. @throws SlctError `ended` */
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
+  /**
+   * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
+   * run, the `p.scope` or the iteration ends in which it has taken it. It needs cluster version 3.
+   * ```ts
+   * const place = await p.take("db", { limit: "tokens", weight: 800 });
+   * ```
+   */
+  take(...needs: readonly (string | Need)[]): Taking;
+  /** Gives a place back. A rate still counts it for one period. A second call has no effect. */
+  free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after(duration: Duration): Timer;
   /** A timer that starts now, for several selects: `duration` is the time for all of them. */

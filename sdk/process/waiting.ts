@@ -2,9 +2,12 @@
  * The functions of `p` that wait. They return cases, which can be selected or awaited alone.
  */
 import {
+  freePlace,
   interruptSelect,
   isCall,
+  isTake,
   newScope,
+  placesMax,
   refusalOf,
   resultOf,
   selectsMax,
@@ -19,6 +22,7 @@ import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
+import { selectOf, take } from "../values/take.js";
 import { firstReading, recorded, screened } from "./received.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
@@ -27,7 +31,7 @@ import type { Instance } from "./instance.js";
 
 export type Waiting = Pick<
   ProcessContext,
-  "select" | "recv" | "send" | "after" | "at" | "deadline" | "sleep" | "range"
+  "select" | "recv" | "send" | "after" | "at" | "deadline" | "sleep" | "range" | "take" | "free"
 >;
 
 export function waiting(scope: Scope, instance: Instance): Waiting {
@@ -50,6 +54,11 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
       );
       instance.unusedSends.set(one, one.label);
       return one;
+    },
+    take: (...needs) => alone(take(...needs), ({ value }) => value),
+    free: (place) => {
+      instance.turns.admit("p.free");
+      freePlace(instance.run, selectOf(place, "p.free"));
     },
     after: (duration) => {
       let selects = 0;
@@ -154,6 +163,8 @@ function bodiesOf(scope: Scope, instance: Instance, some: Cases, elapsedMs: numb
   const bodies = cases.entriesOf(some).map(([, one]) => one.body(elapsedMs));
   if (bodies.length > casesMax) throw tooMany(`a select has at most ${casesMax} cases`);
   if (isCall(bodies)) return bodies;
+  if (instance.run.places.size >= placesMax && bodies.some(isTake))
+    throw tooMany(`a run holds at most ${placesMax} takes: call p.free for each, also for those of rates`);
   const { waits, calls } = instance.run.open;
   if (waits - calls >= waitsMax) throw tooMany(`a run has at most ${waitsMax} open waits, besides those for its calls`);
   warnOfOpenReceive(scope, instance, bodies);

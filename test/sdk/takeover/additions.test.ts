@@ -1,5 +1,5 @@
 /** Fixtures of what was added to stored formats after 0.3.0, and what workers of 0.3.0 do with it (docs/upgrades.md). */
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { WrittenError } from "../../../protocol/run.js";
 import {
   channel,
@@ -279,4 +279,70 @@ describe("a run that has ended with a failed compensation", () => {
     const { message } = await failureOf(cluster.complete(cluster.client.result("job/1")));
     expect([message, refunds]).toEqual(["no stock", 1]);
   });
+});
+
+describe("in cluster version 3", () => {
+  beforeEach(() => cluster.close());
+  useTestCluster({ namespace: undefined, clusterVersion: 3 });
+
+  test("a run with a take is written in layout 7, so a worker of 0.3.0 leaves it alone", async () => {
+    const { client } = cluster;
+    const code: Code = (p) => p.take("db").then(() => p.inbox("go"));
+    await client.putLimit("db", 1);
+    const first = quietWorker({ processes: [releases.today.process("job", { version: 1 }, code)] });
+    await start("1");
+    await cluster.untilQuiescent();
+    await first.stop();
+    await client.tell("job/1", "go", 7);
+    expect(await warningOfOldWorker(code)).toContain("unknown_process");
+    const journal = [started, { op: "1", is: "take db", at: t, case: 0, data: t, t, ms: 0 }];
+    expect(await storedRun()).toMatchObject({ Data: { slct: 7, minRelease: "0.4", journal, takes: { 1: "spent" } } });
+    work(code);
+    expect(await cluster.complete(clientOf("0.3.0").result("job/1"))).toBe(7);
+  });
+});
+
+/** Runs a worker of a release for one second. */
+async function shift(version: Version, processes: Required<WorkerOptions>["processes"]): Promise<void> {
+  const worker = releases[version].worker({
+    processes,
+    client: clientOf(version),
+    clock: cluster.time,
+    cached: 0,
+    grace: 0,
+  });
+  cluster.guests.add(worker);
+  await cluster.advance("1s");
+  await cluster.complete(worker.stop());
+}
+
+test.for<readonly Version[]>([
+  ["today", "0.3.0", "today"],
+  ["0.3.0", "today", "0.3.0"],
+])("a window continues with workers of %s, %s and %s", async (versions) => {
+  const target = { name: "job", version: "1" };
+  for (const [n, version] of versions.entries()) {
+    const rows = releases[version].batch<number>("rows", target, { maxSize: 3, maxWait: "1h" });
+    await rows.add(clientOf(version), "k", n);
+    await shift(version, [rows]);
+    if (n === 0 && version === "today")
+      expect(Object.values((await dataOf("rows/k")).loops ?? {})).toMatchObject([{ carry: { rule: { target } } }]);
+  }
+  expect((await cluster.client.listStates({ type: "job" })).States).toMatchObject([{ Data: { input: [0, 1, 2] } }]);
+});
+
+test("a loop that has spared the channels of a child continues with a worker of 0.3.0", async () => {
+  const code: Code = (p) =>
+    p.loop<string, string>("", async (last, p) => {
+      if (last === "") return p.spawn({ name: "child", version: "1" }, null, { id: "1" }).id;
+      await p.inbox("go");
+      return p.done(last);
+    });
+  const jobOf = (version: Version) => [releases[version].process("job", { version: 1 }, code)];
+  await start("1");
+  await shift("today", jobOf("today"));
+  expect((await dataOf("job/1")).loops).toEqual({ 1: { n: 1, carry: "child/1", spared: ["child/1"], t } });
+  await cluster.client.tell("job/1", "go", null);
+  await shift("0.3.0", jobOf("0.3.0"));
+  expect(await cluster.client.result("job/1")).toBe("child/1");
 });

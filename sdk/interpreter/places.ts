@@ -1,0 +1,107 @@
+/**
+ * The places that the code of a run has taken at limits.
+ *
+ * A replay tells which places the code holds, and `takes` in the data tells which ones the state may have. Each commit frees those
+ * that only the state has. So `p.free` needs no entry in the journal, and a take that fires while it is withdrawn loses nothing.
+ * After a retry or a fork only the code has them. Then the run takes them again, and no step begins before that.
+ *
+ * ```
+ * lost → new → used → spent          a step has begun with a used place, and the rates have counted a spent one
+ * ```
+ */
+import { readAs } from "../../protocol/format.js";
+import { caseOps } from "../../protocol/operation.js";
+import type { CaseBody, PatchBody, SelectBody } from "../../protocol/requests.js";
+import { placeName, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import type { Open } from "./open.js";
+import type { HeldPlace, Run } from "./run.js";
+
+type Takes = NonNullable<RunningData["takes"]>;
+
+/** Takes that a run has not freed. Its data lists them, also those of rates. */
+export const placesMax = 1000;
+
+export function isTake({ Op }: CaseBody): boolean {
+  return Op === caseOps.take;
+}
+
+/** The cases of the select `op` as the service gets them. */
+export function withPlaceName(op: string, cases: readonly CaseBody[]): readonly CaseBody[] {
+  return cases.some(isTake) ? cases.map((one) => (isTake(one) ? { ...one, As: placeName(op) } : one)) : cases;
+}
+
+/** The code gets the answer of an operation, which may be a take. */
+export function notePlace({ places, isReplay, stored }: Run, open: Open, entry: JournalEntry): void {
+  const take = open.kind === "select" ? open.cases[readAs(entry, "wait")?.case ?? -1] : undefined;
+  if (take === undefined || !isTake(take)) return;
+  const known = isReplay ? stored.data.takes?.[open.op] : "held";
+  places.set(open.op, { take, phase: known === "held" ? "new" : known === "spent" ? known : "lost" });
+}
+
+/** The next commit gives back the place of the select `op`, if the code still holds it. */
+export function freePlace({ places, registered, stored, unstored }: Run, op: string): void {
+  const phase = places.get(op)?.phase;
+  if (!places.delete(op) || stored.data.takes?.[op] === undefined) return;
+  unstored.hasOther = true;
+  if (phase === "new" || phase === "used") unstored.spent.add(op);
+  if (phase === "lost" && registered.delete(placeName(op))) unstored.cancels.add(placeName(op));
+}
+
+export function hasPlace({ places }: Run, phase: HeldPlace["phase"]): boolean {
+  return places.size > 0 && [...places.values()].some((place) => place.phase === phase);
+}
+
+/** A step begins. */
+export function usePlaces({ places }: Run): void {
+  for (const place of places.values()) if (place.phase === "new") place.phase = "used";
+}
+
+/** Takes the first lost place again. Another order than that of the code could deadlock with other runs. */
+export function selectsForLost({ places, registered }: Run): SelectBody[] {
+  for (const [op, { take, phase }] of places)
+    if (phase === "lost")
+      return registered.has(placeName(op)) ? [] : [{ ID: placeName(op), Cases: withPlaceName(op, [take]) }];
+  return [];
+}
+
+export function regainPlace({ places }: Run, op: string): void {
+  const place = places.get(op);
+  if (place?.phase === "lost") place.phase = "new";
+}
+
+/** The `takes` of the next commit. */
+export function takesOf(run: Run, added: readonly SelectBody[], keepsLock: boolean): Takes | undefined {
+  if (!run.needsNewWorker) return undefined;
+  // A step that waits for this commit begins only after its answer, so the rates must not count a new place yet.
+  const isBeforeStep = keepsLock && run.open.due.size > 0;
+  const takes: Record<string, Takes[string]> = {};
+  for (const op of Object.keys(run.stored.data.takes ?? {})) if (run.open.has(op)) takes[op] = "asked";
+  for (const { ID, Cases } of added) if (run.open.has(ID) && Cases?.some(isTake)) takes[ID] = "asked";
+  for (const [op, { phase }] of run.places)
+    takes[op] = phase === "lost" ? "asked" : phase === "new" && isBeforeStep ? "held" : "spent";
+  return Object.keys(takes).length > 0 ? takes : undefined;
+}
+
+/** Adds to the body of a commit what leads from the stored `takes` to these. */
+export function withPlaces<Body extends Pick<PatchBody, "Spend" | "Free">>(
+  run: Run,
+  body: Body,
+  takes: Takes = {},
+): Body {
+  const before = run.stored.data.takes;
+  if (before === undefined) return body;
+  const freed = Object.keys(before).filter((op) => takes[op] === undefined);
+  const spent = Object.keys(before).filter((op) =>
+    takes[op] === undefined ? run.unstored.spent.has(op) : takes[op] === "spent" && before[op] !== "spent",
+  );
+  return {
+    ...body,
+    ...(spent.length > 0 && { Spend: [...(body.Spend ?? []), ...spent.map(placeName)] }),
+    ...(freed.length > 0 && { Free: [...(body.Free ?? []), ...freed.map(placeName)] }),
+  };
+}
+
+/** The service has stored a commit. */
+export function notePlacesStored({ places, stored }: Run): void {
+  for (const [op, place] of places) if (stored.data.takes?.[op] === "spent") place.phase = "spent";
+}
