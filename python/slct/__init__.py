@@ -1,7 +1,7 @@
 """Client and activity worker for slct, a service for durable workflows."""
 
 from ._answers import Attempt, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
-from ._cases import Case, Received, Selected, after, at, otherwise, recv, send
+from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._errors import Failure, SlctError
 from ._streams import Published
@@ -18,6 +18,8 @@ __all__ = [
     "ChannelInfo",
     "Client",
     "Failure",
+    "Need",
+    "Place",
     "Problem",
     "Published",
     "Received",
@@ -36,4 +38,5 @@ __all__ = [
     "otherwise",
     "recv",
     "send",
+    "take",
 ]

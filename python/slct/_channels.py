@@ -9,6 +9,7 @@ from ._cases import Case, Received, Selected, read_result, write_case
 from ._encode import encode
 from ._errors import Failure, SlctError, describe
 from ._request import Call, Duration, Namespace, Request, given, once, seconds
+from ._takes import select_as_holder
 
 
 def select(namespace: Namespace, choice: Literal["random", "order"] = "random", /, **cases: Case) -> Call[Selected]:
@@ -19,9 +20,12 @@ def select(namespace: Namespace, choice: Literal["random", "order"] = "random", 
     def body(elapsed: float) -> dict[str, Any]:
         return {"Cases": [write_case(case, namespace, elapsed) for case in cases.values()], "Choice": choice}
 
-    answer = yield Request("POST", "/select", body=body, wait=math.inf)
-    tag = list(cases)[answer.body["Case"]]
-    received = read_result(cases[tag], answer.body)
+    if any(case.op == "take" for case in cases.values()):
+        result = yield from select_as_holder(namespace, list(cases.values()), body(0))
+    else:
+        result = (yield Request("POST", "/select", body=body, wait=math.inf)).body
+    tag = list(cases)[result["Case"]]
+    received = read_result(cases[tag], result)
     return Selected(tag, received.value, received.ok)
 
 

@@ -8,9 +8,9 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequen
 from dataclasses import dataclass, field
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
-from . import _background, _channels, _runs
+from . import _background, _channels, _runs, _takes
 from ._errors import SlctError
-from ._request import Answer, Call, Duration, Namespace, seconds
+from ._request import Answer, Call, Duration, Namespace, Request, seconds
 from ._runs import Started
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
@@ -69,6 +69,12 @@ def _like(call: Callable[..., Any], bound: int, returns: str | None = None) -> C
     return decorate
 
 
+def _resume(call: Call[T], answer: Answer | SlctError | None) -> Request:
+    if isinstance(answer, SlctError):
+        return call.throw(answer)
+    return next(call) if answer is None else call.send(answer)
+
+
 def _blocking(call: OfClient[P, T]) -> Callable[Concatenate["Client", P], T]:
     @_like(call, 1)
     def method(client: "Client", /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -110,6 +116,8 @@ class Client(BaseClient):
     delete_channel = _blocking(_channels.delete_channel)
     resolve = _blocking(_channels.resolve)
     reject = _blocking(_channels.reject)
+    put_limit = _blocking(_takes.put_limit)
+    free = _blocking(_takes.free)
 
     def run(self, id: str) -> "Run":
         """The handle of the run with this ID, such as `order/17`. It makes no request."""
@@ -126,15 +134,17 @@ class Client(BaseClient):
         self.close()
 
     def _drive(self, call: Call[T]) -> T:
-        answer: Answer | None = None
+        answer: Answer | SlctError | None = None
         while True:
             try:
-                request = next(call) if answer is None else call.send(answer)
+                request = _resume(call, answer)
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
             sent = _background.submit(self._transport.send(request))
             try:
                 answer = sent.result()
+            except SlctError as error:
+                answer = error
             finally:
                 # After Ctrl-C a receive must not go on waiting, and take a value.
                 sent.cancel()
@@ -228,6 +238,8 @@ class AsyncClient(BaseClient):
     delete_channel = _async(_channels.delete_channel)
     resolve = _async(_channels.resolve)
     reject = _async(_channels.reject)
+    put_limit = _async(_takes.put_limit)
+    free = _async(_takes.free)
 
     def run(self, id: str) -> "AsyncRun":
         """The handle of the run with this ID, such as `order/17`. It makes no request."""
@@ -244,13 +256,16 @@ class AsyncClient(BaseClient):
         await self.aclose()
 
     async def _drive(self, call: Call[T]) -> T:
-        answer: Answer | None = None
+        answer: Answer | SlctError | None = None
         while True:
             try:
-                request = next(call) if answer is None else call.send(answer)
+                request = _resume(call, answer)
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
-            answer = await asyncio.wrap_future(_background.submit(self._transport.send(request)))
+            try:
+                answer = await asyncio.wrap_future(_background.submit(self._transport.send(request)))
+            except SlctError as error:
+                answer = error
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ Duration: TypeAlias = float | timedelta
 
 @dataclass(frozen=True)
 class Request:
-    method: Literal["GET", "PUT", "POST", "DELETE"]
+    method: Literal["GET", "PUT", "POST", "PATCH", "DELETE"]
     path: str
     query: Mapping[str, Any] = field(default_factory=dict)
     # JSON, or a function that makes it from the seconds since the first attempt.
@@ -46,7 +46,7 @@ class Answer:
 
 
 Call: TypeAlias = Generator[Request, Answer, T]
-"""A call without its I/O. It yields requests, and is sent their answers."""
+"""A call without its I/O. It yields requests, and is sent their answers. A refusal is raised at the yield."""
 
 
 @dataclass(frozen=True)
