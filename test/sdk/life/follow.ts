@@ -41,6 +41,8 @@ export function follow(model: Model, look: Look): News {
   for (const fact of look.facts) {
     if (fact.kind === "event") noteEvents(model, fact);
     const run = fact.kind === "step" ? model.find(fact.id) : undefined;
+    // The worker that completes a retry enters the code before the run waits for its limits, so a later entry counts.
+    if (run && begun.has(run) && run.steps.size === 0) run.beganMs = undefined;
     if (fact.kind === "step" && run && noteStep(run, fact)) begun.add(run);
   }
   for (const run of active) {
