@@ -216,6 +216,7 @@ const Extras = Type.Object({
   ...laterTraits,
   If: maybeRef<IfBody>("If"),
   Reopen: maybeList(name, "Channels to delete first, if they are closed."),
+  Replace: maybeList(name, "IDs of selects to withdraw, which the request lists again with other cases."),
   Free: maybeList(name, "Names of places to give back."),
   Spend: maybeList(name, "Names of places whose work has begun. Those at rates count as starts from now on."),
   Rest: maybeList(ref<RestBody>("Rest"), "No take passes these limits for a time."),
@@ -287,7 +288,33 @@ const StartBody = Type.Object({
   Callback: content.Callback,
 });
 
+const inputPart = (what: string) =>
+  json(`The ${what} of a run: {"Field": "name"} in its input, or "code" if only a worker can compute it.`);
+
+const DefinitionBody = Type.Object({
+  Version: maybe(["string", "integer"], { description: "Of a workflow." }),
+  Activity: maybe(["string"], { description: "In place of Version. The type in the path is its queue." }),
+  Timeout: maybe(["number", "string"], { description: 'Time limit of each run: seconds or "1h30m".' }),
+  Priority: maybe(["integer"]),
+  Schema: maybe(["boolean"], { description: "Its worker can convert or refuse an input." }),
+  Limits: maybeList(
+    Type.Object({
+      Kind: Type.Unsafe<"concurrency" | "rate">({ enum: ["concurrency", "rate"] }),
+      Name: maybe(["string"], { description: "All definitions with this name share the limit." }),
+      Value: Type.Unsafe<string | number>({
+        type: ["string", "integer"],
+        description: 'Such as 5, "100/15m" or "none".',
+      }),
+      Key: inputPart("key"),
+      Weight: inputPart("weight"),
+      Full: maybeOneOf(["wait", "drop", "replace"], "What a new run does at a full limit. Default: it waits."),
+      Attempts: maybe(["boolean"], { description: "Each attempt of the activity counts for the rate." }),
+    }),
+  ),
+});
+
 export const runBodies = {
+  DefinitionBody,
   StartBody,
   TellBody: Type.Object({
     Inbox: name,

@@ -4,6 +4,7 @@
  * scripts/answer-schemas.ts generates openapi/answer-schemas.ts from these types and their comments.
  */
 import type * as answers from "../protocol/answers.js";
+import type { DefinitionsOut } from "../protocol/definitions.js";
 import type * as inspection from "../protocol/inspection.js";
 import type * as runs from "../protocol/runs.js";
 import type { StreamOut } from "../protocol/streams.js";
@@ -89,6 +90,7 @@ export interface Answers {
   readonly Runs: runs.RunsOut;
   readonly Timeline: runs.TimelineOut;
   readonly Stream: StreamOut;
+  readonly Definitions: DefinitionsOut;
   readonly Tasks: readonly runs.TaskOut[];
   readonly Heartbeat: runs.HeartbeatOut;
   readonly TaskEnd: runs.TaskEndOut;

@@ -3,7 +3,7 @@
  */
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
-import { defaultVersion, features, has, type RefusedFeature } from "../protocol/features.js";
+import { features, has, newestVersion, type RefusedFeature } from "../protocol/features.js";
 import type { Command, PatchCommand, PutCommand, Traits } from "../select/command.js";
 
 /** @throws SlctError `not_ready` */
@@ -16,7 +16,7 @@ export async function checkFeature(node: Node, feature: RefusedFeature): Promise
 
 function refusalOf(feature: RefusedFeature): string {
   const { refusal, since } = features[feature];
-  const option = has(defaultVersion, feature) ? "" : ` with --cluster-version-max ${since}`;
+  const option = since === newestVersion ? ` with --cluster-version-max ${since}, which is the default` : "";
   return `${refusal} when all nodes run the same release${option}.`;
 }
 
@@ -41,7 +41,10 @@ function usesLimits(command: PutCommand | PatchCommand): boolean {
 
 function isAtomic(command: PutCommand | PatchCommand): boolean {
   const own = command.kind === "put" ? (command.send ?? command.ifEnded) : (command.force ?? command.nest);
-  return (own ?? command.if ?? command.reopen) !== undefined || (command.close ?? []).some(({ ifOpen }) => ifOpen);
+  return (
+    (own ?? command.if ?? command.reopen ?? command.replace) !== undefined ||
+    (command.close ?? []).some(({ ifOpen }) => ifOpen)
+  );
 }
 
 function hasEndTraits({ atEnd, resumeOn }: Traits): boolean {

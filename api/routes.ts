@@ -6,6 +6,7 @@ import { readBackup } from "./handlers/backup.js";
 import { runLines } from "./handlers/batch-lines.js";
 import { runBatch } from "./handlers/batch.js";
 import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./handlers/channel.js";
+import { deleteDefinition, getDefinitions, putDefinition } from "./handlers/definitions.js";
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
 import type { Handler } from "./exchange.js";
@@ -88,6 +89,11 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },
   { path: "/run/:id/reset", right: "names", methods: { POST: overStates(resetRun) } },
   { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
+  {
+    path: "/definition/:type",
+    right: "names",
+    methods: { GET: overStates(getDefinitions), PUT: overStates(putDefinition), DELETE: overStates(deleteDefinition) },
+  },
   { path: "/queue/:queue/poll", right: "names", methods: { GET: overStates(pollQueue) }, unsafeGet: true },
   { path: "/run/:id/heartbeat", right: "names", methods: { POST: overStates(beatTask) } },
   { path: "/run/:id/complete", right: "names", methods: { POST: overStates(completeTask) } },

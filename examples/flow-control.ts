@@ -54,7 +54,6 @@ export async function* demo(client: Client): AsyncGenerator<string> {
   yield await client.result(await client.start(summarise, { text: "A long text", tokens: 600 }));
   for (const workflow of [sync, build]) {
     const first = await client.start(workflow, "main");
-    await client.getRun(first, { after: 2, until: "waiting", wait: "10s" });
     const second = await client.start(workflow, "main");
     for (const run of [first, second])
       yield await client.result(run).then(

@@ -13,7 +13,7 @@ export const firstVersion = 1;
 /** The newest one that this program knows. */
 export const newestVersion = 3;
 /** The newest one to which a cluster rises unless its nodes are told otherwise. The formats of later ones can still change. */
-export const defaultVersion = 2;
+export const defaultVersion = 3;
 
 export type FeatureRow = {
   /** The first cluster version that has it. */
@@ -146,7 +146,7 @@ export const features = {
   atomicChanges: {
     since: 3,
     before: "refuse",
-    fields: ["If", "Force", "Nest", "Reopen", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
+    fields: ["If", "Force", "Nest", "Reopen", "Replace", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
     refusal: "A state can be changed without its lock",
   },
   endTraits: {
@@ -160,7 +160,7 @@ export const features = {
     before: "refuse",
     fields: ["Needs", "Limit", "Free", "Spend", "Rest"],
     refusal: "A select can take places at limits",
-    without: "Workers enforce limits, with [gates](decisions/039-admission.md).",
+    without: "Only workers of 0.2.0 and 0.3.0 begin runs that have limits, and the cluster stores no definitions.",
   },
   ownWaitFirst: {
     since: 3,

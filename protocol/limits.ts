@@ -1,7 +1,8 @@
 /**
  * The names and stored formats of limits. Workers of different releases read each other's, and so do nodes and clients.
  *
- * A limit has a rule, and a gate for each key in use. A run waits in a send to the gate, and holds a permit after it has passed.
+ * A limit of a definition has a rule, which is a limit of the engine. Gates, tickets and permits are how workers of 0.2.0 and 0.3.0
+ * enforce it up to cluster version 2.
  * The design: docs/decisions/039-admission.md.
  */
 import { parseDuration } from "./duration.js";
@@ -137,8 +138,10 @@ export interface Rule extends LimitName {
   readonly format: 1;
   /** Counts its changes, from 1. */
   readonly number: number;
-  /** What the newest worker has in its definition. */
+  /** What the highest version has in its definition. */
   readonly declared: Bound;
+  /** The same as text, if a stored definition has set it. Workers of 0.3.0 copy it, and cannot change `declared` then. */
+  readonly defined?: string | undefined;
   /** What an operator has set for all keys, and for single ones. */
   readonly set?: Bound | undefined;
   readonly keys?: readonly (readonly [key: string, Bound])[] | undefined;

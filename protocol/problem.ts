@@ -15,7 +15,9 @@ import { isServed, limited, upTo } from "./serves.js";
 
 export interface Symptoms {
   readonly state: Pick<StateOut, "ID" | "Status" | "UpdatedAt"> &
-    Partial<Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results" | "LastDetails">>;
+    Partial<
+      Pick<StateOut, "PausedReason" | "LastError" | "Callback" | "Selects" | "Results" | "LastDetails" | "Places">
+    >;
   /** Undefined if a codec hides it. */
   readonly run: StoredData | undefined;
   /** Undefined if they are not known. */
@@ -121,7 +123,7 @@ function lackOf({ state, run, workers }: Symptoms): RunProblemOut | undefined {
   const { activity, limited: hasLimit } = taskOf(run) ?? {};
   const wanted = activity ?? run.version;
   const has = (item: string) => offers.some(({ Serves }) => Serves === undefined || isServed(Serves, item));
-  if (has(hasLimit ? limited(wanted) : wanted)) return undefined;
+  if (has(hasLimit && run.needs === undefined && !state.Places ? limited(wanted) : wanted)) return undefined;
   if (has(wanted)) {
     const Message = `The activity ${wanted} of ${type} has a concurrency or rate limit, and no worker applies it. It needs a TypeScript worker.`;
     return { Code: "no_version", Message, Since };

@@ -179,6 +179,8 @@ export interface ExtrasBody {
   readonly If?: IfBody | null | undefined;
   /** Channels to delete first, if they are closed. */
   readonly Reopen?: readonly string[] | null | undefined;
+  /** IDs of selects to withdraw, which the request lists again with other cases. */
+  readonly Replace?: readonly string[] | null | undefined;
   /** Names of places to give back. */
   readonly Free?: readonly string[] | null | undefined;
   /** Names of places whose work has begun. Those at rates count as starts from now on. */

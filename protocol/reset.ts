@@ -23,7 +23,7 @@ export interface ResetPlan extends RetryPlan {
 const error = { message: "the run was reset", code: "reset" };
 
 /** The fields about work that has not ended. */
-const ofOpenWork = ["retries", "moreRetries", "ended", "begun", "waits", "next", "partial", "admission"];
+const ofOpenWork = ["retries", "moreRetries", "ended", "begun", "waits", "next", "partial", "admission", "queued"];
 
 /** @param old with its journal, or the outline of that. @returns the plan, or why the run cannot be reset */
 export function planReset(seen: Seen, old: RunningData, from: string): ResetPlan | string {

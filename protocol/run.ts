@@ -2,6 +2,7 @@
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
  * workers of different versions read each other's. format.ts reads it, and has the table of what each release wrote.
  */
+import type { RunNeed } from "./definitions.js";
 import type { Json, ResultOut } from "./answers.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data
@@ -68,7 +69,7 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly received?: readonly ResultOut[];
   readonly headers?: ProcessHeaders;
   /** The time limit of the run. It is the second case of the select for the cancellation. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The offset of the next value in each stream. For an open one see `offsetAfterGap` in streams.ts. */
   readonly streams?: { readonly [name: string]: number };
   /** The highest attempt in its streams. */
@@ -80,11 +81,30 @@ export interface RunningData extends StoredInput, RunNotes {
    * says of called processes that had failed whether they go on.
    */
   readonly gaps?: { readonly at: number; readonly children: { readonly [id: string]: boolean } };
-  /** It is there until the run starts. A task whose attempts count for a rate keeps it. */
+  /** The options that its start has left to the definition. It is there until the run begins. */
+  readonly defaults?: readonly ("timeout" | "priority")[] | undefined;
+  /** Of a task: what its caller has computed for the limits, because a worker that has only HTTP lacks that code. */
+  readonly needs?: readonly RunNeed[] | undefined;
+  /** It is there while the run waits for its limits, or for those of its next attempt. */
+  readonly queued?: Queued | undefined;
+  /** Workers of 0.3.0 write it in place of `queued`. */
   readonly admission?: Admission | undefined;
 }
 
-/** How far a run has come through its limits. limits.ts has the formats of the gates. */
+export interface Queued {
+  /** How often workers have put it back to wait. */
+  readonly takes?: number | undefined;
+  /** It has started before, and waits for another attempt. */
+  readonly isAttempt?: true | undefined;
+  /** Keys and names of limits of which its take has only fingerprints. */
+  readonly names?: readonly string[] | undefined;
+  /** Attempts whose workers died before it had to wait again, when the last one ended, and the details of its lease. */
+  readonly lost?: number | undefined;
+  readonly lostAt?: number | undefined;
+  readonly details?: Json | undefined;
+}
+
+/** How far a run has come through the gates of release 0.3.0. limits.ts has their formats. */
 export interface Admission {
   /** The gates that it has passed, in their order. */
   readonly passes: readonly Pass[];

@@ -3,8 +3,10 @@
  * and applies codecs to the data.
  */
 import type { Json } from "./answers.js";
+import type { RunNeed } from "./definitions.js";
 import { formatFor, withFacts } from "./format.js";
-import { cancelChannel, endChannel, ownChannels } from "./names.js";
+import { replacedReason } from "./limits.js";
+import { cancelChannel, endChannel, namespaceOf, ownChannels } from "./names.js";
 import { caseOps } from "./operation.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
 import { cancelSelect, startSelect } from "./run.js";
@@ -14,11 +16,13 @@ export interface NewRun {
   readonly id: string;
   readonly data: RunningData;
   /** Unix ms, or RFC 3339. Default: now. */
-  readonly startAt?: number | string;
+  readonly startAt?: number | string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly priority?: number | undefined;
   /** The ID of a run that this one must not outlive. */
   readonly caller?: string | undefined;
+  /** It starts when it has a place at each of these limits. */
+  readonly needs?: readonly RunNeed[] | undefined;
 }
 
 /** Without a version, the first worker takes its newest one. */
@@ -68,7 +72,7 @@ export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers">
  * @param Data `run.data` as it is stored
  * @param first the select that the run waits for first, if it is not its start
  */
-export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = start(run)): SpawnBody {
+export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = startOf(run)): SpawnBody {
   const { id, labels, priority } = run;
   return {
     ID: id,
@@ -83,7 +87,43 @@ export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | 
 
 export const startNow: SelectBody = { ID: startSelect, Cases: [{ Op: caseOps.default }] };
 
-function start({ startAt }: NewRun): SelectBody {
+/** The names of the places that a run takes for its start, and a task for a further attempt. */
+export const startPlaces = "start";
+export const attemptPlaces = "attempt";
+
+/** The case in which the run `id` waits for the limits of its definition. */
+export function takeOf(id: string, needs: readonly RunNeed[], As: string): CaseBody {
+  const space = namespaceOf(id);
+  return {
+    Op: caseOps.take,
+    As,
+    Needs: needs.map(({ Limit, Key, Weight, Full, Default }) => ({ Limit: space + Limit, Key, Weight, Full, Default })),
+    Evict: { Chan: cancelChannel(id), Value: replacedReason },
+    Revocable: true,
+  };
+}
+
+export function namesIn(needs: readonly RunNeed[]): readonly string[] | undefined {
+  const names = needs.flatMap(({ names = [] }) => names);
+  return names.length > 0 ? names : undefined;
+}
+
+/** The run with a take in its start. */
+export function withNeeds<Run extends NewRun>(run: Run, needs: readonly RunNeed[] = []): Run {
+  const names = namesIn(needs);
+  return { ...run, needs, data: names ? { ...run.data, queued: { names } } : run.data };
+}
+
+/** The data of a run whose starter has no definition. Its first worker adds the options that the start lacks. */
+export function withDefaults(
+  data: RunningData,
+  given: { readonly timeout?: unknown; readonly priority?: unknown },
+): RunningData {
+  return { ...data, defaults: (["timeout", "priority"] as const).filter((option) => given[option] === undefined) };
+}
+
+export function startOf({ id, startAt, needs = [] }: Omit<NewRun, "data">): SelectBody {
+  if (needs.length > 0) return { ID: startSelect, Cases: [{ ...takeOf(id, needs, startPlaces), NotBefore: startAt }] };
   return startAt === undefined ? startNow : { ID: startSelect, Cases: [{ Op: caseOps.time, At: startAt }] };
 }
 

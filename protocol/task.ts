@@ -250,13 +250,13 @@ function endedWith(task: Task, step: JournalEntry | undefined, outcome: Completi
 // ---------------------------------------------------------------------------------------------------------------- parts
 
 /** No worker that has the task in memory goes on from there. */
-function next(data: RunningData): RunningData {
-  return { ...without(data, "ended"), turn: data.turn + 1 };
+export function next(data: RunningData): RunningData {
+  return { ...without(data, "ended", "queued", "admission", "defaults"), turn: data.turn + 1 };
 }
 
 function without<T extends object>(
   data: T,
-  ...members: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries"))[]
+  ...members: readonly (keyof T & ("gaps" | "begun" | "ended" | "retries" | "queued" | "admission" | "defaults"))[]
 ): T {
   return Object.fromEntries(
     Object.entries(data).filter(([member]) => !(members as readonly string[]).includes(member)),

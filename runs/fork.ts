@@ -14,8 +14,9 @@ import type { Seen } from "../protocol/summary.js";
 import { requestIdFor } from "./change.js";
 import { originals, readOutline, storedLength } from "./outline.js";
 import type { Service } from "./service.js";
-import { checkId, create, taken } from "./start.js";
+import { checkId, taken } from "./start.js";
 import {
+  create,
   checkChange,
   checkReadable,
   encode,

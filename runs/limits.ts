@@ -1,7 +1,7 @@
 /**
- * Reads and changes the rules of limits. A change closes the channel at which all gates of the limit wait.
+ * Reads and changes the rules of limits.
  */
-import type { StateOut, StatesOut } from "../protocol/answers.js";
+import type { StateOut } from "../protocol/answers.js";
 import {
   boundOf,
   boundText,
@@ -13,25 +13,19 @@ import {
   ruleIn,
   rulePrefix,
 } from "../protocol/limits.js";
-import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+import type { Bound, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
 import { writtenPart } from "../protocol/names.js";
 import { nearest } from "../protocol/near.js";
-import { pageMax, statePath } from "../protocol/paths.js";
+import { statePath } from "../protocol/paths.js";
 import type { Service } from "./service.js";
-import { create } from "./start.js";
-import { get, getChannel, lockState, looksMax, patchState, unless } from "./states.js";
+import { create, get, listData, lockState, looksMax, patchState, unless } from "./states.js";
 
 /** Names of limits that an error offers. */
 const offeredMax = 20;
 
-export async function listRules(service: Service): Promise<Rule[]> {
-  const rules: Rule[] = [];
-  for (let cursor: string | null | undefined; cursor !== null;) {
-    const page: StatesOut = await get(service, "/state", { prefix: rulePrefix, data: true, limit: pageMax, cursor });
-    rules.push(...page.States.flatMap((state) => ruleIn(state.Data) ?? []));
-    cursor = page.Cursor;
-  }
-  return rules;
+/** @param space a namespace with its colon, or nothing. A client adds its own */
+export async function listRules(service: Service, space = ""): Promise<Rule[]> {
+  return (await listData(service, space + rulePrefix)).flatMap((data) => ruleIn(data) ?? []);
 }
 
 export function limitOut(rule: Rule): LimitOut {
@@ -41,65 +35,56 @@ export function limitOut(rule: Rule): LimitOut {
   return { Name: name, Kind: kind, Keyed: isKeyed, ...values, Keys };
 }
 
-/**
- * Stores the limits of a worker. Limits that its definitions had and no longer have are lifted.
- * @param owners its workflows and activities
- * @throws `busy`
- */
-export async function declareLimits(
+/** A changed value replaces what an operator has set for all keys, unless the operator has stopped the limit. @throws `busy` */
+export async function declareRule(
   service: Service,
-  limits: readonly (LimitName & { readonly bound: Bound })[],
-  owners: readonly string[],
-): Promise<DeclaredRule[]> {
-  const known = new Map((await listRules(service)).map((rule) => [ruleId(rule), rule]));
-  const earlier = [...known.values()].filter(
-    ({ isShared, name }) => !isShared && owners.includes(name.replace(/#\d+$/, "")),
-  );
-  const all = [...earlier.map((rule) => ({ ...rule, bound: { count: null } })), ...limits];
-  const declared = [...new Map(all.map((limit) => [ruleId(limit), limit]))].map(async ([id, limit]) => {
-    return { rule: await declare(service, limit, limit.bound, known.get(id)), isNew: !known.has(id) };
-  });
-  return Promise.all(declared);
+  space: string,
+  limit: LimitName & { readonly bound: Bound },
+): Promise<void> {
+  const { kind, name, isShared, isKeyed, bound: declared } = limit;
+  const [id, defined] = [space + ruleId(limit), boundText(declared)];
+  const next = (rule: Rule): Rule => {
+    const isKept = boundText(rule.declared) === defined || rule.set?.count === 0;
+    return rule.defined === defined ? rule : { ...rule, declared, defined, set: isKept ? rule.set : undefined };
+  };
+  if (await changeRule(service, id, next).catch(unless("not_found"))) return;
+  const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared, defined };
+  if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
 }
 
-/** A new value replaces what an operator has set for all keys. */
-async function declare(service: Service, limit: LimitName, declared: Bound, known?: Rule): Promise<Rule> {
-  const changed = (rule: Rule) => boundText(rule.declared) !== boundText(declared);
-  if (known && !changed(known)) return known;
-  const { kind, name, isShared, isKeyed } = limit;
-  const made = !known && (await createRule(service, { format: 1, number: 1, kind, name, isShared, isKeyed, declared }));
-  const keysOf = (rule: Rule) => (declared.count === null ? undefined : rule.keys);
-  const next = (rule: Rule) => (changed(rule) ? { ...rule, declared, set: undefined, keys: keysOf(rule) } : rule);
-  return made || changeRule(service, ruleId(limit), next);
+/** No definition has the limit any longer. It keeps its value, and workers of 0.3.0 can declare it again. */
+export async function releaseRule(service: Service, space: string, limit: LimitName): Promise<void> {
+  await changeRule(service, space + ruleId(limit), (rule) => ({ ...rule, defined: undefined }));
 }
 
-/** @returns undefined if it exists */
-async function createRule(service: Service, first: Rule): Promise<Rule | undefined> {
-  const id = ruleId(first);
-  // Somebody may have deleted the state. Its gates wait for the next number.
-  let { number } = first;
-  while ((await getChannel(service, ruleChannel(id, number)))?.Closed) number += 1;
-  const Data = { ...first, number };
-  const body = { Data, Selects: [{ ID: "rule" }], Close: [{ Chan: ruleChannel(id, number), Value: Data }] };
-  return (await create(service, id, body)) ? Data : undefined;
-}
+/** The retention time deletes no state that waits. */
+const ruleSelects = [{ ID: "rule" }];
 
+/** The engine derives its limit from the data: select/gates/translation.ts. */
 async function changeRule(service: Service, id: string, change: (rule: Rule) => Rule): Promise<Rule> {
   for (let looks = 0; looks < looksMax; looks++) {
-    const held = await lockState(service, id, {}).catch(unless("lock_error"));
-    if (held === undefined) {
-      const { Status, Version } = await get<StateOut>(service, statePath(id));
-      if (Status === "running") await get(service, statePath(id), { after: Version, wait: 2 });
-      continue;
-    }
-    const rule = held.Data as unknown as Rule;
+    const state = await get<StateOut>(service, statePath(id));
+    const rule = state.Data as unknown as Rule;
     const next = change(rule);
-    const Data = { ...next, number: rule.number + 1, ...(isLowered(rule, next) && { loweredAt: held.UpdatedAt }) };
-    const patch = next !== rule && { Data, Close: [{ Chan: ruleChannel(id, Data.number), Value: Data }] };
-    await patchState(service, id, { Lock: held.Lock, ...patch });
-    return patch ? Data : rule;
+    if (next === rule) return rule;
+    const loweredAt = isLowered(rule, next) && { loweredAt: Math.floor(service.nowMs()) };
+    const Data = { ...next, number: rule.number + 1, ...loweredAt };
+    const store = (await service.has("atomicChanges")) ? storeByForce : storeForGates;
+    if (await store(service, state, Data).catch(unless("version_mismatch", "lock_error"))) return Data;
   }
   throw service.error("busy", `${id} changes all the time.`);
+}
+
+function storeByForce(service: Service, { ID, Version }: StateOut, Data: Rule): Promise<unknown> {
+  const body = { Force: true, Data, Add: ruleSelects };
+  return service.request({ method: "PATCH", path: statePath(ID), body, ifVersion: Version });
+}
+
+/** Up to cluster version 2. It closes the channel at which all gates of the limit wait. */
+async function storeForGates(service: Service, { ID, Version, Status }: StateOut, Data: Rule): Promise<unknown> {
+  if (Status === "running") return void (await get(service, statePath(ID), { after: Version, wait: 2 }));
+  const { Lock } = await lockState(service, ID, { ifVersion: Version });
+  return patchState(service, ID, { Lock, Data, Close: [{ Chan: ruleChannel(ID, Data.number), Value: Data }] });
 }
 
 function isLowered(before: Rule, after: Rule): boolean {

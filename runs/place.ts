@@ -70,7 +70,7 @@ async function readTake(service: Service, seen: Seen): ReturnType<typeof readLim
   if (wait === undefined || use === undefined)
     return { select: first.select.ID, out: limitWaitOut(first, namesOf(first, seen)) };
   const at = atTake([first.select], first.nowMs, use) ?? first;
-  const rule = ruleIn((await stateOf(service, use.ID))?.Data);
+  const rule = ruleIn((await stateOf(service, use.ID).catch(unless("forbidden")))?.Data);
   const holders = wait.Partners.flatMap(({ ID }) => (ID === undefined ? [] : { ID }));
   const facts: LimitFacts = {
     ...namesOf(at, seen, rule),
@@ -96,7 +96,7 @@ function takeOf(service: Service, { status, state }: Seen): AtLimit | undefined 
 
 /** The ID of a gate has fingerprints of long names and keys. A codec hides what the run knows of them. */
 function namesOf({ limit: { name, key } }: AtLimit, { run }: Seen, rule?: Rule): LimitFacts {
-  const texts = [...(run?.admission?.at?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
+  const texts = [...((run?.admission?.at ?? run?.queued)?.names ?? []), ...(rule?.keys ?? []).map(([one]) => one)];
   return { Name: rule?.name ?? writtenPart(name, texts), Key: key && writtenPart(key, texts) };
 }
 

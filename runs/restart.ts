@@ -8,8 +8,7 @@ import type { Seen } from "../protocol/summary.js";
 import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
 import { forgetInSteps } from "./several-requests.js";
-import { create } from "./start.js";
-import { hasEnded, lockEnded, patchState, seeRun, unless, withRun } from "./states.js";
+import { create, hasEnded, lockEnded, patchState, seeRun, unless, withRun } from "./states.js";
 
 /** Creates a run, also in place of one that has ended. @returns false if the ID is in use */
 export async function restart(service: Service, id: string, body: PutBody): Promise<boolean> {

@@ -14,8 +14,18 @@ import { lettersMax } from "../protocol/run.js";
 import { firstState, withMessage } from "../protocol/start.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import type { Service } from "./service.js";
-import { create, taken } from "./start.js";
-import { encode, endedError, getChannel, hasEnded, holdMs, lockEnded, lockState, openSelects } from "./states.js";
+import { taken } from "./start.js";
+import {
+  create,
+  encode,
+  endedError,
+  getChannel,
+  hasEnded,
+  holdMs,
+  lockEnded,
+  lockState,
+  openSelects,
+} from "./states.js";
 import { patchState, resume, seeRun, seeState, stateOf, unless, unlock, withRun } from "./states.js";
 import { inboxBuffer, makeInbox, stamped, type StartAndTell } from "./tell.js";
 import { terminationOf, unlessTooLarge } from "./termination.js";

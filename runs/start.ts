@@ -6,12 +6,20 @@ import { fingerprint } from "../protocol/fingerprint.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
-import { firstData, firstState, headersLengthMax, headersOf, withTimeLimit, type NewRun } from "../protocol/start.js";
+import {
+  firstData,
+  firstState,
+  headersLengthMax,
+  headersOf,
+  withDefaults,
+  withTimeLimit,
+  type NewRun,
+} from "../protocol/start.js";
 import { inputOf } from "../protocol/summary.js";
+import { predicted } from "./definitions.js";
 import { readRun } from "./read.js";
 import type { Service } from "./service.js";
-import { encode, seeRun, withInput } from "./states.js";
-import { statePath } from "../protocol/paths.js";
+import { create, encode, seeRun, withInput } from "./states.js";
 
 export interface Start extends StartBody {
   readonly StartAt?: number | undefined;
@@ -26,7 +34,7 @@ export async function startRun(
   id: string,
   start: Start,
 ): Promise<{ isCreated: boolean; run: RunOut }> {
-  const run = newRun(service, id, start);
+  const run = await newRun(service, id, start);
   const { request } = run.data;
   const state = firstState(run, await encode(service, run.data), start.Callback);
   const isCreated = await create(service, id, state, start.requestId);
@@ -43,10 +51,11 @@ export async function startRun(
 }
 
 /** @throws `bad_id`, `bad_request`, `too_large` */
-export function newRun(service: Service, id: string, start: Start): NewRun {
+export function newRun(service: Service, id: string, start: Start): Promise<NewRun> {
   const { Input, StartAt, Labels: labels, Priority: priority } = start;
   const data = { ...dataOf(service, checkId(service, id), start), request: fingerprint(canonical(Input)) };
-  return { id, data, labels, priority, ...(StartAt !== undefined && { startAt: StartAt }) };
+  const open = withDefaults(data, { timeout: start.Timeout, priority });
+  return predicted(service, { id, data: open, labels, priority, startAt: StartAt });
 }
 
 /** @returns the name of its workflow or queue. @throws `bad_id` */
@@ -56,18 +65,6 @@ export function checkId(service: Service, id: string): string {
   if (isProcessName(name) && runId(name, own.slice(name.length + 1)) === own) return name;
   const rule = `The ID of a run is a type, a slash and a key, such as order/17, with at most ${idBytesMax} bytes`;
   throw service.error("bad_id", `${rule}. A type has letters, digits, dots, dashes and underscores.`);
-}
-
-/** @returns false if the state exists */
-export async function create(service: Service, id: string, body: object, requestId?: string): Promise<boolean> {
-  try {
-    await service.request({ method: "PUT", path: statePath(id), body, requestId });
-    return true;
-  } catch (error) {
-    const { code, details } = error as { code?: string; details?: { reason?: string } };
-    if (code === "lock_error" && details?.reason === "exists") return false;
-    throw error;
-  }
 }
 
 export function taken(service: Service, id: string, why: string): Error {

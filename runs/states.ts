@@ -1,7 +1,7 @@
 /**
  * The requests about states and channels that the functions of this folder make, and the reading of a run from its state.
  */
-import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
+import type { ChannelOut, JournalOut, Json, PutAnswerOut, StateOut, StatesOut } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
 import { isDoneData } from "../protocol/format.js";
 import { objectionToChange, type Change } from "../protocol/internal.js";
@@ -36,6 +36,29 @@ export function get<T>(service: Pick<Service, "request">, path: string, query: R
 
 export function stateOf(service: Service, id: string, query?: Request["query"]): Promise<StateOut | undefined> {
   return get<StateOut>(service, statePath(id), query).catch(unless("not_found"));
+}
+
+/** @returns false if the state exists */
+export async function create(service: Service, id: string, body: object, requestId?: string): Promise<boolean> {
+  try {
+    await service.request({ method: "PUT", path: statePath(id), body, requestId });
+    return true;
+  } catch (error) {
+    const { code, details } = error as { code?: string; details?: { reason?: string } };
+    if (code === "lock_error" && details?.reason === "exists") return false;
+    throw error;
+  }
+}
+
+/** The data of all states with this prefix. */
+export async function listData(service: Service, prefix: string): Promise<unknown[]> {
+  const all: unknown[] = [];
+  for (let cursor: string | null | undefined; cursor !== null;) {
+    const page: StatesOut = await get(service, "/state", { prefix, data: true, limit: pageMax, cursor });
+    all.push(...page.States.map(({ Data }) => Data));
+    cursor = page.Cursor;
+  }
+  return all;
 }
 
 export function getChannel(service: Service, chan: string): Promise<ChannelOut | undefined> {

@@ -10,12 +10,13 @@ import type { PatchBody } from "../protocol/requests.js";
 import { taskOp, type DoneData, type Holder } from "../protocol/run.js";
 import { withMark } from "../protocol/labels.js";
 import type { HeartbeatOut, TaskEndOut, TaskOut } from "../protocol/runs.js";
-import { limited, writeServes } from "../protocol/serves.js";
+import { writeServes } from "../protocol/serves.js";
 import { see } from "../protocol/summary.js";
 import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
 import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
+import { admitTask, placesIn, readQueue, type Queue } from "./task-limits.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
@@ -63,44 +64,52 @@ async function pollOnce(service: Service, poll: Poll, waitSeconds: number): Prom
   const query = { prefix: prefixOf(queue), serves: serves && writeServes(serves), max, lease: leaseMs / 1000 };
   const states = await get<HandOut[]>(service, "/state/poll", { ...query, wait: waitSeconds });
   if (states.length === 0) return undefined;
-  const { Workers = [] } = (await service.workers?.(prefixOf(queue))) ?? {};
-  const offers = new Set(Workers.flatMap(({ Types }) => Types.flatMap(({ Serves = [] }) => Serves)));
+  const known = await readQueue(service, queue);
   // Another request may end the task at the same time.
-  const taken = states.map((state) => take(service, state, poll, offers).catch(unless("lock_error", "not_found")));
+  const taken = states.map((state) => take(service, state, poll, known).catch(unless("lock_error", "not_found")));
   return (await Promise.all(taken)).filter((task) => task !== undefined);
 }
 
-/** @param offers what the workers of the queue say that they serve */
-async function take(
-  service: Service,
-  state: HandOut,
-  poll: Poll,
-  offers: ReadonlySet<string>,
-): Promise<TaskOut | undefined> {
-  const { ID, Lock } = state;
+async function take(service: Service, state: HandOut, poll: Poll, queue: Queue): Promise<TaskOut | undefined> {
   const { done, run, codec } = see(state) ?? {};
   if (done) return void (await endAgain(service, state, done));
   const nowMs = Math.floor(service.nowMs());
   const task = run && rules.taskIn(state, run, nowMs);
   if (codec !== undefined) poll.warn("encoded: a task with a codec needs a worker that has the codec");
   // A workflow can have the name of a queue, and an input like that of a task.
-  if (task === undefined || !(poll.serves?.includes(task.input.activity) ?? task.data.task))
+  if (!run || !task || !(poll.serves?.includes(task.input.activity) ?? task.data.task))
     return void (await giveBack(service, state));
-  const { activity, input = null } = task.input;
-  if ((rules.isLimited(task) || offers.has(limited(activity))) && !rules.interruptionOf(task)) {
-    poll.warn(`limited: ${encodeURIComponent(activity)} has a concurrency or rate limit and needs a TypeScript worker`);
-    return void (await giveBack(service, state));
+  // Only an attempt needs places. A task that ends or sleeps now does that without them.
+  const isDue = "attempt" in rules.begin(task, poll.worker, nowMs);
+  const decision = await admitTask(service, { task, stored: run, isDue }, queue);
+  if (decision.kind === "admitted") {
+    const admitted = rules.taskIn(decision.state, decision.data, nowMs) ?? task;
+    return begin(service, admitted, { poll, nowMs, places: placesIn(decision) });
   }
+  if (decision.kind === "putBack") return undefined;
+  poll.warn(`limited: ${encodeURIComponent(task.input.activity)} ${decision.why}`);
+  return void (await giveBack(service, state));
+}
+
+/** A rate counts the task before its worker gets it. */
+async function begin(
+  service: Service,
+  task: Task,
+  { poll, nowMs, places }: { readonly poll: Poll; readonly nowMs: number; readonly places: PatchBody | undefined },
+): Promise<TaskOut | undefined> {
+  const { ID, Lock, LockUntil } = task.state as HandOut;
+  const { activity, input = null } = task.input;
   const step = rules.begin(task, poll.worker, nowMs);
-  if (!("attempt" in step)) return void (await store(service, task, step, { Lock }).catch(unless("already_resolved")));
-  const { attempt, checkpoint } = step;
-  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint) });
+  if (!("attempt" in step))
+    return void (await store(service, task, step, { Lock, places }).catch(unless("already_resolved")));
+  const { attempt, checkpoint = places && rules.next(task.data) } = step;
+  if (checkpoint) await patchState(service, ID, { Lock, Hold: true, ...dataOf(task, checkpoint), ...places });
   const { timeoutMs, heartbeatMs } = rules.limitsOf(task);
   const held = { ...task, data: checkpoint ?? task.data };
   const needsDetails = (timeoutMs ?? heartbeatMs ?? checkpoint) !== undefined;
   const lease = needsDetails
     ? await extend(service, held, attempt, { Lock, forMs: poll.leaseMs })
-    : { LockUntil: state.LockUntil, LeaseMs: poll.leaseMs };
+    : { LockUntil, LeaseMs: poll.leaseMs };
   return {
     ...{ ID, Activity: activity, Input: input, Attempt: attempt.n, IdempotencyKey: idempotencyKey(task.data, taskOp) },
     ...{ LastDetails: attempt.details ?? null, Headers: task.data.headers ?? {}, Lock, ...lease },
@@ -241,14 +250,14 @@ async function store(
   service: Service,
   task: Task,
   change: Change,
-  { Lock, requestId }: { Lock: string; requestId?: string | undefined },
+  { Lock, requestId, places }: { Lock: string; requestId?: string | undefined; places?: PatchBody | undefined },
 ) {
   const { ID, Selects, Labels: own } = task.state;
   const { data } = change;
   const Labels = withMark(own, "result" in data ? data.end : data.retries && "retrying");
   const send = (patch: PatchBody) => {
     const ask = (body: PatchBody) =>
-      service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body, requestId });
+      service.request<PutAnswerOut>({ method: "PATCH", path: statePath(ID), body: { ...body, ...places }, requestId });
     // Cluster version 1 has no labels.
     return Labels
       ? ask({ ...patch, Lock, Labels })

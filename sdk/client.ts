@@ -63,6 +63,7 @@ export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./
 export type { LimitValues } from "./client/limits.js";
 export type { DeclaredRule, LimitKind, LimitOut } from "../protocol/limits.js";
 export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/answers.js";
+export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
 export type { LimitUseOut } from "../protocol/inspection.js";
 export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
 export type { StartAndTellOptions, TellOptions } from "./client/inboxes.js";
@@ -205,6 +206,8 @@ export interface Client
     LimitCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
+  /** The cluster version in the last answer. Undefined before the first one. */
+  readonly clusterVersion?: number | undefined;
   readonly namespace: string | undefined;
 }
 
@@ -235,6 +238,9 @@ export function createClient(options: ClientOptions | string): Client {
   return withTarget<Client>(transport.target, {
     get index() {
       return transport.index;
+    },
+    get clusterVersion() {
+      return transport.clusterVersion;
     },
     namespace: given.namespace,
     ...checked(all, warn),

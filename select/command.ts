@@ -50,6 +50,8 @@ export interface Extras {
   /** Absent: it stays as it is. From cluster version 2 on. */
   readonly journal?: JournalChange;
   readonly cancel?: readonly SelectId[];
+  /** Selects that are cancelled, and may be listed again as new ones. From cluster version 3 on. */
+  readonly replace?: readonly SelectId[];
   /** Channels to delete if they are closed. From cluster version 3 on. */
   readonly reopen?: readonly ChanId[];
   readonly make?: readonly MakeSpec[];

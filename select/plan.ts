@@ -26,6 +26,8 @@ export interface Held {
   /** A checkpoint: delivered selects stay. */
   readonly hold: boolean;
   readonly cancel: readonly SelectId[];
+  /** Those of `cancel` that may be listed again. */
+  readonly replace: readonly SelectId[];
   readonly nowMs: number;
 }
 
@@ -42,6 +44,7 @@ export function planPut(specs: readonly SelectSpec[], held: Held): Plan | Refusa
   const refusal = checkShape(specs) ?? checkCancel(held, new Set(specs.map((spec) => spec.id)));
   if (refusal) return refusal;
   const known = new Map(held.selects.map((select) => [select.id, select]));
+  for (const id of held.replace) known.delete(id);
   const added: SelectSpec[] = [];
   const unprocessed: SelectId[] = [];
   const changed = new Set<SelectId>();
@@ -119,11 +122,11 @@ function checkShape(specs: readonly SelectSpec[]): Refusal | undefined {
   return undefined;
 }
 
-function checkCancel({ selects, cancel }: Held, listed: ReadonlySet<SelectId>): Refusal | undefined {
+function checkCancel({ selects, cancel, replace }: Held, listed: ReadonlySet<SelectId>): Refusal | undefined {
   for (const id of cancel) {
     const select = selects.find((one) => one.id === id);
     if (!select) return badSelect(id, "is cancelled but unknown");
-    if (listed.has(id)) return badSelect(id, "is cancelled and listed");
+    if (listed.has(id) && !replace.includes(id)) return badSelect(id, "is cancelled and listed");
     if (select.result) {
       return { ...refuse("already_resolved", `select ${id} resolved before it was cancelled`), result: select.result };
     }

@@ -104,7 +104,8 @@ function planOf(txn: Txn, { now }: Draft, command: PutBack): Plan | Refusal {
     selects: now.selects,
     delivered: now.lock?.delivered ?? [],
     hold: command.hold ?? false,
-    cancel: command.cancel ?? [],
+    cancel: [...(command.cancel ?? []), ...(command.replace ?? [])],
+    replace: command.replace ?? [],
     nowMs: txn.nowMs,
   };
   if (command.kind === "put") return planPut(command.selects, held);

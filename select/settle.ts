@@ -9,6 +9,7 @@ import { dataOf } from "./data.js";
 import { canHandOut, isEnded, sealedState, statusOf, type Draft } from "./draft.js";
 import { resumeIfDue } from "./end.js";
 import { note } from "./history.js";
+import { firstVersionWith } from "./gates/version.js";
 import { keys } from "./keys.js";
 import { takeLease } from "./lock.js";
 import { endDemand, parkDemand, replaceDemand } from "./park.js";
@@ -102,7 +103,7 @@ export function settleState(txn: Txn, draft: Draft): void {
   if (now.pendingSeq !== undefined && !canHandOut(draft)) leavePending(txn, draft);
   if (draft.removed) return;
   now.status = statusOf(now);
-  now.version = (before?.version ?? 0) + 1;
+  now.version = before ? before.version + 1 : firstVersionWith(now.places);
   now.updatedAtMs = txn.nowMs;
   if (isEnded(now.status) && now.status !== before?.status) note(txn, draft, now.failed ? "failed" : "done");
   if (isEnded(now.status) && now.limit === undefined) {

@@ -33,6 +33,8 @@ export const tiers: readonly Tier[] = [
     runs: "isolated",
     paths: [
       "e2e/sdk/kill",
+      "runs/place",
+      "sdk/limits/conversion",
       "cluster/store/overlay-heap",
       ...below("sdk", "examples/demos", "features/hooks", "life/life", "worker/memory"),
       ...below(
@@ -111,7 +113,7 @@ export const tiers: readonly Tier[] = [
     runs: "isolated",
     paths: [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
-      ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade"],
+      ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade", "e2e/gates-upgrade"],
       ...["deploy/git-install", "e2e/disasters/lost-nodes"],
       ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
       ...below("e2e/sdk", "leftovers", "places", "sdk-backend"),

@@ -116,8 +116,8 @@ export class TestCluster {
     this.client = this.newClient();
   }
 
-  /** @internal For tests of upgrades. */
-  get node(): MemoryNode {
+  /** @internal The `MemoryNode`, for tests of upgrades. Its type would need those of Node.js in the declarations. */
+  get node(): unknown {
     return this.#node;
   }
 

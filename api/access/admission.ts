@@ -1,16 +1,18 @@
 /**
- * The checks of a command that have to ask the node, and what they change in it: the scope of its Request-Id, and its limit of states.
+ * The checks of a command that have to ask the node, and what they change in it: the scope of its Request-Id, its takes, and its
+ * limit of states.
  */
 import type { Committed, Node } from "../../cluster/node.js";
-import type { Command } from "../../select/command.js";
+import type { Command, PutCommand } from "../../select/command.js";
 import { refuse, type Answer } from "../../select/outcome.js";
 import { checkFeature } from "../features.js";
 import { beyond, type Budget } from "./budget.js";
+import { checkedTakes, hasDoubtfulTakes } from "./definitions.js";
 import { createdBy, hasCallback } from "./rights.js";
 import type { Token } from "./tokens.js";
 
 /** Members that replace those of the command. */
-export interface Admission {
+export interface Admission extends Partial<Pick<PutCommand, "selects" | "spawn">> {
   readonly route?: string;
   /**
    * The token has no room for the states. No state has version 0, so the engine refuses the command, unless it repeats one that took
@@ -19,9 +21,13 @@ export interface Admission {
   readonly ifVersion?: 0;
 }
 
-export function needsAdmission({ rights }: Token, command: Command): boolean {
+export function needsAdmission(token: Token, command: Command): boolean {
   if (command.kind === "select") return command.requestId !== undefined;
-  return (rights.states !== undefined && createdBy(command) > 0) || hasCallback(command);
+  return (
+    (token.rights.states !== undefined && createdBy(command) > 0) ||
+    hasCallback(command) ||
+    hasDoubtfulTakes(token, command)
+  );
 }
 
 /** @throws SlctError */
@@ -33,8 +39,9 @@ export async function admit(token: Token, command: Command, node: Node, budget: 
     return (await node.sharesId({ requestId, sharedRoute, ownRoute, cases })) ? {} : { route: ownRoute };
   }
   if (hasCallback(command) && !token.rights.admin) await checkFeature(node, "callbackTokens");
+  const takes = await checkedTakes(token, command, node);
   const created = createdBy(command) - Number(await usesExistingId(command, node));
-  return (await budget.create(token, created, node)) ? {} : { ifVersion: 0 };
+  return (await budget.create(token, created, node)) ? takes : { ifVersion: 0 };
 }
 
 /** A value for an open state, and a state in place of an ended one, need no room. */

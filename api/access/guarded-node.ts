@@ -10,6 +10,7 @@ import type { Answer, AnswerOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
 import { admit, needsAdmission, withoutRoom, type Admission } from "./admission.js";
 import { beyond } from "./budget.js";
+import { readAs } from "./definitions.js";
 import { checkCommand, checkRead, checkRight, signCallbacks, visibleTo } from "./rights.js";
 import type { TokenList } from "./token-list.js";
 import type { Token } from "./tokens.js";
@@ -84,7 +85,7 @@ export class GuardedNode implements Node {
   }
 
   state(id: string, freshness: Freshness): ReturnType<Node["state"]> {
-    return this.#read([id], () => this.#node.state(id, freshness));
+    return this.#read([readAs(this.#token, id)], () => this.#node.state(id, freshness));
   }
 
   journal(id: string, page: JournalRange, freshness: Freshness): ReturnType<Node["journal"]> {
@@ -233,7 +234,7 @@ export class GuardedNode implements Node {
 }
 
 function admitted<C extends Command>(token: Token, command: C, admission: Admission): C {
-  return Object.assign({}, signCallbacks(command, token), admission);
+  return signCallbacks(Object.assign({}, command, admission), token);
 }
 
 function answerOf<A extends Answer>(token: Token, command: Command, admission: Admission, committed: Committed<A>) {

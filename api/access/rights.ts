@@ -5,13 +5,18 @@
 import { SlctError } from "../../protocol/errors.js";
 import type { Command, SpawnSpec } from "../../select/command.js";
 import type { Callback, SelectSpec } from "../../select/types.js";
+import { isTakeOfRun } from "./definitions.js";
 import type { Token } from "./tokens.js";
 
 /**
  * @param changes the request changes what it reads
  * @throws SlctError `forbidden`
  */
-export function checkRead({ name, rights }: Token, changes: boolean, ...used: readonly string[]): void {
+export function checkRead(
+  { name, rights }: Pick<Token, "name" | "rights">,
+  changes: boolean,
+  ...used: readonly string[]
+): void {
   if (rights.admin) return;
   const prefixes = changes ? rights.write : [...rights.read, ...rights.write];
   checkNames(prefixes, used, `${name} may not ${changes ? "write" : "read"}`);
@@ -42,7 +47,7 @@ function checkNames(prefixes: readonly string[], used: readonly string[], refusa
   throw new SlctError("forbidden", `The token ${refusal} ${what}.`);
 }
 
-/** Every state and channel that a command uses. */
+/** Every state and channel that a command uses, except the limits for which definitions.ts checks the rights. */
 export function namesIn(command: Command): readonly string[] {
   switch (command.kind) {
     case "put":
@@ -96,7 +101,9 @@ function addChans(names: string[], selects: readonly Pick<SelectSpec, "cases">[]
   for (const { cases } of selects)
     for (const one of cases) {
       if ((one.op === "recv" || one.op === "send") && one.chan !== null) names.push(one.chan);
-      if (one.op === "take") names.push(...one.needs.map(({ limit }) => limit), ...(one.evict ? [one.evict.chan] : []));
+      if (one.op !== "take") continue;
+      if (one.evict) names.push(one.evict.chan);
+      if (!isTakeOfRun(one)) names.push(...one.needs.map(({ limit }) => limit));
     }
   return names;
 }

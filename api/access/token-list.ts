@@ -7,6 +7,7 @@ import type { Command } from "../../select/command.js";
 import type { State } from "../../select/types.js";
 import { HttpRefusal } from "../problem.js";
 import { Budget, beyond } from "./budget.js";
+import { checkedTakes } from "./definitions.js";
 import { checkCommand, checkRead, createdBy, signCallbacks } from "./rights.js";
 import { hashOf, type Token } from "./tokens.js";
 
@@ -73,13 +74,13 @@ export class TokenList {
    * The answer of a callback has the rights of the token that has set the callback, and its limit of states.
    * @throws SlctError `forbidden`, `overloaded`
    */
-  async checkAnswer<C extends Command>(command: C, sent: State, node: Pick<Node, "states">): Promise<C> {
+  async checkAnswer<C extends Command>(command: C, sent: State, node: Pick<Node, "state" | "states">): Promise<C> {
     const token = this.#setterOf(sent);
     if (token === undefined) return command;
     checkCommand(token, command);
     if (!(await this.budgetOf(token).create(token, createdBy(command), node)))
       throw new SlctError("overloaded", beyond(token, "states").message);
-    return signCallbacks(command, token);
+    return signCallbacks(Object.assign({}, command, await checkedTakes(token, command, node)), token);
   }
 
   /** Undefined if the callback may do everything. */

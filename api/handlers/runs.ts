@@ -85,7 +85,7 @@ export const tellRun: RunHandler = async (exchange, service) => {
   if (body.IfEnded != null) checkChange(service, id, "restart");
   const start = startOf(body.Start);
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
-  const how = { run: newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
+  const how = { run: await newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
   return answer(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
 };
 

@@ -1744,6 +1744,68 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     },
     required: ["Run", "Values", "Next", "More", "Ended"],
   },
+  Definitions: {
+    type: "object",
+    properties: {
+      Definitions: {
+        type: "array",
+        items: {
+          description: "One version of a workflow, or one activity of a queue.",
+          type: "object",
+          properties: {
+            Type: { description: "The name of the workflow, or the queue of the activity.", type: "string" },
+            Version: { description: "Only a workflow has it.", type: "string" },
+            Activity: { type: "string" },
+            Timeout: { description: "The time for a whole run, in seconds.", type: "number" },
+            Priority: { type: "integer" },
+            Schema: {
+              description: "Its worker applies a schema, which can convert or refuse an input.",
+              type: "boolean",
+            },
+            Limits: {
+              type: "array",
+              items: {
+                description: "One limit of a definition.",
+                type: "object",
+                properties: {
+                  Kind: {
+                    description: "A limit counts the runs that have not ended, or the starts in a period.",
+                    enum: ["concurrency", "rate"],
+                  },
+                  Name: { description: "All definitions with this name share the limit.", type: "string" },
+                  Value: { description: "Such as `5`, `100/15m` or `none`.", type: "string" },
+                  Key: {
+                    description:
+                      "A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it.",
+                    anyOf: [
+                      { const: "code" },
+                      { type: "object", properties: { Field: { type: "string" } }, required: ["Field"] },
+                    ],
+                  },
+                  Weight: {
+                    description:
+                      "A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it.",
+                    anyOf: [
+                      { const: "code" },
+                      { type: "object", properties: { Field: { type: "string" } }, required: ["Field"] },
+                    ],
+                  },
+                  Full: {
+                    description: "What a new run does at a full limit. Default: it waits.",
+                    enum: ["drop", "replace"],
+                  },
+                  Attempts: { description: "Each attempt of the activity counts for the rate.", type: "boolean" },
+                },
+                required: ["Kind", "Value"],
+              },
+            },
+          },
+          required: ["Type", "Limits"],
+        },
+      },
+    },
+    required: ["Definitions"],
+  },
   Tasks: {
     type: "array",
     items: {

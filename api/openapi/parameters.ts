@@ -118,6 +118,15 @@ export const parameters = {
   streamRun: query("run", text, "Run of the page before. If another run has the ID by now, the answer is not_found."),
   force: query("force", { type: "boolean" }, "Delete without holding the lock."),
   delay: query("delay", ranged("number", ranges.delay), "Seconds until it is pending again."),
+  definedType: {
+    name: "type",
+    in: "path",
+    required: true,
+    description: "The name of a workflow or a queue, with its namespace.",
+    schema: text,
+  },
+  definedVersion: query("version", text, "The version of the workflow."),
+  definedActivity: query("activity", text, "The name of the activity."),
   queue: {
     name: "queue",
     in: "path",

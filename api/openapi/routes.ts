@@ -130,6 +130,25 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "POST /run/cancel": byFilter("Cancel", "EndRunsBody"),
   "POST /run/terminate": byFilter("Terminate", "EndRunsBody"),
   "POST /run/retry": byFilter("Retry", "RetryRunsBody"),
+  "GET /definition/{type}": {
+    summary: "List the declared versions of a workflow, or the declared activities of a queue.",
+    parameters: ["definedType", ...read],
+    answers: { 200: "Definitions" },
+  },
+  "PUT /definition/{type}": {
+    summary: "Declare the timeout, the priority and the limits of a version or an activity.",
+    parameters: ["definedType", "SlctMinIndex"],
+    body: "DefinitionBody",
+    bodyRequired: true,
+    answers: { 200: "Definitions" },
+    errors: [...body, "not_ready", "busy"],
+  },
+  "DELETE /definition/{type}": {
+    summary: "Remove a version or an activity. The highest version that is left sets the limits.",
+    parameters: ["definedType", "definedVersion", "definedActivity", "SlctMinIndex"],
+    answers: { 200: "Definitions" },
+    errors: ["not_found", "busy"],
+  },
   "GET /queue/{queue}/poll": {
     summary: "Take tasks of activities from a queue; waits for one if there is none.",
     parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],

@@ -47,7 +47,7 @@ function parseBound({ Count: count, Period }: BoundBody, where: string): Bound {
 }
 
 /** A number counts seconds, as that of a lease does. */
-function spanMs(value: number | string, where: string, msMax: number): number {
+export function spanMs(value: number | string, where: string, msMax: number): number {
   const ms = typeof value === "number" ? Math.round(value * 1000) : afterMs(value, where);
   if (ms < 1 || ms > msMax) refuse(`${where} must be from 0.001 to ${msMax / 1000} seconds.`);
   return ms;

@@ -197,6 +197,7 @@ export function parseExtras(body: ExtrasBody, selects: readonly SelectSpec[], ru
     spawn: Spawn == null ? undefined : parseSpawns(Spawn, rules),
     strict: Strict ?? undefined,
     reopen: parseNames(Reopen, "Reopen"),
+    replace: parsePlaces(body.Replace, "Replace"),
     free: parsePlaces(Free, "Free"),
     spend: parsePlaces(Spend, "Spend"),
     rest: Rest == null ? undefined : parseRests(Rest, rules),

@@ -8,7 +8,8 @@ import { nameOf, plainRequest } from "../../select/history.js";
 import type { FindingsOut, GroupOut, GroupsOut, TimerOut, TimersOut } from "../../protocol/inspection.js";
 import type { WaitOut, WhyOut } from "../../protocol/inspection.js";
 import { placesMax } from "../../protocol/waiting.js";
-import { rowsAhead } from "../../select/inspect/takes.js";
+import { existing } from "../../select/inspect/partners.js";
+import { claimRows, rowsAhead } from "../../select/inspect/takes.js";
 import { trafficOf, valuesOf, waitersOf } from "../../select/inspect/channel.js";
 import { addToGroups } from "../../select/inspect/findings.js";
 import type { Pulse } from "../../protocol/pulse.js";
@@ -119,13 +120,22 @@ export class Inspector {
   async #withPlaces(reader: Reader, state: State, why: WhyOut): Promise<WhyOut> {
     const Waits: WaitOut[] = [];
     let left = placesMax;
-    for (const wait of why.Waits) {
+    for (const one of why.Waits) {
+      const wait = await this.#withClaims(reader, one);
       const range = left > 0 ? rowsAhead(reader, state, wait) : undefined;
       const ahead = range && (await this.#store.range({ ...range, limit: left })).length;
       Waits.push(ahead === undefined || ahead === left ? wait : { ...wait, Place: ahead + 1 });
       left -= ahead ?? 0;
     }
     return { ...why, Waits };
+  }
+
+  /** A take that has passed this limit and waits at a later one counts as a holder. */
+  async #withClaims(reader: Reader, wait: WaitOut): Promise<WaitOut> {
+    const range = claimRows(wait);
+    if (range === undefined) return wait;
+    const ids = (await this.#store.range(range)).map(([, id]) => id as string);
+    return { ...wait, Partners: [...wait.Partners, ...existing(reader, ids, "holder")] };
   }
 
   #nowMs(): number {

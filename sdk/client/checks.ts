@@ -133,6 +133,8 @@ const checks: Readonly<Record<string, Check>> = {
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
   listQueues: { at: 0, kinds: { prefix: anyText, ...read } },
   listLimits: { at: 0, kinds: read },
+  listDefinitions: { at: 0, kinds: read },
+  removeDefinition: { at: 2, kinds: call },
   setLimit: { at: 2, kinds: call, first: limitOf },
   putLimit: { at: 2, kinds: { keys: record, ...call }, narrowing: "keys" },
   free: { at: 1, kinds: call },

@@ -14,6 +14,7 @@ import { processId, type ProcessRef } from "../values/reference.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
 import { serviceOf, type Access } from "./access.js";
+import { withDefinition } from "./limits.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
 /** Options of `client.tell`. */
@@ -88,7 +89,10 @@ export function inboxCalls(access: Access, hasToken: boolean) {
       const send = async () =>
         startAndTell(serviceOf(access, limits), {
           ...(await messageOf(name, value, told.headers, limits)),
-          run: newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers }),
+          run: await withDefinition(
+            serviceOf(access, limits),
+            newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers }),
+          ),
           callback: URI === undefined ? undefined : { Type: 1, URI },
           ifEnded,
           requestId,

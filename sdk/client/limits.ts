@@ -1,8 +1,12 @@
 /**
- * Calls that show and change limits.
+ * Calls that show and change limits and definitions.
  */
+import type { DefinitionOut } from "../../protocol/definitions.js";
 import type { LimitOut } from "../../protocol/limits.js";
-import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
+import { declareAll, listDefinitions, predicted, removeDefinition } from "../../runs/definitions.js";
+import { limitOut, listRules, setLimit } from "../../runs/limits.js";
+import type { Service } from "../../runs/service.js";
+import { withTake, type Spawn } from "../values/start.js";
 import { serviceOf, type Access } from "./access.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 
@@ -28,7 +32,7 @@ export function limitCalls(access: Access) {
     },
 
     /**
-     * Changes a limit at once, also for runs that wait. The value stays until a worker declares another one than before.
+     * Changes a limit at once, also for runs that wait. The value stays until a worker declares another one than before, and 0 stays even then.
      * @param name a workflow, `queue:activity`, or the name of a shared limit
      * @throws SlctError `not_found`, `bad_request`; `too_many` if 100 keys have a value of their own
      */
@@ -37,9 +41,33 @@ export function limitCalls(access: Access) {
       return setLimit(serviceOf(access, options), name, { values: { concurrency, rate }, key, isKeyed });
     },
 
+    /** Lists the workflows and activities whose workers have declared a timeout, a priority or limits. */
+    listDefinitions(options: ReadOptions = {}): Promise<DefinitionOut[]> {
+      return listDefinitions(serviceOf(access, options));
+    },
+
+    /**
+     * Removes a version of a workflow, or an activity of a queue. The highest version that is left sets the limits.
+     * @returns the other definitions of the type. @throws SlctError `not_found`
+     */
+    removeDefinition(
+      type: string,
+      which: { readonly version: number | string } | { readonly activity: string },
+      options: CallOptions = {},
+    ): Promise<readonly DefinitionOut[]> {
+      const name = "activity" in which ? { Activity: which.activity } : { Version: String(which.version) };
+      return removeDefinition(serviceOf(access, options), type, name);
+    },
+
     /** @internal A worker calls it when it starts. */
-    declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
-      return declareLimits(serviceOf(access, options), limits, owners);
+    declareDefinitions(definitions: readonly DefinitionOut[], options: CallOptions) {
+      return declareAll(serviceOf(access, options), definitions);
     },
   };
+}
+
+/** A new run with what its definition says, as far as this client or the cluster knows that. */
+export async function withDefinition(service: Service, spawn: Spawn): Promise<Spawn> {
+  if (spawn.data.defaults) return predicted(service, spawn);
+  return spawn.limits ? withTake(spawn, await service.has("takes")) : spawn;
 }

@@ -11,6 +11,7 @@ import { writeThrown } from "../values/frames.js";
 import { explainBriefly } from "../../protocol/explanation.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { inboxCalls } from "./inboxes.js";
+import { withDefinition } from "./limits.js";
 import { hasEnded } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store, toJson } from "../values/json.js";
@@ -21,7 +22,6 @@ import { bugReason } from "../../protocol/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { retryCalls } from "./retries.js";
 import { restart } from "../../runs/restart.js";
-import { create } from "../../runs/start.js";
 import { streamCalls } from "./streams.js";
 import {
   newData,
@@ -37,7 +37,7 @@ import type { StateCalls } from "./states.js";
 import type { Clock } from "./clock.js";
 import type * as web from "../values/web.js";
 import { cancel } from "../../runs/end.js";
-import { checkChange } from "../../runs/states.js";
+import { create, checkChange } from "../../runs/states.js";
 
 /** Options of the start of a process. */
 export interface StartOptions extends RunOptions {
@@ -134,7 +134,8 @@ function starts(access: Access) {
     const limits = signal === undefined ? {} : { signal };
     if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
-      const plain = newStates(newSpawn(process, id, data, { ...options, headers }), called);
+      const spawn = newSpawn(process, id, data, { ...options, headers });
+      const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
       const [state, ...others] = await Promise.all(plain.map((one) => encodedState(one, codecs)));
       const write = ifEnded === "restart" ? restart : create;
       const created = await write(serviceOf(access, limits), id, { ...state, Spawn: others });

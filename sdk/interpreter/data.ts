@@ -8,7 +8,7 @@ import { retrySelect, type RunningData, type StepRetry } from "../../protocol/ru
 import { storedHeaders } from "../values/start.js";
 import { keepsDates } from "./earlier.js";
 import { runNotes } from "./notes.js";
-import { isOver, type Run } from "./run.js";
+import type { Run } from "./run.js";
 
 export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "process" | "version" | "request"> {
   return { process: origin.process.name, version: origin.process.version, ...(request !== undefined && { request }) };
@@ -18,7 +18,7 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { journal, loops, ended } = run;
   const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, retried, admission } = run.data;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried, needs } = run.data;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
@@ -37,7 +37,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(isBeyondOld && { minRelease: "0.4" }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
-    ...(admission && !isOver(run) && { admission }),
+    ...(needs && { needs }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,
     journal: [...journal.entries],

@@ -17,7 +17,7 @@ import { caseOps } from "../../protocol/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { callerEndedReason } from "../../protocol/run.js";
 import type { Batch, DoneData, JournalChange, JournalEntry, RunningData } from "../../protocol/run.js";
-import { newStates, type Spawn } from "../values/start.js";
+import { newStates, withTake, type Spawn } from "../values/start.js";
 import type { Effect, Vars } from "./run.js";
 import type { Spilled } from "./spill.js";
 
@@ -57,10 +57,7 @@ export interface Content {
 }
 
 /** What the limits of a run learn with a commit. */
-export interface LimitNotices {
-  readonly closes: readonly CloseItem[];
-  readonly states: readonly SpawnBody[];
-}
+export type LimitNotices = Pick<PatchBody, "Spend" | "Free" | "Rest">;
 
 /** What a request needs besides its content. */
 export interface Setting {
@@ -73,6 +70,8 @@ export interface Setting {
   readonly bound?: ReadonlyMap<string, string> | undefined;
   /** That of the state, if it is an object. */
   readonly atEnd?: readonly CloseItem[] | undefined;
+  /** The cluster has limits in its engine. */
+  readonly hasTakes?: boolean | undefined;
 }
 
 /** The service takes so many names at once. Other channels stay until `client.collect`. */
@@ -89,11 +88,10 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
   const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
-  const closes = [...(notices?.closes ?? []), ...closesOf(id, content, covered)];
-  const started = startedBy(id, effects, setting);
-  for (const state of started) covered.set(state, "value");
-  const states = [...(notices?.states ?? []), ...started];
-  const own = [...(notices?.closes ?? []).map(({ Chan }) => Chan), ...ownedBy(id, content)];
+  const closes = closesOf(id, content, covered);
+  const states = startedBy(id, effects, setting);
+  for (const state of states) covered.set(state, "value");
+  const own = ownedBy(id, content);
   const newLabels = labels && withMark(labels, mark);
   const body = {
     Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
@@ -109,6 +107,7 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
     ...(disown.length > 0 && { Disown: disown.slice(0, namesMax) }),
     ...(newLabels && { Labels: newLabels }),
     ...(atEnd && withReply(id, content, atEnd)),
+    ...notices,
   };
   return { body, covered };
 }
@@ -152,11 +151,17 @@ function withReply(id: string, { data }: Content, atEnd: readonly CloseItem[]): 
   return { AtEnd: [...atEnd.filter((one) => !isMessage(one.Chan)), { Chan, Value: deletedResult }] };
 }
 
-function startedBy(id: string, effects: readonly Effect[], { callback, bound }: Setting): SpawnBody[] {
+function startedBy(
+  id: string,
+  effects: readonly Effect[],
+  { callback, bound, hasTakes = false }: Setting,
+): SpawnBody[] {
   // A task that was only spawned is bound to a scope, whose name does not end with a number.
   const isCalledTask = (spawn: Spawn) => spawn.data.task && /\d$/.test(bound?.get(spawn.id) ?? "");
   const withCaller = (spawn: Spawn) => (isCalledTask(spawn) ? Object.assign({}, spawn, { caller: id }) : spawn);
-  const spawns = effects.flatMap((effect) => (effect.kind === "spawn" ? [withCaller(effect.spawn)] : []));
+  const spawns = effects.flatMap((effect) =>
+    effect.kind === "spawn" ? [withCaller(withTake(effect.spawn, hasTakes))] : [],
+  );
   const isTooMany = spawns.length > messagesMax;
   return spawns.flatMap((spawn) => newStates(isTooMany ? { ...spawn, to: undefined } : spawn, callback));
 }

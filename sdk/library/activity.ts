@@ -163,6 +163,7 @@ export function queuesOf(implementations: readonly Implementation[]): readonly P
     mustEnd: true,
     accepts: schemaOfTasks(known),
     limits: limitsOfTasks(known),
+    activityNamed: (name) => known.get(name)?.activity,
     keepOf: (task) => known.get((task as unknown as Task | null)?.activity ?? "")?.activity.options.keep,
     lacks: (task) => {
       const { activity: name } = task as unknown as Task;

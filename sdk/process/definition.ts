@@ -46,6 +46,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
   readonly limits?: LimitsOf | undefined;
+  /** Of a queue: the definition of one of its activities. */
+  readonly activityNamed?: (name: string) => ProcessRef<never, unknown> | undefined;
 }
 
 /** A process with its types left out. */

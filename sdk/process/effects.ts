@@ -18,7 +18,9 @@ import { processId, type ProcessRef } from "../values/reference.js";
 import { carriedBy, warningsAbout } from "../values/options.js";
 import { newData, newSpawn, type MessageRef } from "../values/start.js";
 import type { Awaiting, Child, ProcessContext, Settled, SpawnOptions } from "./context.js";
+import type { AnyProcess } from "./definition.js";
 import type { Instance } from "./instance.js";
+import { deadlockWarning } from "./limits.js";
 import { spawnKinds } from "./options.js";
 import { childKey, inRound, keySeed, Random } from "../../protocol/random.js";
 import { awaitable } from "./waiting.js";
@@ -96,6 +98,8 @@ export function processes(scope: Scope, instance: Instance): Processes {
     },
     call: <Input, Output>(process: ProcessRef<Input, Output>, input?: Input, options?: SpawnOptions) => {
       const { id, op, result } = begin(scope, instance, process, input, options, instance.callers ?? waiting);
+      const warning = deadlockWarning(instance.settings.process.limits, (process as Partial<AnyProcess>).limits);
+      if (warning) instance.settings.warn(warning);
       if (process.bound ?? isInPart(scope)) bind(run, id, op);
       if (process.within === undefined) return result;
       return awaiting(scope, instance, resultChannel(id), () => bind(run, id, undefined), giveUp(process, id, op));

@@ -14,7 +14,7 @@ const schema = kind("a Standard Schema", (value) => "~standard" in Object(value)
 /** limits.ts throws for a number or a rate that is out of range. */
 function limitOf(limit: Kind): Kind {
   const members = {
-    ...{ key: either(callable, text), limit: required(limit), name: text },
+    ...{ key: either(callable, text), limit: required(limit), name: text, keyField: text, weightField: text },
     ...{ weight: callable, full: oneOf("wait", "drop", "replace"), attempts: flag },
   };
   const one = either(limit, kind("`{ key, limit }`", isRecord));

@@ -318,7 +318,7 @@ export class Held implements Asker {
     store.request = undefined;
     if ("answer" in outcome) {
       const answer = outcome.answer as PutAnswerOut | StateOut;
-      this.#tell({ kind: "stored", ...(answer.Status === "waiting" && { waitsAt: answer.Version }) });
+      this.#tell({ kind: "stored" });
       if (!store.keepsLock) return this.#enter({ is: "stored", next: "Results" in answer ? answer : undefined });
       this.#data = store.patch.Data ?? this.#data;
       this.#endsAtMs = Math.max(this.#endsAtMs, store.sentMs + this.#leftMs(answer));

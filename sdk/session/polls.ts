@@ -55,11 +55,10 @@ export class Polls {
     this.#core = core;
     this.#contact = contact;
     this.#arrivals = arrivals;
-    for (const name of core.settings.names) this.add(name);
+    for (const name of core.settings.names) this.#add(name);
   }
 
-  add(name: string): void {
-    if (this.#all.some((poll) => poll.name === name)) return;
+  #add(name: string): void {
     const poll: Poll = {
       ...{ name, wanted: 1, hasFound: false, isBusy: false, slots: 0, request: undefined },
       ...{ mayWait: true, mayHaveStrays: false, notBeforeMs: 0 },

@@ -66,8 +66,6 @@ export class Session implements Holdings, Arrivals {
     switch (event.kind) {
       case "start":
         return void (core.mode === "new" && (core.mode = "serving"));
-      case "serve":
-        return this.#polls.add(event.name);
       case "called":
         core.mode = "called";
         return this.arrive(event.state, "poll");

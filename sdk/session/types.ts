@@ -40,7 +40,7 @@ export type RunEvent =
   /** The code has got these results, which came after the hand-out. */
   | { readonly kind: "delivered"; readonly selects: readonly string[] }
   /** The answer is `stored` or `refused`. `next`: the next result of a put-back comes `late`, or `never`. */
-  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "late" | "never" }
+  | { readonly kind: "store"; readonly patch: Patch; readonly keepsLock: boolean; readonly next?: "never" }
   | { readonly kind: "closed" }
   | ({ readonly kind: "threw"; readonly error: unknown } & Remains);
 
@@ -65,8 +65,6 @@ export type Outcome = { readonly answer: unknown } | { readonly error: unknown }
 
 export type Event =
   | { readonly kind: "start" | "time" | "stop" }
-  /** It polls for this name too. */
-  | { readonly kind: "serve"; readonly name: string }
   /** The service has called with a run. The session stops when it has let that go. */
   | { readonly kind: "called"; readonly state: StateOut }
   | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }
@@ -108,8 +106,7 @@ interface Locked {
 export type RunEffect =
   | { readonly kind: "open"; readonly state: StateOut }
   | { readonly kind: "startSteps" }
-  /** `waitsAt`: the version of the state, if it waits after this change. */
-  | { readonly kind: "stored"; readonly waitsAt?: number }
+  | { readonly kind: "stored" }
   | { readonly kind: "refused"; readonly error: unknown }
   | { readonly kind: "results"; readonly results: readonly ResultOut[] }
   /** Its steps are aborted. The answer is `threw`. */

@@ -1,19 +1,23 @@
 /**
  * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
+import type { Json } from "../../protocol/answers.js";
+import type { RunNeed } from "../../protocol/definitions.js";
 import type { CallbackBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { storedInput } from "./json.js";
-import type { ProcessHeaders, RunningData } from "../../protocol/run.js";
+import { copyOf, inputOf, storedInput } from "./json.js";
+import type { ProcessHeaders, RunningData, TaskInput } from "../../protocol/run.js";
 import {
   firstData,
   firstState,
   headersLengthMax,
   headersOf,
   type NewRun,
+  withDefaults,
+  withNeeds,
   withTimeLimit,
 } from "../../protocol/start.js";
 import type { ProcessRef } from "./reference.js";
@@ -55,6 +59,8 @@ export const runKinds: KindsOf<RunOptions> = {
 export interface Spawn extends NewRun {
   /** Where a message is sent in the moment in which it is stored, so that messages keep their order. */
   readonly to?: Recipient | undefined;
+  /** Computes its needs. That runs functions of the user, so it happens outside of workflow code, and not in a replay. */
+  readonly limits?: { readonly needs: () => readonly RunNeed[] | undefined; readonly declared: unknown } | undefined;
 }
 
 /** An object with one of its handlers. */
@@ -72,6 +78,12 @@ export type MessageRef = ProcessRef<never, unknown> & {
   readonly isChecked?: true;
   readonly isUnpinned?: true;
 };
+
+/** What a definition has beyond its reference. */
+interface Limited {
+  readonly limits?: ((input: Json) => readonly { readonly need: RunNeed }[]) & { readonly declared?: unknown };
+  readonly options?: { readonly accepts?: unknown };
+}
 
 /**
  * The same process, activity or handler, for an input in the form that its schema takes, such as the body of a request. The
@@ -100,9 +112,52 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const limited = isLimit(timeout) ? withTimeLimit(data, durationMs(timeout)) : data;
+  const own = ref.isUnpinned ? withDefaults(data, options) : data;
+  const limited = isLimit(timeout) ? withTimeLimit(own, durationMs(timeout)) : own;
   const time = startAt !== undefined && { startAt: instant(startAt) };
-  return { id, data: { ...limited, ...storedHeaders(headers) }, to: ref.to, labels, priority, ...time };
+  return {
+    id,
+    data: { ...limited, ...storedHeaders(headers) },
+    to: ref.to,
+    labels,
+    priority,
+    limits: limitsOf(ref, data),
+    ...time,
+  };
+}
+
+/** Keys are made of what the schema gives, and only the worker applies that. `declared` counts for the size of a commit. */
+function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data: RunningData): Spawn["limits"] {
+  if (limits === undefined || (data.raw === "outside" && (accepts ?? options?.accepts))) return undefined;
+  const needs = () => {
+    const input = copyOf(inputOf(data));
+    try {
+      return limits((task ? (input as TaskInput).input : input) as Json).map(({ need }) => need);
+    } catch {
+      // The worker meets the same error, and reports it.
+      return undefined;
+    }
+  };
+  return { needs, declared: limits.declared };
+}
+
+/** The run with a take in its start, so that runs reach their limits in the order of their starts. */
+export function withTake(spawn: Spawn, hasTakes: boolean): Spawn {
+  const needs = spawn.limits?.needs();
+  if (needs === undefined || needs.length === 0) return spawn;
+  const known = spawn.data.task ? { ...spawn, data: { ...spawn.data, needs } } : spawn;
+  return hasTakes ? withNeeds(known, needs) : known;
+}
+
+/** The timeout and the priority of a definition. It has a warning if one of them is invalid, and that one is left out. */
+export function optionsOf({ timeout, priority }: Pick<ProcessRef<never, unknown>, "timeout" | "priority">): {
+  readonly timeoutMs: number | undefined;
+  readonly priority: number | undefined;
+} {
+  return {
+    timeoutMs: isLimit(timeout) && timeLimit.fits(timeout) ? durationMs(timeout) : undefined,
+    priority: priority && Number.isSafeInteger(priority) ? priority : undefined,
+  };
 }
 
 /** @throws SlctError `too_large` */

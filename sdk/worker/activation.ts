@@ -37,7 +37,7 @@ import {
 } from "../interpreter/for-worker.js";
 import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
 import { isProcessData } from "../../protocol/format.js";
-import { limitType } from "../../protocol/limits.js";
+import type { Admitted } from "../../protocol/admission.js";
 import { prefixOf } from "../../protocol/names.js";
 import { returnedIn } from "../../protocol/run.js";
 import type { Labels } from "../../protocol/labels.js";
@@ -45,7 +45,7 @@ import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
 import { decode } from "../values/codec.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
-import { admission, serveLimit, type Admitted } from "./admission.js";
+import { admission, hasTakes } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
 import type { Arrival, Holder } from "./holder.js";
 import { shortened } from "../../protocol/shorten.js";
@@ -64,7 +64,6 @@ import { hasJournals } from "./journals.js";
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
-  if (state.ID.startsWith(prefixOf(limitType))) return serveLimit(state, holder, runtime);
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
@@ -234,6 +233,8 @@ class Activation {
       () => controller.signal.aborted || this.#steps.get(step.op) !== controller,
     );
     const hold = (ms: number, limit: string | undefined) => {
+      if (hasTakes(this.#state, this.#holder) === false)
+        return this.#runtime.warn("a step can hold a queue only in cluster version 3. Upgrade all nodes");
       this.#notices.hold(this.#runner.run.data, ms, limit);
       this.#holder.wake();
     };
@@ -266,6 +267,7 @@ class Activation {
       outgoing,
       keepsLock,
       notices,
+      hasTakes: hasTakes(this.#state, this.#holder),
       labels: this.#labels,
       callback: this.#state.Callback,
       bound: run.bound,

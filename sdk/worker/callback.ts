@@ -28,7 +28,10 @@ export class Callback {
     const all = <T>(list: (patch: Patch) => readonly T[] | null | undefined) =>
       this.#patches.flatMap((one) => list(one) ?? []);
     const cancelled = new Set(all((one) => one.Cancel));
-    const kept = Selects.filter(({ ID, Result }) => Result === undefined && !cancelled.has(ID));
+    const kept = Selects.filter(({ ID, Result }) => !Result && !cancelled.has(ID) && !last?.Replace?.includes(ID));
+    // Nodes before cluster version 3 refuse these members, even if they are empty.
+    const some: <T>(...given: Parameters<typeof all<T>>) => T[] | undefined = (list) =>
+      all(list).length > 0 ? all(list) : undefined;
     // A select that was added and cancelled in the same call is left out.
     const known = new Set(Selects.map(({ ID }) => ID));
     const added = all((one) => one.Add).filter(({ ID }) => !cancelled.has(ID));
@@ -46,6 +49,11 @@ export class Callback {
       Own: all((one) => one.Own),
       Disown: all((one) => one.Disown),
       Spawn: all((one) => one.Spawn),
+      Priority: last?.Priority,
+      Replace: last?.Replace,
+      Spend: some((one) => one.Spend),
+      Free: some((one) => one.Free),
+      Rest: some((one) => one.Rest),
     };
   }
 }

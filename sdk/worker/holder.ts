@@ -22,7 +22,7 @@ export class Holder {
   #isAborted = false;
   readonly #arrivals: Arrival[] = [];
   /** The code waits for one thing at a time. */
-  #reply: { readonly resolve: (version?: number) => void; readonly reject: (error: unknown) => void } | undefined;
+  #reply: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined;
   #wake: (() => void) | undefined;
 
   constructor(state: StateOut, client: Client | undefined, send: Holder["send"]) {
@@ -44,11 +44,6 @@ export class Holder {
   /** Stores a change. Without the lock, the run is put back. @throws the refusal; the reason of `signal` */
   async store(patch: Patch, keepsLock = false): Promise<void> {
     await this.#ask({ kind: "store", patch, keepsLock });
-  }
-
-  /** Puts back a state that expects no result soon. @returns its version, if it waits. @throws as {@link store} */
-  park(patch: Patch): Promise<number | undefined> {
-    return this.#ask({ kind: "store", patch, keepsLock: false, next: "late" });
   }
 
   /** Stores the end of the run. @throws as {@link store} */
@@ -88,7 +83,7 @@ export class Holder {
       case "startSteps":
         return this.#reply?.resolve();
       case "stored":
-        return this.#reply?.resolve(effect.waitsAt);
+        return this.#reply?.resolve();
       case "refused":
         return this.#reply?.reject(effect.error);
       case "results":
@@ -101,7 +96,7 @@ export class Holder {
     }
   }
 
-  #ask(event: RunEvent): Promise<number | undefined> {
+  #ask(event: RunEvent): Promise<void> {
     return new Promise((resolve, reject) => {
       this.throwIfAborted();
       this.#reply = { resolve, reject };

@@ -1,35 +1,31 @@
 /**
- * What a running run has to tell its gates: that it has started, and that a step holds the queue. It goes with the next commit.
+ * What a running run has to tell its limits: that it has begun, and that a step holds the queue. It goes with the next commit.
  */
+import type { Admitted } from "../../protocol/admission.js";
+import type { RestBody } from "../../protocol/requests.js";
+import type { RunningData } from "../../protocol/run.js";
 import type { LimitNotices } from "../interpreter/for-worker.js";
-import type { StateOut } from "../../protocol/answers.js";
-import type { CloseItem, SpawnBody } from "../../protocol/requests.js";
-import type { StoredData } from "../../protocol/run.js";
-import { newGate } from "../limits/gate.js";
-import { newNotice } from "../limits/permit.js";
-import { demandsOf, type Admitted } from "./admission.js";
+import { demandsOf } from "./admission.js";
 import type { Runtime } from "./runtime.js";
 
 /** The longest time for which a step can hold a queue. Nothing ends a hold early. */
 const holdMsMax = 24 * 3_600_000;
 
 export class Notices {
-  readonly #state: StateOut;
   readonly #runtime: Runtime;
-  #closes: readonly CloseItem[];
-  /** By gate. */
-  readonly #holds = new Map<string, readonly SpawnBody[]>();
-  #holdsMade = 0;
+  #spend: readonly string[];
+  #free: readonly string[];
+  #rests: readonly RestBody[] = [];
   #hasBegun = false;
 
-  constructor({ state, closes }: Admitted, runtime: Runtime) {
-    this.#state = state;
+  constructor({ spend, free }: Admitted, runtime: Runtime) {
     this.#runtime = runtime;
-    this.#closes = closes;
+    this.#spend = spend;
+    this.#free = free;
   }
 
   get size(): number {
-    return this.#closes.length + this.#holds.size;
+    return this.#spend.length + this.#free.length + this.#rests.length;
   }
 
   /** The first steps of the run have begun. */
@@ -38,33 +34,33 @@ export class Notices {
   }
 
   /** @param name of a limit. Default: all limits of the run */
-  hold(data: StoredData, ms: number, name: string | undefined): void {
-    const { ID, Version, UpdatedAt, Callback } = this.#state;
-    const { rules, warn } = this.#runtime;
-    const demands = demandsOf(data, this.#runtime).filter(({ limit }) => limit.name === (name ?? limit.name));
+  hold(data: RunningData, ms: number, name: string | undefined): void {
+    const found = this.#runtime.registry.find(data);
+    const demands = demandsOf(found, this.#runtime).filter(({ limit }) => limit.name === (name ?? limit.name));
     if (demands.length === 0)
-      warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
-    for (const { gate, limit } of demands) {
-      const unique = `${ID} ${data.seed} ${Version} ${this.#holdsMade++}`;
-      const notice = newNotice(gate, { holdMs: Math.min(Math.max(0, Math.ceil(ms)), holdMsMax) }, unique);
-      const states = [notice, newGate(gate, limit.bound, rules.of(limit), UpdatedAt)];
-      this.#holds.set(gate, Callback ? states.map((one) => ({ ...one, Callback })) : states);
+      this.#runtime.warn(`${data.process} has no limit${name ? ` ${name}` : ""}, so a step cannot hold its queue`);
+    for (const { Limit, Key } of ms > 0 ? demands.map(({ need }) => need) : []) {
+      const before = this.#rests.find((rest) => rest.Limit === Limit);
+      const For = Math.max(Math.min(Math.ceil(ms), holdMsMax) / 1000, Number(before?.For ?? 0));
+      this.#rests = [...this.#rests.filter((rest) => rest !== before), { Limit, Key, For }];
     }
   }
 
-  /** Those for the next commit. A start is told before the end. */
+  /** Those for the next commit. */
   due(keepsLock: boolean): LimitNotices {
     // A step that waits for this commit begins only after its answer, so a rate must not count the start yet.
-    const isEarly = keepsLock && !this.#hasBegun;
+    const isEarly = keepsLock && !this.#hasBegun && this.#free.length === 0;
     return {
-      closes: this.#closes.filter(({ Value }) => !isEarly || Value !== true),
-      states: [...this.#holds.values()].flat(),
+      ...(this.#spend.length > 0 && !isEarly && { Spend: this.#spend }),
+      ...(this.#free.length > 0 && { Free: this.#free }),
+      ...(this.#rests.length > 0 && { Rest: this.#rests }),
     };
   }
 
   /** A step may have held a queue again while they were on their way. */
-  stored({ closes, states }: LimitNotices): void {
-    this.#closes = this.#closes.filter((close) => !closes.includes(close));
-    for (const [gate, own] of this.#holds) if (own.every((state) => states.includes(state))) this.#holds.delete(gate);
+  stored({ Spend, Free, Rest }: LimitNotices): void {
+    if (Spend) this.#spend = [];
+    if (Free) this.#free = [];
+    if (Rest) this.#rests = this.#rests.filter((rest) => !Rest.includes(rest));
   }
 }

@@ -14,7 +14,7 @@ import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
-import { Rules } from "./rules.js";
+import { Declarations } from "./declarations.js";
 import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
@@ -54,7 +54,7 @@ interface Kept {
 export class Runtime {
   readonly registry: Registry;
   readonly codecs: Codecs;
-  readonly rules: Rules;
+  readonly declarations: Declarations;
   readonly surroundings: Pick<
     Settings,
     "guard" | "warn" | "foreignMs" | "interceptors" | "isEncoded" | "nowMs" | "worker"
@@ -79,7 +79,7 @@ export class Runtime {
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
-    this.rules = new Rules(processes, activities, this.warn);
+    this.declarations = new Declarations(processes, activities, this.warn);
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
     this.surroundings = {
       guard: watch,

@@ -73,10 +73,10 @@ export function serve(options: ServeOptions): Handler {
   const runtime = new Runtime(options, options.name);
   const verify = unsigned ? undefined : verifier(secrets);
 
-  let isDeclared = client === undefined || !runtime.rules.hasLimits;
+  let isDeclared = client === undefined || !runtime.declarations.hasOptions;
   /** Within a call, because nothing outlives that on edge platforms. The next call repeats it if it fails. */
   const declare = async (client: Client) => {
-    isDeclared = await runtime.rules.declare(client, { timeoutMs: declareMsMax }).then(Boolean, () => false);
+    isDeclared = await runtime.declarations.declare(client, { timeoutMs: declareMsMax }).catch(() => false);
   };
 
   return async (request) => {

@@ -1,14 +1,13 @@
 /**
  * A worker: a session that polls, with its driver, its name and its pulse.
  */
-import { limitType } from "../../protocol/limits.js";
 import { clientOf, uniqueName } from "./connection.js";
 import { Driver } from "./driver.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
 import { startPulse } from "./pulse.js";
-import { serviceOf } from "./requests.js";
-import { startDeclaring } from "./rules.js";
+import { serviceOf, type Service } from "./requests.js";
+import { startDeclaring } from "./declarations.js";
 import { Runtime, type RuntimeOptions } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */
@@ -36,12 +35,14 @@ export function worker(options: WorkerOptions): Worker {
   const runtime = new Runtime({ onLate, ...options }, hasPulse ? name : options.name);
   const pulse = hasPulse ? startPulse(client, name, runtime.warn) : undefined;
   const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
-  const service = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });
-  const names = [...runtime.registry.names, ...(runtime.rules.hasLimits ? [limitType] : [])];
-  const own = { names, hasOwnName: pulse !== undefined };
+  const send = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });
+  const declaring = startDeclaring(runtime, client);
+  const service: Service = (call, given) => {
+    declaring.heard();
+    return send(call, given);
+  };
+  const own = { names: runtime.registry.names, hasOwnName: pulse !== undefined };
   const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client);
-  // Runs may still wait at a limit that its definitions no longer have.
-  const declaring = startDeclaring(runtime, client, () => driver.step({ kind: "serve", name: limitType }));
   const started: Worker & Measured = {
     slots: settings.concurrency,
     get running() {

@@ -5,7 +5,7 @@
  * The engine translates each command in cluster version 3, because a node may have proposed it without knowing of the rise. A
  * second translation changes nothing.
  */
-import { gateChannel, limitType, passOf, readQueueChannel } from "../../protocol/limits.js";
+import { boundText, gateChannel, limitType, passOf, readQueueChannel } from "../../protocol/limits.js";
 import { replacedReason, startMsMax, type Ticket } from "../../protocol/limits.js";
 import { cancelChannel, isPassOf, namespaceOf } from "../../protocol/names.js";
 import type { PatchCommand, PutCommand, Rest, SpawnSpec } from "../command.js";
@@ -15,8 +15,19 @@ import { boundIn, fieldsOf, isCount, limitIn, parse, poolOf, ticketIn, type Pool
 
 export function withoutGates<C extends PutCommand | PatchCommand>(command: C): C {
   const limit = command.limit === undefined ? limitIn(command.id, command.data) : undefined;
+  if (limit && command.kind === "patch" && isOverruled(command)) return withoutChange(command) as C;
   const members = limit ? { limit } : runMembers(command);
   return members ? Object.assign({}, command, members) : command;
+}
+
+/** A worker of 0.3.0 declares another value than a stored definition has. It then only gives its lock back. */
+function isOverruled({ data, lock }: PatchCommand): boolean {
+  const { defined, declared } = fieldsOf(parse(data));
+  return lock !== undefined && typeof defined === "string" && defined !== boundText(boundIn(declared));
+}
+
+function withoutChange({ kind, id, lock = "", digest, requestId }: PatchCommand): PatchCommand {
+  return { kind, id, lock, digest, ...(requestId !== undefined && { requestId }) };
 }
 
 function runMembers(command: PutCommand | PatchCommand): Partial<PutCommand> | Partial<PatchCommand> | undefined {

@@ -4,6 +4,7 @@
 import type { LimitUseOut, WaitOut } from "../../protocol/inspection.js";
 import { keys } from "../keys.js";
 import { listKey, positionOf } from "../limits/lists.js";
+import { holdersMax } from "../limits/place.js";
 import { boundOf } from "../limits/pool.js";
 import { currentNeed } from "../limits/ticket.js";
 import { poolId, type Pool, type Ticket } from "../limits/types.js";
@@ -44,4 +45,11 @@ export function rowsAhead(reader: Reader, { selects }: State, wait: WaitOut): { 
   if (ticket === undefined) return undefined;
   const gte = listKey("queue", poolId(currentNeed(ticket)));
   return { gte, lt: gte + positionOf(ticket, ticket.ranks.length - 1) };
+}
+
+/** The keys of the rows of the first claims on the limit of this wait, as far as its partners leave room. */
+export function claimRows({ Limit, Partners }: WaitOut): { gte: string; lt: string; limit: number } | undefined {
+  if (Limit === undefined || Partners.length >= holdersMax) return undefined;
+  const gte = listKey("claims", poolId({ limit: Limit.ID, ...(Limit.Key !== undefined && { key: Limit.Key }) }));
+  return { gte, lt: `${gte}~`, limit: holdersMax - Partners.length };
 }

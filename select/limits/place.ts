@@ -17,7 +17,7 @@ import type { Fate, Release } from "./work.js";
 /** A state with so many places can begin no further take. They are part of its record. */
 export const placesMax = 1024;
 /** Holders that a pool names. */
-const holdersMax = 10;
+export const holdersMax = 10;
 
 /** The reasons to refuse a select with a take that the request alone does not show. */
 export function checkTake(txn: Txn, { now }: Draft, { id, cases }: SelectSpec): Refusal | undefined {

@@ -9,6 +9,7 @@ import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
+import { addDefinitions } from "./commands/definitions.js";
 import { addLimits } from "./commands/limits.js";
 import { addNodes, addTokens } from "./commands/nodes.js";
 import { addRuns, addShortForms, addVars } from "./commands/runs.js";
@@ -22,7 +23,7 @@ import { formats } from "./output.js";
 import { interrupt } from "./shell.js";
 
 const groups = {
-  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addLimits, addVars],
+  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addLimits, addDefinitions, addVars],
   "Short forms of slct run:": [addShortForms],
   "Use channels:": [addValues],
   "Inspect and repair:": [addStates, addChannels, addInspections, addEvents],

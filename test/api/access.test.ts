@@ -84,6 +84,9 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],
   "POST /run/:id/reset": ["/run/NAME/reset", writers, { From: "1", DryRun: true }],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
+  "GET /definition/:type": ["/definition/TYPE", readers],
+  "PUT /definition/:type": ["/definition/TYPE", unlimited, { Version: 1 }],
+  "DELETE /definition/:type": ["/definition/TYPE?version=2", unlimited],
   "GET /queue/:queue/poll": ["/queue/TYPE/poll?serves=none", writers],
   "POST /run/:id/heartbeat": ["/run/NAME/heartbeat", writers, { Lock: "a" }],
   "POST /run/:id/complete": ["/run/NAME/complete", writers, { Lock: "a" }],
@@ -148,6 +151,26 @@ describe("routes", () => {
     expect([await may(undefined, "shop/1"), await may("unknown", "shop/1")]).toEqual(Array(2).fill(right === "open"));
   });
 
+  test("a run may take the limits of its type, and a shared one only as its definition lists it", async () => {
+    const Limits = [{ Kind: "concurrency", Name: "db", Value: 9 }];
+    await ask("admin", "PUT", "/definition/shop", { Version: 1, Limits });
+    const startAt = (name: string, Full?: string) => {
+      const Needs = [{ Limit: `slct.limit/~rule/concurrency/${name}`, Full, Default: { Count: 9 } }];
+      return [{ ID: "start", Cases: [{ Op: "take", As: "start", Needs }] }];
+    };
+    const starts = [startAt("shop"), startAt("~db"), startAt("~db", "replace"), startAt("other")];
+    const outcomes = [];
+    for (const [n, Selects] of starts.entries()) {
+      const path = `/state/shop%2Ftake-${n}`;
+      expect((await ask("writer", "PUT", path, { Selects })).status).toBe(201);
+      const state = await fetch(server.url + path, { headers: { authorization: "Bearer admin" } });
+      const hasPlace = (await state.text()).includes('"Places"');
+      outcomes.push([hasPlace, await mayDo("writer", "PATCH", path, { Force: true, Add: Selects })]);
+      await ask("admin", "DELETE", `${path}?force=true`);
+    }
+    expect(outcomes).toEqual([true, true, false, false].map((may) => [may, may]));
+  });
+
   test("lists and polls need a prefix", async () => {
     const lists = ["/state", "/channel", "/events", "/state/poll", "/state?prefix=", "/state?prefix=sho"];
     expect(await Promise.all(lists.map((path) => mayDo("writer", "GET", path)))).toEqual(lists.map(() => false));
@@ -191,7 +214,15 @@ describe("fields", () => {
     ...["Case.Op", "Case.At", "Case.After", "Case.NotBefore", "Select.ID", "Callback.URI"],
     ...["PutBody.ID", "PutBody.Lock", "PutBody.Cancel", "PatchBody.ID", "PatchBody.Lock", "PatchBody.Cancel"],
     ...["PutBody.ResumeOn", "PatchBody.ResumeOn", "Spawn.ResumeOn", "PatchBody.Nest"],
-    ...["PutBody.Free", "PutBody.Spend", "PatchBody.Free", "PatchBody.Spend", "Case.As"],
+    ...[
+      "PutBody.Free",
+      "PutBody.Spend",
+      "PatchBody.Free",
+      "PatchBody.Spend",
+      "Case.As",
+      "PutBody.Replace",
+      "PatchBody.Replace",
+    ],
     ...["Need.Key", "Rest.Key", "Rest.For", "Bound.Period", "Limit.Period"],
     ...["BatchItem.RequestId", "LinesItem.RequestId", "LockBody.Lock", "HolderBody.Lock", "PauseBody.Reason"],
     ...["ResumeAllBody.URI", "ResumeAllBody.Error", "ResumeAllBody.Reason", "ResumeAllBody.Cursor"],

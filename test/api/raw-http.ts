@@ -45,7 +45,7 @@ export function expectRefusal(
   expect(answer.status).toBe(status);
   expect(answer.head).toContain("application/problem+json");
   expect(answer.head).toMatch(/^Slct-Index: \d+\r?$/im);
-  expect(answer.head).toMatch(/^Slct-Cluster-Version: 2\r?$/im);
+  expect(answer.head).toMatch(/^Slct-Cluster-Version: 3\r?$/im);
   expect(answer.head).toMatch(/^Date: .+ GMT\r?$/im);
   expect((JSON.parse(answer.body) as { code: string }).code).toBe(code);
 }

@@ -47,6 +47,7 @@ export async function ask(request: string, body?: object | string, init: Request
       : bare
           .replace(/^\/run\/[^/]+/, "/run/{id}")
           .replace(/\/stream\/[^/]+$/, "/stream/{name}")
+          .replace(/^\/definition\/[^/]+/, "/definition/{type}")
           .replace(/^\/queue\/[^/]+/, "/queue/{queue}");
   if (route in document.paths && status !== 403) {
     const type = answer.ok ? "application/json" : "application/problem+json";

@@ -265,23 +265,52 @@ test.for(["waits", "runs", "sleeps"])("a task is cancelled while it %s", async (
   expect((await cluster.client.listRuns({ status: "cancelled" })).Runs).toMatchObject([{ ID: "ocr/1" }]);
 });
 
-test.for(["the caller", "a worker"])("a task is left alone, with a warning, if %s knows of a limit", async (who) => {
-  const limited = { concurrency: 1 };
-  if (who === "a worker") {
-    const worker = quietWorker({ activities: [implement(scanWith(limited), () => 1)] });
-    await cluster.untilQuiescent().then(() => cluster.complete(worker.stop()));
-  }
-  const result = await call(who === "the caller" ? limited : {});
-  const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan&wait=30");
-  expect([body, headers.get("slct-warning")]).toEqual([
-    [],
-    expect.stringContaining("scan has a concurrency or rate limit"),
-  ]);
-  if (who === "the caller")
+describe("limits", () => {
+  const define = (limit: object) => ask("PUT /definition/shop:ocr", { Activity: "scan", Limits: [limit] });
+  const start = (id: string) => ask(`PUT /run/shop:ocr%2F${id}`, { Activity: "scan", Input: { tenant: id[0] } });
+
+  test.for(["the caller", "an earlier definition", "a later definition"])("of %s hold for each key", async (who) => {
+    const limit = { Kind: "concurrency", Value: 1, Key: { Field: "tenant" } };
+    const scan = scanWith({ concurrency: { key: String, limit: 1 } });
+    if (who === "an earlier definition") await define(limit);
+    for (const id of ["a1", "a2", "b1"])
+      await (who === "the caller" ? cluster.client.start(scan, id[0], { id }) : start(id));
+    if (who === "a later definition") await define(limit);
+    const tasks = await poll("max=5");
+    expect(tasks.map(({ ID }) => ID)).toEqual(["shop:ocr/a1", "shop:ocr/b1"]);
+    await report(tasks[0] as TaskOut, "complete");
+    expect((await take()).ID).toBe("shop:ocr/a2");
+  });
+
+  test("a rate counts a failed attempt and a lost one", async () => {
+    await call({ rate: { limit: "1/h", attempts: true } });
+    await report(await take(), "fail", busy);
+    for (const Attempt of [2, 3]) {
+      await cluster.advance("59m");
+      expect(await poll()).toEqual([]);
+      await cluster.advance("1m");
+      expect(await take()).toMatchObject({ Attempt });
+    }
+  });
+
+  test("a task at a full limit is dropped", async () => {
+    await define({ Kind: "concurrency", Value: 1, Full: "drop" });
+    for (const id of ["1", "2"]) await start(id);
+    await take();
+    expect(await poll()).toEqual([]);
+    expect((await failureOf(cluster.client.result("ocr/2"))).message).toContain("ocr:scan is full");
+  });
+
+  test("a key that needs code leaves the task to a TypeScript worker", async () => {
+    await define({ Kind: "concurrency", Value: 1, Key: "code" });
+    const result = await call();
+    const { body, headers } = await change("GET /queue/shop:ocr/poll?serves=scan&wait=30");
+    expect([body, headers.get("slct-warning")]).toEqual([[], expect.stringContaining("scan has a limit")]);
     expect((await cluster.client.getRun("ocr/1")).Problem?.Message).toContain("needs a TypeScript worker");
-  quietWorker({ activities: [implement(scanWith(limited), () => "limited")] });
-  await cluster.advance("1s");
-  expect(await result()).toBe("limited");
+    quietWorker({ activities: [implement(scanWith({ concurrency: { key: () => 1, limit: 1 } }), () => "limited")] });
+    await cluster.advance("1s");
+    expect(await result()).toBe("limited");
+  });
 });
 
 test("a poll leaves encoded tasks and workflows alone, and refuses what is no queue", async () => {

@@ -2,17 +2,24 @@
 import { describe, expect, test } from "vitest";
 import { atGate, limitWaitOut, type LimitFacts } from "../../protocol/waiting.js";
 import { encrypted } from "../../sdk/client.js";
-import { process, type ProcessDefinition } from "../../sdk/sdk.js";
+import type { ProcessDefinition, WorkerOptions } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";
 import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
+import { releases } from "../sdk/releases.js";
 import { pass, recordsOf, startWorker } from "./fixture.js";
 
 const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
 const findings = async () => (await cluster.client.listFindings({ older: "1s" })).Findings;
 
 describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
-  useTestCluster({ clusterVersion });
+  useTestCluster({ clusterVersion, namespace: clusterVersion === 2 ? undefined : "app" });
+  // Only released workers serve gates.
+  const { process, worker, createClient } = releases[clusterVersion === 2 ? "0.3.0" : "today"];
+  const serve = (options: WorkerOptions) =>
+    clusterVersion === 2
+      ? cluster.guests.add(startWorker(options, worker, createClient).worker)
+      : cluster.worker({ warn: () => undefined, ...options });
 
   test.for([false, true])("the places are the order in which the runs start (weights: %s)", async (isWeighed) => {
     const concurrency = { limit: 2, key: () => "acme", ...(isWeighed && { weight: () => 1 }) };
@@ -21,7 +28,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
       await p.step("note", () => void started.push(p.info.id));
       await p.inbox("go");
     });
-    startWorker({ processes: [job] });
+    serve({ processes: [job] });
     const priorities = [0, 0, 0, -1, 0, 5, 0, 5, 9];
     for (const [n, priority] of priorities.entries())
       await cluster.client.start(job, null, { id: `${n}`, priority }).then(() => pass(10));
@@ -48,7 +55,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
   test("`slct why` advises to change the limit at which the holders of a key wait", async () => {
     const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
     const job = process<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
-    startWorker({ processes: [job] });
+    serve({ processes: [job] });
     for (const id of ["a1", "a2", "b1", "b2"])
       await cluster.client.start(job, id.charAt(0), { id }).then(() => pass(10));
     const why = async (id: string) => whyText(await readFacts(cluster.client, id));
@@ -62,7 +69,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
     const codec = encrypted(new Uint8Array(32));
     const job = process("mail", { version: 1, rate: "1/h" }, (p) => p.inbox("go"));
     const client = cluster.newClient({ codec });
-    cluster.worker({ processes: [job], codec });
+    serve({ processes: [job], codec });
     for (const id of ["1", "2", "3"]) await client.start(job, null, { id }).then(() => pass(10));
     const Limit = { Message: "Waits for the rate limit mail: 1/h; place 2 of 2." };
     for (const one of [cluster.client, client])
@@ -78,7 +85,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
         if (isParent) await p.call(job, false, { id: "child" });
       },
     );
-    startWorker({ processes: [job] });
+    serve({ processes: [job] });
     await cluster.client.start(job, true, { id: "parent" }).then(() => pass(10));
     await cluster.client.start(job, false, { id: "other" }).then(() => pass(600_000));
     expect(await findings()).toEqual([]);

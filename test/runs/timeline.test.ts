@@ -255,7 +255,7 @@ test("a run in format 4 has no version: a worker of 0.2.0 leaves it, and takes i
   const Data = { slct: 4, process: "main", version: "", seed, input: 30, raw: "outside", turn: 0, journal: [] };
   const code = async (p: ProcessContext, total: number) => [total, await p.inbox("go")];
   const { id } = await cluster.newClient({ newSeed: () => seed }).start("main", 30, { id: "1" });
-  expect((await cluster.client.getState(id)).Data).toEqual(Data);
+  expect((await cluster.client.getState(id)).Data).toEqual({ ...Data, defaults: ["timeout", "priority"] });
   startWorker({ processes: [old.process("main", { version: 7 }, code)] }, old.worker);
   await pass(10_000);
   expect((await cluster.client.getRun(id)).Problem?.Message).toContain("too old to choose one");

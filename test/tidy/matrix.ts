@@ -83,8 +83,7 @@ export const matrix: readonly Row[] = [
   { from: /^sdk\/library\/schedules\/timetable\.ts$/, may: [...library, /^croner$/] },
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
-  { from: sdk("limits"), may: [sdk("limits")], mayTypes: [/^sdk\/process\/limits\.ts$/] },
-  { from: sdk("worker"), may: [sdk("worker", "session", "limits"), interpreterForWorker, ...library] },
+  { from: sdk("worker"), may: [sdk("worker", "session"), interpreterForWorker, ...library] },
   { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
   { from: /^sdk\/ai(\/|\.ts$)/, may: [sdk("ai"), ...library, /^ai$/] },
   // The package `ai` is optional.

@@ -52,8 +52,6 @@ async function measure(endpoints: string, runs: number, limit: string): Promise<
   await untilCount("waiting");
   await client.closeChannel("go");
   await untilCount("done");
-  // Permits and gates are deleted after their runs have ended. Only the rule stays.
-  while ((await client.listStates({ prefix: "slct.limit/", limit: 2 })).States.length > 1) await sleep(pollMs);
   await running.stop();
   const each = (sum: number, digits = 0) => (sum / runs).toFixed(digits);
   return `${limit}: ${each(sums.writes, 1)} writes, ${each(sums.sent)} bytes sent, ${each(sums.received)} received`;

@@ -156,12 +156,17 @@ test("every route of the running service is covered", async () => {
   ];
   // It does these itself with runs/, because it has the codecs.
   const own = ["PUT /run/{id}", ...["tell", "cancel", "retry", "fork"].map((action) => `POST /run/{id}/${action}`)];
-  expect(served.filter((route) => !(route in routes))).toEqual([
-    ...own,
-    ...forOthers,
-    "POST /batch",
-    "POST /batch/lines",
-  ]);
+  expect(served.filter((route) => !(route in routes)).sort()).toEqual(
+    [
+      ...own,
+      ...["GET", "PUT", "DELETE"].map((method) => `${method} /definition/{type}`),
+      // It has no method for this one.
+      "POST /run/{id}/reset",
+      ...forOthers,
+      "POST /batch",
+      "POST /batch/lines",
+    ].sort(),
+  );
 });
 
 test("all of them are methods", () => {

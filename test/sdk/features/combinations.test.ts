@@ -16,7 +16,7 @@ import {
   type ProcessOptions,
   type StepInput,
 } from "../../../sdk/sdk.js";
-import { cluster, dataOf, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
+import { cluster, failureOf, listOf, quietWorker, start, until, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster({ namespace: undefined });
 
@@ -185,14 +185,7 @@ test("runs that wait for a limit still pass when the limit is lifted", async () 
   await expect(result("job/2")).resolves.toBeUndefined();
 });
 
-test("a run that waits for a limit has a format that released workers leave alone", async () => {
-  quietWorker({ processes: [job(1)] });
-  for (const id of ["1", "2"]) await cluster.client.start(job(1), null, { id, priority: 1 });
-  await cluster.untilQuiescent();
-  expect((await dataOf("job/2")).slct).toBe(5);
-});
-
-test("all features in a namespace, with a codec; only the rules of limits stay after the retention time", async () => {
+test("all features in a namespace, with a codec; only limits and definitions stay after the retention time", async () => {
   const own = { namespace: "shop", codec: encrypted(new Uint8Array(16)) };
   const [client, name] = [cluster.newClient(own), "很长的名字 /".repeat(10)];
   const main = process("main", { version: 1, concurrency: 1, rate: "1/s", priority: 2 }, async (p) => {
@@ -214,8 +207,8 @@ test("all features in a namespace, with a codec; only the rules of limits stay a
   }
   await cluster.advance("15 days");
   const rules = ["concurrency", "rate"].map((kind) => `shop:slct.limit/~rule/${kind}/main`);
-  expect((await listOf(cluster.client.states())).map(({ ID }) => ID)).toEqual(rules);
-  expect((await listOf(cluster.client.channels())).map(({ Chan }) => Chan)).toEqual(rules.map((id) => `${id}/~1`));
+  expect((await listOf(cluster.client.states())).map(({ ID }) => ID)).toEqual(["shop:slct.limit/~def/main", ...rules]);
+  expect((await listOf(cluster.client.channels())).map(({ Chan }) => Chan)).toEqual([]);
 });
 
 test("a queued run of a schedule starts when the run before it is deleted", async () => {

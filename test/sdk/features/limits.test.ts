@@ -27,11 +27,11 @@ test.for<[string, Parameters<typeof jobWith>[0], number[]]>([
   ["rate", { rate: "2/s" }, [0, 0, 1, 1, 2]],
   ["rate by key", { rate: { key, limit: "1/10m" } }, [0, 600, 1200, 0, 600]],
   ["both", { concurrency: 3, rate: "1/10s" }, [0, 10, 20, 60, 70]],
-])("%s; afterwards no gate is left", async ([, limits, expected]) => {
+])("%s; afterwards only its rules wait", async ([, limits, expected]) => {
   const long = "租户 /\n".repeat(50);
   expect(await results(await startAll(jobWith(limits), ["a", "a", "a", long, long]))).toEqual(expected);
   await cluster.advance("1h");
-  expect(await listOf(cluster.client.states({ prefix: "slct.limit/" }))).toMatchObject(
+  expect(await listOf(cluster.client.states({ prefix: "slct.limit/", status: "waiting" }))).toMatchObject(
     Object.keys(limits).map((kind) => ({ ID: expect.stringContaining(`/~rule/${kind}/`) as unknown })),
   );
 });
@@ -70,22 +70,11 @@ test("two processes share a limit by its name", async () => {
   expect(await results(ids)).toEqual([0, 60]);
 });
 
-test.for([
-  ["cancel", 0],
-  ["delete", 5],
-] as const)("a %s of a run and of one that waits loses no permit", async ([how, second]) => {
+test.for(["cancel", "delete"])("a %s of a run and of one that waits loses no place", async (how) => {
   const [running = "", waiting = "", ...others] = await startAll(jobWith({ concurrency: 1 }), ["a", "b", "c", "d"]);
   for (const id of [waiting, running])
     await (how === "cancel" ? cluster.client.cancel(id) : cluster.client.deleteState(id, { force: true }));
-  expect(await results(others)).toEqual([second, second + 60]);
-});
-
-test("the gate and the permit of a deleted run go after a day, also if nobody waits", async () => {
-  const [id = ""] = await startAll(jobWith({ concurrency: { key, limit: 2 } }), ["a"]);
-  await cluster.client.deleteState(id, { force: true });
-  await cluster.advance("25h");
-  const { States } = await cluster.client.listStates();
-  expect(States.map(({ ID }) => ID).filter((one) => !one.includes("~rule"))).toEqual([]);
+  expect(await results(others)).toEqual([0, 60]);
 });
 
 test("a failed run frees its place, and its retry waits for one", async () => {

@@ -86,7 +86,7 @@ export const pinned = {
   "9: a schedule keeps the channels of its runs": {
     breaks: "left over",
     setting: plain,
-    actions: [deploy(), schedule, wait(130)],
+    actions: [deploy(), schedule, wait(6000)],
   },
   "10: a deep event loses its batch": {
     breaks: "lost",

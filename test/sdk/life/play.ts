@@ -9,16 +9,9 @@ import { checkLimits } from "./checks/limits.js";
 import { checkRuns } from "./checks/runs.js";
 import { checkCounts, checkLeftovers } from "./checks/stored.js";
 import { follow, scheduleName } from "./follow.js";
-import type { KnownFault } from "./known-faults.js";
 import type { Model, Violation } from "./model.js";
 import { Stage } from "./stage.js";
 import type { Action, Setting, Story } from "./story.js";
-
-export interface Conditions {
-  readonly clusterVersion: number;
-  /** What these faults need is left out, and what they break is excused. */
-  readonly faults: readonly KnownFault[];
-}
 
 export interface Outcome {
   /** The actions that were performed, up to the first violation. */
@@ -37,13 +30,13 @@ const countsEvery = 25;
 /** The longest backlog ends within so many waits. */
 const drainsMax = 100;
 
-export function replay({ setting, actions }: Story, conditions: Conditions): Promise<Outcome> {
+export function replay({ setting, actions }: Story): Promise<Outcome> {
   const left = [...actions];
-  return play(setting, () => left.shift(), conditions);
+  return play(setting, () => left.shift());
 }
 
-export async function play(setting: Setting, next: Source, { clusterVersion, faults }: Conditions): Promise<Outcome> {
-  const stage = new Stage(setting, clusterVersion);
+export async function play(setting: Setting, next: Source): Promise<Outcome> {
+  const stage = new Stage(setting);
   const { model } = stage;
   const beginMs = stage.nowMs;
   const second = () => Math.round((stage.nowMs - beginMs) / 1000);
@@ -51,7 +44,6 @@ export async function play(setting: Setting, next: Source, { clusterVersion, fau
 
   async function* violations(): AsyncIterable<Violation> {
     for (let action = next(model); action !== undefined; action = next(model)) {
-      if (faults.some(({ leavesOut }) => leavesOut?.(action, model))) continue;
       actions.push(action);
       seconds.push(second());
       yield* await step(stage, action);
@@ -63,7 +55,6 @@ export async function play(setting: Setting, next: Source, { clusterVersion, fau
   try {
     const outcome = { story: { setting, actions }, seconds, model };
     for await (const violation of violations()) {
-      if (faults.some(({ excuses }) => excuses?.(violation, model))) continue;
       return { ...outcome, violation: { ...violation, second: second() } };
     }
     return outcome;

@@ -1,13 +1,13 @@
 /**
  * Makes a failing story short: it drops actions, and then parts of the setting, while the same rule stays broken.
  */
-import { replay, type Conditions, type Outcome } from "./play.js";
+import { replay, type Outcome } from "./play.js";
 import { limitsOf, workflowNames, type Setting, type Story } from "./story.js";
 
-export async function shrink(failed: Outcome, conditions: Conditions): Promise<Outcome> {
+export async function shrink(failed: Outcome): Promise<Outcome> {
   let best = failed;
   const keepsFailing = async (story: Story) => {
-    const outcome = await replay(story, conditions).catch(() => undefined);
+    const outcome = await replay(story).catch(() => undefined);
     if (outcome === undefined || outcome.violation?.rule !== failed.violation?.rule) return false;
     best = outcome;
     return true;

@@ -35,8 +35,8 @@ export class Stage {
   #listed: readonly RunSummaryOut[] = [];
   #requests = 0;
 
-  constructor(setting: Setting, clusterVersion: number) {
-    this.cluster = createTestCluster({ seed: setting.seed, attemptsMax: 100, clusterVersion });
+  constructor(setting: Setting) {
+    this.cluster = createTestCluster({ seed: setting.seed, attemptsMax: 100 });
     this.model = new Model(setting);
     this.model.nowMs = this.nowMs;
     this.fleet = new Fleet(this.cluster, (untilMs) => this.model.upset(untilMs));

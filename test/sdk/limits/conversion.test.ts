@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Limits, ProcessContext, WorkerOptions } from "../../../sdk/sdk.js";
 import type { Command } from "../../../select/command.js";
 import { rawOf } from "../../../select/json.js";
+import type { MemoryNode } from "../../../testkit/memory-node.js";
 import { checkInvariants, readRecords } from "../../../tools/sim/model/invariants.js";
 import { cluster, failureOf, listOf, useTestCluster } from "../cluster-fixture.js";
 import { releases } from "../releases.js";
@@ -14,6 +15,7 @@ useTestCluster({ clusterVersion: 2 });
 
 type Old = "0.2.0" | "0.3.0";
 const points = Number(process.env["RISE_POINTS"] ?? 2);
+const nodeOf = () => cluster.node as MemoryNode;
 const runMs = 60_000;
 const never = new Promise<never>(() => undefined);
 const reversed = {
@@ -44,7 +46,7 @@ function deploy(version: Old | "today", limits: Limits<number>, codec?: WorkerOp
 }
 
 function expectSoundRecords(): void {
-  expect(checkInvariants(readRecords(cluster.node.view))).toEqual([]);
+  expect(checkInvariants(readRecords(nodeOf().view))).toEqual([]);
 }
 
 /**
@@ -52,7 +54,7 @@ function expectSoundRecords(): void {
  * for each further write, and begins again each time.
  */
 function riseAt(at: number, { isSlow }: { isSlow: boolean }): void {
-  const { node } = cluster;
+  const node = nodeOf();
   const [submit, submitAndWait] = [node.submit.bind(node), node.submitAndWait];
   let writes = 0;
   const before = async ({ kind }: Command) => {
@@ -93,7 +95,7 @@ test.for(trials)("$name of $version holds if the cluster rises at write $at", as
   for (const id of ids) await start(id, name.includes("weights") ? 1 + (id % 2) : 1, id % 3);
   await cluster.advance("90s");
   expectSoundRecords();
-  await cluster.node.rise(3);
+  await nodeOf().rise(3);
   await cluster.advance("6m");
 
   const starts = [...begun.values()];
@@ -103,17 +105,17 @@ test.for(trials)("$name of $version holds if the cluster rises at write $at", as
   }
   const left = (await listOf(cluster.client.states())).filter(({ ID }) => !ID.includes("/~rule/"));
   expect(left.map(({ ID, Status }) => `${ID} ${Status}`)).toEqual(ids.map((id) => `job/${id} done`));
-  expect(readRecords(cluster.node.view).pools.size).toBe(0);
+  expect(readRecords(nodeOf().view).pools.size).toBe(0);
   expectSoundRecords();
 });
 
 test("converted runs look like translated ones, and keep their order", async () => {
   const { begun, start } = deploy("0.3.0", { concurrency: 1 });
   for (const id of [1, 2, 3]) await start(id).then(() => cluster.advance("10s"));
-  await cluster.node.rise(3);
+  await nodeOf().rise(3);
   await start(4).then(() => cluster.advance(1));
   const shapeOf = (id: number) => {
-    const { places, selects = [] } = readRecords(cluster.node.view).states.get(`app:job/${id}`) ?? {};
+    const { places, selects = [] } = readRecords(nodeOf().view).states.get(`app:job/${id}`) ?? {};
     const shown = places?.map((place) => ({ ...place, phase: "", seq: 0 })) ?? selects.at(-1)?.cases;
     return JSON.parse(JSON.stringify(shown).replaceAll(/job\/\d(\/~permit\/[^/]+)?/g, "run")) as unknown;
   };
@@ -130,7 +132,7 @@ test.for(["0.2.0", "0.3.0"] as const)("today's worker takes over the converted r
   for (const id of [1, 2, 3, 4]) await old.start(id).then(() => cluster.advance(0));
   await cluster.advance("10s");
   await cluster.complete(old.stop());
-  await cluster.node.rise(3);
+  await nodeOf().rise(3);
   const { begun } = deploy("today", limits);
   await cluster.advance("3m");
   const times = [...old.begun, ...begun].map(([id, { atMs }]) => `${id} at ${Math.floor((atMs - startMs) / 1000)} s`);
@@ -141,10 +143,10 @@ test("an operator's stop holds during the conversion, and a key without a gate d
   const { begun, start, client } = deploy("0.3.0", { concurrency: { key: String, limit: 1 } });
   await start(1, 1).then(() => cluster.advance(1));
   await client.setLimit("job", { concurrency: 0, key: "2" });
-  await cluster.node.rise(3, 0);
+  await nodeOf().rise(3, 0);
   for (const id of [2, 3]) await start(id, id).then(() => cluster.advance(1));
   expect([...begun.keys()]).toEqual(["job/1", "job/3"]);
-  await cluster.node.rise(3);
+  await nodeOf().rise(3);
   await cluster.advance("5m");
   expect(begun.size).toBe(2);
 });
@@ -152,13 +154,13 @@ test("an operator's stop holds during the conversion, and a key without a gate d
 test("a new run replaces a converted holder", async () => {
   const { start } = deploy("0.3.0", { concurrency: { limit: 1, full: "replace" } });
   await start(1).then(() => cluster.advance(1));
-  await cluster.node.rise(3);
+  await nodeOf().rise(3);
   await start(2);
   expect((await failureOf(cluster.client.result("job/1"))).message).toBe("a newer run has replaced it");
 });
 
 test("it finds each namespace behind many states, and survives any data", async () => {
-  const { node } = cluster;
+  const node = nodeOf();
   const odd = { toString: null };
   const ticket = { id: "a/1", permit: "p", pass: odd, weight: -1, priority: odd, until: odd };
   const lists = { starts: [null, [odd, 1], [1e300, 1]], heads: [null, ticket], holders: [ticket], keys: [1, [odd, 1]] };

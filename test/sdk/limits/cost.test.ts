@@ -1,7 +1,6 @@
 /** What limits cost, and the arithmetic of rates. */
 import { expect, test } from "vitest";
-import type { Gate } from "../../../protocol/limits.js";
-import { fitsAt, withStart } from "../../../sdk/limits/room.js";
+import { fitsAt, recent, withStart } from "../../../select/limits/starts.js";
 import { process, type Limits } from "../../../sdk/sdk.js";
 import { chanceOf } from "../../../testkit/plan.js";
 import { cluster, quietWorker, useTestCluster } from "../cluster-fixture.js";
@@ -45,23 +44,17 @@ test("a run costs no more beside 60 holders than beside 1", async () => {
 test.for([1, 2, 3, 4, 5])("a rate holds in every period, and wastes little of it: seed %i", (seed) => {
   const chance = chanceOf(seed, "rate");
   const [count, periodMs] = [1000, 60_000];
-  let gate: Pick<Gate, "bound" | "used" | "starts" | "isWeighed"> = {
-    bound: { count, periodMs },
-    used: 0,
-    isWeighed: true,
-  };
+  let counted: ReturnType<typeof withStart> = [];
   const starts: [number, number][] = [];
   for (let at = 0; at < 20 * periodMs;) {
     const weight = 1 + Math.floor(chance.next() * 20);
-    at = fitsAt(gate, weight, at + Math.floor(chance.next() * 400));
+    at = fitsAt(
+      { count, periodMs },
+      { used: 0, starts: counted },
+      { weight, nowMs: at + Math.floor(chance.next() * 400) },
+    );
     starts.push([at, weight]);
-    gate = {
-      ...gate,
-      starts: withStart(
-        gate.starts?.filter(([then]) => then + periodMs > at),
-        [at, weight],
-      ),
-    };
+    counted = withStart(recent(counted, { count, periodMs }, at), [at, weight]);
   }
   const sumOf = (from: number, to: number) =>
     starts.reduce((sum, [at, weight]) => sum + (from <= at && at < to ? weight : 0), 0);

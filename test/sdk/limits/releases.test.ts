@@ -17,8 +17,12 @@ function deploy(limits: Limits<string>, versions: readonly Version[]) {
     await p.sleep("10m");
   };
   const workers = versions.map((version) => {
-    const { process, worker } = releases[version];
-    return startWorker({ processes: [process<string>(`job-${version}`, { version: 1, ...limits }, run)] }, worker);
+    const { process, worker, createClient } = releases[version];
+    return startWorker(
+      { processes: [process<string>(`job-${version}`, { version: 1, ...limits }, run)] },
+      worker,
+      createClient,
+    );
   });
   const start = async (version: Version, id: number, options = {}) => {
     await cluster.client.start({ name: `job-${version}`, version: "1" }, "a", { id: `${id}`, ...options });
@@ -39,7 +43,7 @@ test.for<Limits<string>>([{ concurrency: { key: "bank", limit: 2 } }, { rate: { 
       expect(begun).toEqual(ids.slice(0, count).map(([version, id]) => `job-${version}/${id}`));
     }
     const states = await listOf(cluster.client.states({ prefix: "slct.limit/" }));
-    expect(states.map(({ ID }) => ID)).toEqual([expect.stringContaining("/~rule/")]);
+    expect(states.map(({ ID }) => ID)).toEqual(["slct.limit/~def/job-today", expect.stringContaining("/~rule/")]);
   },
 );
 
@@ -57,11 +61,25 @@ test("a worker of 0.3.0 hears that its run is dropped or replaced", async () => 
   expect(begun).toEqual(["job-0.3.0/1", "job-0.3.0/2"]);
 });
 
-test("a place at a rate is not reserved for ever if its worker never reports the start", async () => {
-  const { workers, start } = deploy({ rate: "1/m" }, ["today"]);
-  for (const id of [1, 2, 3]) await start("today", id);
+test("a place at a rate is not reserved for ever if a worker of 0.3.0 never reports the start", async () => {
+  const { workers, start } = deploy({ rate: "1/m" }, ["0.3.0"]);
+  for (const id of [1, 2, 3]) await start("0.3.0", id);
   workers[0]?.kill();
   await cluster.advance("4m");
-  const { Results } = await cluster.client.getState("job-today/3");
+  const { Results } = await cluster.client.getState("job-0.3.0/3");
   expect(Results).toMatchObject([{ Select: "start", Ok: true }]);
+});
+
+test("a worker of 0.3.0 changes no limit that has a definition", async () => {
+  const declare = async (version: Version, concurrency: number) => {
+    const { process, worker, createClient } = releases[version];
+    startWorker({ processes: [process("job", { version: 1, concurrency }, (p) => p.sleep(1))] }, worker, createClient);
+    await cluster.advance("1s");
+    return cluster.client.listLimits();
+  };
+  await declare("today", 2);
+  await cluster.client.setLimit("job", { concurrency: 0 });
+  expect(await declare("0.3.0", 9)).toMatchObject([{ Value: "0", Declared: "2" }]);
+  await cluster.client.removeDefinition("job", { version: 1 });
+  expect(await declare("0.3.0", 9)).toMatchObject([{ Value: "9" }]);
 });

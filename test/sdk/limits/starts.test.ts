@@ -14,7 +14,7 @@ test.for([
   const job = process("job", { version: 1, rate: "1/s" }, (p) =>
     p.step("call", () => void events.push("begun"), { retry: { attempts } }),
   );
-  cluster.onRequest = ({ body }) => void (body?.includes('"Value":true') && events.push("counted"));
+  cluster.onRequest = ({ body }) => void (body?.includes('"Spend"') && events.push("counted"));
   quietWorker({ processes: [job] });
   const start = { method: "PUT", headers: { "content-type": "application/json" }, body: "{}" };
   await (version ? cluster.client.start(job) : cluster.fetch("http://slct.test/run/job%2F1", start));

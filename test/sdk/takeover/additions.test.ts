@@ -93,25 +93,24 @@ test.for(["today", "0.3.0"] as const)("the keeper of an early signal, for worker
   expect(await cluster.complete(client.result(await start("2")))).toBe(7);
 });
 
-test("a worker of 0.3.0 drops the names of inboxes, and continues a pass with names and a gate with a daily timer", async () => {
+test("a worker of 0.3.0 drops the names of inboxes, and continues runs that hold places or wait in a take", async () => {
   const { client } = cluster;
   const code: Code = async (p) => [await p.inbox("a/b"), await p.inbox("a/b")];
   const options = { concurrency: { key: (repo: string) => repo, limit: 1 } };
   const today = deploy("today", code, {}, options);
   await start("1", "acme/shop");
   await start("2", "acme/shop");
-  // Nobody waits at the gate of this key.
-  await start("3", "quiet");
   await cluster.advance("1s");
   expect((await dataOf("job/1")).names).toEqual(["a/b"]);
-  expect(await dataOf("job/2")).toMatchObject({ admission: { at: { names: ["acme/shop"] } } });
-  const { Selects } = await client.getState("slct.limit/concurrency/job/quiet");
-  expect(Selects[0]?.Cases.at(-1)).toMatchObject({ Op: 3, At: cluster.time.now() - 1000 + 86_400_000 });
+  expect(await dataOf("job/2")).toMatchObject({ queued: { names: ["acme/shop"] } });
+  const Limits = [{ Kind: "concurrency", Value: "1", Key: "code" }];
+  const stored = await client.getState("slct.limit/~def/job");
+  expect(stored.Data).toEqual({ definitions: 1, list: [{ Type: "job", Version: "1", Limits }] });
   await cluster.complete(today.stop());
 
   deploy("0.3.0", code, {}, options);
-  await cluster.advance("25h");
-  for (const id of ["job/1", "job/2", "job/3"]) {
+  await cluster.advance("1m");
+  for (const id of ["job/1", "job/2"]) {
     await client.tell(id, "a/b", 1);
     await cluster.advance("10s");
     expect(await dataOf(id)).not.toHaveProperty("names");

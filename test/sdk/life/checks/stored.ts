@@ -2,6 +2,7 @@
  * The checks that ask the cluster themselves: the counts of invariant 9, and invariant 10.
  */
 import type { Client } from "../../../../sdk/client.js";
+import { listedMax } from "../../../../sdk/library/schedules/overlap.js";
 import type { Model, Violation } from "../model.js";
 
 /** The second prefix also covers the states of the SDK. */
@@ -23,14 +24,14 @@ export async function checkCounts(client: Client): Promise<Violation[]> {
   return violations;
 }
 
-/** The schedule still remembers its last run. */
+/** The schedule still remembers its last runs. */
 export async function checkLeftovers(client: Client, model: Model): Promise<Violation[]> {
   const names: string[] = [];
   for await (const { ID } of client.states()) names.push(ID);
   for await (const { Chan } of client.channels()) names.push(Chan);
-  const remembered = model.runs.findLast(({ way, hasPast }) => way === "schedule" && !hasPast);
+  const remembered = model.runs.filter(({ way, isFork }) => way === "schedule" && !isFork).slice(-listedMax);
   return names
-    .filter((name) => !lasting.test(name) && !(remembered && name.startsWith(`${remembered.id}/`)))
+    .filter((name) => !lasting.test(name) && !remembered.some(({ id }) => name.startsWith(`${id}/`)))
     .map((name) => {
       const run = model.runs.find(({ id }) => name.startsWith(`${id}/`));
       return { rule: "left over", run, text: `${name} is still there` };

@@ -1,0 +1,56 @@
+/**
+ * Checks the body of a definition, and gives it the form in which it is stored.
+ */
+import { mistakeIn } from "../../protocol/definitions.js";
+import type { DefinedLimit, DefinitionName, DefinitionOut, InputPart } from "../../protocol/definitions.js";
+import { boundText, countMax, parseBound } from "../../protocol/limits.js";
+import type { BodyOf } from "../bodies.js";
+import { spanMs } from "./limits.js";
+import { textOf, valueOf } from "./runs.js";
+import { parseTraits } from "./traits.js";
+import { refuse } from "./values.js";
+
+type Body = BodyOf<"DefinitionBody">;
+
+export function definitionOf(Type: string, body: Body): DefinitionOut {
+  const name = nameOf(body.Version?.toString(), body.Activity);
+  const Limits = (body.Limits ?? []).map((limit, at) => limitOf(limit, `Limits[${at}]`));
+  const mistake = mistakeIn(Limits, name.Activity !== undefined);
+  if (mistake !== undefined) refuse(`Limits: ${mistake}.`);
+  return {
+    Type,
+    ...name,
+    Timeout: body.Timeout == null ? undefined : spanMs(body.Timeout, "Timeout", countMax) / 1000,
+    Priority: parseTraits({ Priority: body.Priority }).priority || undefined,
+    Schema: body.Schema || undefined,
+    Limits,
+  };
+}
+
+export function nameOf(version: string | undefined, activity: string | null | undefined): DefinitionName {
+  if ((version === undefined) === (activity == null))
+    refuse("Give either the version of a workflow or the name of an activity.");
+  return { Version: textOf(version, "Version"), Activity: textOf(activity, "Activity") };
+}
+
+function limitOf(body: NonNullable<Body["Limits"]>[number], where: string): DefinedLimit {
+  const { Kind, Value, Full } = body;
+  const bound = parseBound(Kind, Value);
+  return {
+    Kind,
+    Name: textOf(body.Name, `${where}.Name`),
+    Value: bound ? boundText(bound) : (textOf(String(Value), `${where}.Value`) ?? ""),
+    Key: partOf(body.Key, `${where}.Key`),
+    Weight: partOf(body.Weight, `${where}.Weight`),
+    Full: Full === "drop" || Full === "replace" ? Full : undefined,
+    Attempts: body.Attempts || undefined,
+  };
+}
+
+function partOf(raw: unknown, where: string): InputPart | undefined {
+  const given = valueOf(raw, where) ?? undefined;
+  if (given === undefined || given === "code") return given;
+  const { Field } = Object(given) as { readonly Field?: unknown };
+  if (typeof Field !== "string") refuse(`${where} must be "code", or name a field of the input: {"Field": "tenant"}.`);
+  return { Field: textOf(Field, `${where}.Field`) ?? "" };
+}

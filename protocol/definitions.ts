@@ -1,0 +1,209 @@
+/**
+ * What the cluster knows of a workflow or an activity: its timeout, its priority and its limits. Workers declare it, and a start
+ * without code reads it. All definitions of one type are in one state.
+ */
+import type { Json } from "./answers.js";
+import { countMax, keyPart, limitType, parseBound, ruleId } from "./limits.js";
+import type { Bound, LimitKind, LimitName } from "./limits.js";
+import { namespaceOf, partOf, replacedIn } from "./names.js";
+import type { NeedBody } from "./requests.js";
+import { isOlder } from "./serves.js";
+
+/** One version of a workflow, or one activity of a queue. */
+export interface DefinitionOut {
+  /** The name of the workflow, or the queue of the activity. */
+  readonly Type: string;
+  /** Only a workflow has it. */
+  readonly Version?: string | undefined;
+  readonly Activity?: string | undefined;
+  /**
+   * The time for a whole run, in seconds.
+   * @jsonType number
+   */
+  readonly Timeout?: number | undefined;
+  readonly Priority?: number | undefined;
+  /** Its worker applies a schema, which can convert or refuse an input. */
+  readonly Schema?: boolean | undefined;
+  readonly Limits: readonly DefinedLimit[];
+}
+
+export interface DefinitionsOut {
+  readonly Definitions: readonly DefinitionOut[];
+}
+
+/** One limit of a definition. */
+export interface DefinedLimit {
+  readonly Kind: LimitKind;
+  /** All definitions with this name share the limit. */
+  readonly Name?: string | undefined;
+  /** Such as `5`, `100/15m` or `none`. */
+  readonly Value: string;
+  readonly Key?: InputPart | undefined;
+  readonly Weight?: InputPart | undefined;
+  /** What a new run does at a full limit. Default: it waits. */
+  readonly Full?: "drop" | "replace" | undefined;
+  /** Each attempt of the activity counts for the rate. */
+  readonly Attempts?: boolean | undefined;
+}
+
+/** A field of the input, with dots for a nested one. `code`: only a function of the worker or the caller can compute it. */
+export type InputPart = "code" | { readonly Field: string };
+
+/** Limits of one definition. */
+export const limitsMax = 16;
+/** A type keeps so many versions. One more removes the version that was declared first. */
+export const versionsMax = 16;
+export const activitiesMax = 256;
+
+// ------------------------------------------------------------------------------------------------------------- storing
+
+export const definitionPrefix = `${limitType}/~def/`;
+
+/** @param type may have a namespace, which the ID then has too */
+export function definitionId(type: string): string {
+  const space = namespaceOf(type);
+  return space + definitionPrefix + type.slice(space.length);
+}
+
+/** `Data` of the state of a type. The last declaration is the last in the list, and `Type` has no namespace. */
+export interface StoredDefinitions {
+  readonly definitions: 1;
+  readonly list: readonly DefinitionOut[];
+}
+
+export function definitionsIn(data: unknown): readonly DefinitionOut[] {
+  const { definitions, list } = (data ?? {}) as Partial<StoredDefinitions>;
+  return definitions === 1 && list instanceof Array ? list : [];
+}
+
+export type DefinitionName = Pick<DefinitionOut, "Version" | "Activity">;
+
+export function isNamed(definition: DefinitionOut, { Version, Activity }: DefinitionName): boolean {
+  return definition.Version === Version && definition.Activity === Activity;
+}
+
+/** The activity, or the highest version of the workflow. Of versions without an order, the last one counts. */
+export function newestOf(list: readonly DefinitionOut[], activity: string | undefined): DefinitionOut | undefined {
+  const versions = list.filter(({ Activity }) => Activity === activity);
+  return versions.findLast(({ Version = "" }) => !versions.some((other) => isOlder(Version, other.Version ?? "")));
+}
+
+/** Whether runs of the definition differ from runs without one. */
+export function hasOptions({ Timeout, Priority, Limits }: DefinitionOut): boolean {
+  return Timeout !== undefined || Priority !== undefined || Limits.length > 0;
+}
+
+// -------------------------------------------------------------------------------------------------------------- limits
+
+/** A limit of a definition, with the name that its rule has. */
+export interface NamedLimit extends LimitName {
+  readonly bound: Bound;
+  readonly defined: DefinedLimit;
+}
+
+/** The workflow, or `queue:activity`. */
+export function ownerOf({ Type, Activity }: Pick<DefinitionOut, "Type" | "Activity">): string {
+  return Activity === undefined ? Type : `${Type}:${Activity}`;
+}
+
+/** A second limit of the same sort without a name is called `report#2`. */
+export function namedLimits(owner: string, limits: readonly DefinedLimit[]): NamedLimit[] {
+  const all: NamedLimit[] = [];
+  for (const defined of limits) {
+    const { Kind: kind, Name, Key, Value } = defined;
+    const limit = { kind, name: Name ?? owner, isShared: Name !== undefined, isKeyed: Key !== undefined };
+    const isTaken = () => all.some((other) => ruleId(other) === ruleId(limit));
+    for (let n = 2; !limit.isShared && isTaken(); n++) limit.name = `${owner}#${n}`;
+    all.push({ ...limit, bound: parseBound(kind, Value) ?? { count: null }, defined });
+  }
+  return all;
+}
+
+export function limitsIn(definition: DefinitionOut): NamedLimit[] {
+  return namedLimits(ownerOf(definition), definition.Limits);
+}
+
+export function isOwnLimit({ name, isShared }: LimitName, owner: string): boolean {
+  return !isShared && [owner, partOf(owner)].includes(name.replace(/#\d+$/, ""));
+}
+
+/** Why a definition cannot have these limits, or undefined if it can. */
+export function mistakeIn(limits: readonly DefinedLimit[], isActivity: boolean): string | undefined {
+  if (limits.length > limitsMax) return `a definition has at most ${limitsMax} limits`;
+  for (const { Kind, Value, Weight, Full, Attempts } of limits) {
+    const { count = 0 } = parseBound(Kind, Value) ?? {};
+    if (count === 0 && Kind === "rate") return `not a rate, such as "2/s" or "100/15m": ${JSON.stringify(Value)}`;
+    if (count === 0) return `concurrency is a whole number from 1 on, not ${Number(Value)}`;
+    if (Full === "replace" && (Kind === "rate" || Weight))
+      return "only a concurrency without a weight can replace runs";
+    if (Attempts && Kind !== "rate") return "attempts count only for a rate";
+    if (Attempts && !isActivity) return "only the attempts of an activity can count for a rate";
+  }
+  const ids = namedLimits("", limits).map(ruleId);
+  const twice = limits.find((_, at) => ids.indexOf(ids[at] as string) < at);
+  return twice && `the limit ${twice.Name} is there twice`;
+}
+
+// --------------------------------------------------------------------------------------------------------------- needs
+
+/** What one run needs of a limit of its definition. `Limit` has no namespace. */
+export interface RunNeed extends NeedBody {
+  /** Each attempt needs it. */
+  readonly attempts?: true | undefined;
+  /** The key and the name of the limit, if the need has only their fingerprints. */
+  readonly names?: readonly string[] | undefined;
+}
+
+/** The key and the weight of one run. A weight that is no number counts as 1. */
+export interface Share {
+  readonly key: string | undefined;
+  readonly weight: unknown;
+}
+
+export function needOf(limit: NamedLimit, { key, weight }: Share): RunNeed {
+  const { bound, defined } = limit;
+  const Limit = ruleId(limit);
+  const Key = key === undefined ? undefined : keyPart(key);
+  const names = replacedIn(`${Limit}/${Key}`, [key, limit.name]);
+  return {
+    Limit,
+    Key,
+    Weight: defined.Weight && (typeof weight === "number" && weight > 1 ? Math.min(Math.ceil(weight), countMax) : 1),
+    Full: defined.Full,
+    Default: { Count: bound.count, Period: bound.periodMs && bound.periodMs / 1000 },
+    attempts: defined.Attempts || undefined,
+    names: names.length > 0 ? names : undefined,
+  };
+}
+
+export function fieldOf(input: unknown, field: string): unknown {
+  const memberOf = (outer: unknown, name: string): unknown =>
+    Object.hasOwn(Object(outer) as object, name) ? (outer as Readonly<Record<string, unknown>>)[name] : undefined;
+  return field.split(".").reduce(memberOf, input);
+}
+
+/** An object is no key. Its own members must not decide what its text is. */
+export function keyText(value: unknown): string {
+  const isObject = typeof value === "object" && value !== null;
+  return isObject ? "[object Object]" : String(value);
+}
+
+/**
+ * The needs of a run, without the code of its definition.
+ * @param computed the needs that a caller with that code has computed
+ * @returns undefined if a key or a weight needs the code
+ */
+export function needsOf(
+  definition: DefinitionOut,
+  input: Json | undefined,
+  computed: readonly RunNeed[] = [],
+): RunNeed[] | undefined {
+  const read = (part: InputPart | undefined) => (typeof part === "object" ? fieldOf(input, part.Field) : undefined);
+  const applied = limitsIn(definition).filter(({ bound }) => bound.count !== null);
+  const needs = applied.map((limit) => {
+    const { Key, Weight } = limit.defined;
+    if (Key === "code" || Weight === "code") return computed.find(({ Limit }) => Limit === ruleId(limit));
+    return needOf(limit, { key: Key && keyText(read(Key)), weight: read(Weight) });
+  });
+  return needs.every((need) => need !== undefined) ? needs : undefined;
+}

@@ -1,0 +1,157 @@
+/**
+ * Tells the cluster the timeouts, priorities and limits of this program's workflows and activities.
+ */
+import { hasOptions, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
+import type { NamedLimit } from "../../protocol/definitions.js";
+import { has } from "../../protocol/features.js";
+import { boundText, ruleId } from "../../protocol/limits.js";
+import type { Client } from "../client.js";
+import type { Clock } from "../client/clock.js";
+import type { CallOptions } from "../client/request.js";
+import type { Implementation } from "../library/activity.js";
+import type { AnyProcess } from "../process/definition.js";
+import { isSlctError } from "../values/errors.js";
+import { optionsOf } from "../values/start.js";
+import type { Runnable } from "./registry.js";
+
+type Warn = (message: string) => void;
+
+export class Declarations {
+  readonly #all: readonly DefinitionOut[];
+  readonly #warn: Warn;
+  /** The workflows and activities that have limits. */
+  readonly limited: readonly string[];
+  readonly hasOptions: boolean;
+
+  constructor(processes: readonly Runnable[], activities: readonly Implementation[], warn: Warn) {
+    const workflows = (processes as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
+    const tasks = activities.map(({ activity }) =>
+      definitionOf({ ...activity, accepts: activity.options.accepts }, { Activity: activity.activity }),
+    );
+    this.#all = withStrictest([...workflows, ...tasks], warn);
+    this.#warn = warn;
+    this.limited = [...new Set(this.#all.filter(({ Limits }) => Limits.length > 0).map(ownerOf))];
+    this.hasOptions = this.#all.some(hasOptions);
+  }
+
+  /** @returns false if the cluster version is too low */
+  async declare(client: Client, options: CallOptions): Promise<boolean> {
+    try {
+      const stored = await client.declareDefinitions(this.#all, options);
+      for (const own of highestOf(this.#all)) this.#warnOfHigher(own, stored ?? []);
+      return stored !== undefined;
+    } catch (error) {
+      if (!isSlctError(error, "forbidden", "too_many")) throw error;
+      // The first worker of a run applies its timeout and its priority in any case.
+      if (this.limited.length > 0)
+        this.#warn(
+          `the limits of ${this.limited.join(", ")} are not declared, so nobody can change them: ${error.message}`,
+        );
+      return true;
+    }
+  }
+
+  #warnOfHigher(own: DefinitionOut, stored: readonly DefinitionOut[]): void {
+    const { Type, Version, Limits } = highestLike(own, stored) ?? own;
+    if (Version === own.Version || JSON.stringify(Limits) === JSON.stringify(own.Limits)) return;
+    this.#warn(
+      `the limits of ${Type} have the values of version ${Version}, and this worker has version ${own.Version}. ` +
+        `After a rollback, run: slct definition rm ${Type} ${Version}`,
+    );
+  }
+}
+
+type Source = Pick<AnyProcess, "name" | "timeout" | "priority" | "limits"> & { readonly accepts?: object | undefined };
+
+function definitionOf(source: Source, name: Pick<DefinitionOut, "Version" | "Activity">): DefinitionOut {
+  const { timeoutMs, priority } = optionsOf(source);
+  return {
+    Type: source.name,
+    ...name,
+    Timeout: timeoutMs && timeoutMs / 1000,
+    Priority: priority,
+    Schema: source.accepts && true,
+    Limits: source.limits?.declared?.map(({ defined }) => defined) ?? [],
+  };
+}
+
+function highestLike({ Type, Activity }: DefinitionOut, all: readonly DefinitionOut[]): DefinitionOut | undefined {
+  const ofType = all.filter((one) => one.Type === Type);
+  return newestOf(ofType, Activity);
+}
+
+function highestOf(all: readonly DefinitionOut[]): DefinitionOut[] {
+  return all.filter((one) => one === highestLike(one, all));
+}
+
+/** If definitions of one worker give a shared limit different values, the lowest one counts. */
+function withStrictest(all: readonly DefinitionOut[], warn: Warn): DefinitionOut[] {
+  const highest = highestOf(all);
+  const perMs = ({ bound }: NamedLimit) => (bound.count ?? Infinity) / (bound.periodMs ?? 1);
+  const strictest = new Map<string, NamedLimit & { readonly owner: string }>();
+  for (const limit of highest.flatMap((one) => limitsIn(one).map((own) => ({ ...own, owner: ownerOf(one) })))) {
+    const other = strictest.get(ruleId(limit)) ?? limit;
+    strictest.set(ruleId(limit), perMs(other) <= perMs(limit) ? other : limit);
+    if (boundText(other.bound) === boundText(limit.bound)) continue;
+    const values = [other, limit].map(({ bound, owner }) => `${boundText(bound)} in ${owner}`).join(" and ");
+    warn(`the ${limit.kind} limit ${limit.name} is ${values}: the lower one counts`);
+  }
+  const lowered = (limit: NamedLimit) => ({
+    ...limit.defined,
+    Value: boundText((strictest.get(ruleId(limit)) ?? limit).bound),
+  });
+  return all.map((one) => (highest.includes(one) ? { ...one, Limits: limitsIn(one).map(lowered) } : one));
+}
+
+export function waitsForUpgrade(names: readonly string[]): string {
+  return (
+    `the limits of ${names.join(", ")} need cluster version 3, so this worker leaves their new runs to workers of 0.3.0. ` +
+    "Upgrade all nodes, and start them without --cluster-version-max"
+  );
+}
+
+/** The pause after a declaration that has failed. */
+const pauseMs = 5000;
+/** A new cluster needs a moment to reach its version. A worker with limits asks again after these pauses, and then warns. */
+const risingMs = [100, 400, 1500];
+
+export interface Declaring {
+  /** For a worker with limits, it resolves when the cluster has them or a request has failed. */
+  readonly begun: Promise<void> | undefined;
+  /** To be called after answers of the cluster, because they tell when its version has risen. */
+  heard(): void;
+  stop(): void;
+}
+
+/** Declares the definitions of a worker, until that succeeds. */
+export function startDeclaring(
+  { declarations, clock, warn }: { readonly declarations: Declarations; readonly clock: Clock; readonly warn: Warn },
+  client: Client,
+): Declaring {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const hasLimits = declarations.limited.length > 0;
+  const pauses = declarations.hasOptions ? [...risingMs] : [];
+  let begin = (): void => undefined;
+  let cancel = (): void => undefined;
+  let awaitsVersion = false;
+  const repeatAfter = (ms: number) => void (signal.aborted || (cancel = clock.after(ms, attempt)));
+  const declare = async () => {
+    if (await declarations.declare(client, { signal, onRetry: begin })) return begin();
+    const ms = pauses.shift();
+    if (ms !== undefined) return repeatAfter(ms);
+    if (hasLimits) warn(waitsForUpgrade(declarations.limited));
+    awaitsVersion = true;
+    begin();
+  };
+  const attempt = () => {
+    awaitsVersion = false;
+    declare().catch(() => (begin(), repeatAfter(pauseMs)));
+  };
+  queueMicrotask(attempt);
+  return {
+    begun: hasLimits ? new Promise<void>((resolve) => (begin = resolve)) : undefined,
+    heard: () => void (awaitsVersion && has(client.clusterVersion ?? 0, "takes") && attempt()),
+    stop: () => (controller.abort(), cancel()),
+  };
+}

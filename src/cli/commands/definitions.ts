@@ -1,0 +1,47 @@
+/**
+ * `slct definition`: lists what workers have declared of their workflows and activities, and removes a version after a rollback.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import { ownerOf, type DefinedLimit, type DefinitionOut } from "../../../protocol/definitions.js";
+import { UsageError } from "../errors.js";
+import type { Columns } from "../output.js";
+import { act, type Shell } from "../shell.js";
+
+export function addDefinitions(program: Command): void {
+  const definition = program.command("definition").description("list and remove definitions of workflows");
+  definition
+    .command("ls")
+    .description("list the timeouts, priorities and limits that workers have declared")
+    .action(act(async (shell) => write(shell, await shell.client.listDefinitions({ signal: shell.signal }))));
+  definition
+    .command("rm <name> [version]")
+    .description("remove a version of a workflow, or queue:activity. The highest version that is left sets the limits")
+    .action(
+      act(async (shell, name, version) => {
+        const [, type = name, activity] = /^([^:]+):(.+)$/s.exec(name) ?? [];
+        const which = activity === undefined ? version !== undefined && { version } : !version && { activity };
+        if (!which) {
+          const advice = `${shell.suggest("definition ls")} lists them. For a namespace, add --namespace NAME`;
+          throw new UsageError("give a workflow and its version, or queue:activity", advice);
+        }
+        await write(shell, await shell.client.removeDefinition(type, which, { signal: shell.signal }));
+      }),
+    );
+}
+
+async function write({ out }: Shell, definitions: readonly DefinitionOut[]): Promise<void> {
+  await out.write(out.list(definitions, columns, ownerOf) || (out.format === "table" ? "None.\n" : ""));
+}
+
+function limitText({ Kind, Name, Value, Key }: DefinedLimit): string {
+  const key = Key && `for each ${Key === "code" ? "key" : Key.Field}`;
+  return [Kind, Name, Value, key].filter(Boolean).join(" ");
+}
+
+const columns: Columns<DefinitionOut> = {
+  NAME: ownerOf,
+  VERSION: ({ Version }) => Version ?? "",
+  TIMEOUT: ({ Timeout }) => (Timeout === undefined ? "" : `${Timeout}s`),
+  PRIORITY: ({ Priority }) => `${Priority ?? ""}`,
+  LIMITS: ({ Limits }) => Limits.map(limitText).join(", "),
+};
