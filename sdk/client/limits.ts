@@ -61,7 +61,11 @@ export function limitCalls(access: Access) {
 
     /** @internal A worker calls it when it starts. */
     declareDefinitions(definitions: readonly DefinitionOut[], options: CallOptions) {
-      return declareAll(serviceOf(access, options), definitions);
+      const service = serviceOf(access, options);
+      // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
+      const has: Service["has"] = async (feature) =>
+        (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
+      return declareAll({ ...service, has }, definitions);
     },
   };
 }

@@ -1,7 +1,9 @@
 /** What a definition says holds for every way to start a run, and its highest version sets the limits. */
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { accepts, process, type ProcessContext, type ProcessOptions } from "../../../sdk/sdk.js";
+import type { Fetch } from "../../../sdk/client.js";
+import { accepts, process, worker, type ProcessContext, type ProcessOptions } from "../../../sdk/sdk.js";
+import type { MemoryNode } from "../../../testkit/memory-node.js";
 import { ask, change, run } from "../../api/run-fixture.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
@@ -15,9 +17,9 @@ const limitOf = async (id: string) => (await cluster.client.getRun(id)).Limit;
 /** A worker comes, declares and goes. @returns its warnings */
 async function declare(...processes: ReturnType<typeof report>[]): Promise<string[]> {
   const warnings: string[] = [];
-  const worker = quietWorker({ processes, warn: (text) => void warnings.push(text) });
+  const running = quietWorker({ processes, warn: (text) => void warnings.push(text) });
   await cluster.advance("3s");
-  await cluster.complete(worker.stop());
+  await cluster.complete(running.stop());
   return warnings;
 }
 
@@ -131,6 +133,18 @@ describe("in cluster version 3", () => {
     expect((await ask("PUT /definition/shop:report", body)).body.detail).toContain(text);
   });
 
+  test("a worker declares its limits through a proxy that drops the headers of nodes", async () => {
+    const fetch: Fetch = async (url, init) => {
+      const { body, status, headers } = await cluster.fetch(url, init);
+      return new Response(body, { status, headers: [...headers].filter(([name]) => !name.startsWith("slct-")) });
+    };
+    const client = cluster.newClient({ fetch });
+    const running = worker({ processes: [report({ concurrency: 1 })], client, clock: cluster.time });
+    await cluster.advance("1s");
+    expect(await client.setLimit("report", { concurrency: 2 })).toMatchObject([{ Value: "2", Declared: "1" }]);
+    await cluster.complete(running.stop());
+  });
+
   test("a worker warns of a child that needs the limit of its caller", async () => {
     const concurrency = { name: "db", limit: 3 };
     const child = report({ concurrency });
@@ -143,7 +157,7 @@ describe("in cluster version 3", () => {
 describe("in cluster version 2", () => {
   useTestCluster({ clusterVersion: 2 });
 
-  test("a worker says what its limits wait for, and serves other workflows", async () => {
+  test("a worker says what its limits wait for, serves other workflows, and continues after the rise", async () => {
     const [limited, plain] = [report({ concurrency: 1 }), process<Job>("plain", { version: 1 }, hang)];
     for (const one of [limited, plain]) await cluster.client.start(one, { tenant: "a" }, { id: "1" });
     const warnings: string[] = [];
@@ -152,5 +166,9 @@ describe("in cluster version 2", () => {
     expect(warnings[0]).toContain("the limits of report need cluster version 3");
     expect((await cluster.client.getRun("report/1")).Problem?.Message).toContain("Upgrade all nodes");
     expect(await statusOf("plain/1")).toBe("waiting");
+    await (cluster.node as MemoryNode).rise(3);
+    await cluster.advance("1m");
+    expect(await cluster.client.listLimits()).toMatchObject([{ Value: "1" }]);
+    expect(await statusOf("report/1")).toBe("waiting");
   });
 });
