@@ -40,6 +40,7 @@ slct limit set export 10 && slct limit set mail:send 5/s
 slct limit set export --concurrency 0 --key acme
 slct limit set export --rate none
 slct limit reset export && slct limit reset export --key acme
+slct definition ls && slct definition rm export 2
 slct start order '{"total":30}' --id 17 && slct result order/17
 slct tell order/17 approve '{"yes":true}'
 slct terminate order/17
