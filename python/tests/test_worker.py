@@ -256,14 +256,19 @@ def test_cancellation_and_termination_reach_the_function(client, serve, name):
     assert [failure_of(run).code for run in runs] == [code for _, code in runs.values()]
 
 
-def test_a_task_with_a_limit_is_left_with_a_warning(client, call, serve, name, caplog):
-    def limited(): ...
+def test_a_worker_alone_serves_an_activity_with_a_limit(client, call, serve, name):
+    begun, may_end = [], threading.Event()
 
-    run = call("limited", concurrency=1)
-    wait_for(lambda: client.list(type=name, status="pending"))
+    def limited():
+        begun.append(True)
+        return may_end.wait(PATIENCE)
+
+    runs = [call("limited", concurrency=1) for _ in range(2)]
     serve(limited)
-    wait_for(lambda: "TypeScript" in caplog.text)
-    run.terminate()
+    wait_for(lambda: begun and list(client.list(type=name, status="waiting")))
+    assert len(begun) == 1
+    may_end.set()
+    assert [run.result(timeout=PATIENCE) for run in runs] == [True, True]
 
 
 def test_a_worker_runs_in_the_event_loop_of_the_program(cluster, name):

@@ -60,7 +60,7 @@ const flags = [
 const workerNames = ["typescript-1", "typescript-2", "python-1", "python-2"];
 const victims = ["typescript-2", "leader", "python-2", "typescript-2", "follower"];
 /** States that stay when all work is done. */
-const lasting = /^(till|slct\.schedule|slct\.limit\/~rule)\//;
+const lasting = /^(till|slct\.schedule|slct\.limit\/~(rule|def))\//;
 
 export async function soak(options: SoakOptions): Promise<SoakReport> {
   const cluster = await SlctCluster.open({ dir: options.dir, flags });

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { Client, createClient } from "../../../sdk/client.js";
 import * as sdk from "../../../sdk/sdk.js";
+import type { MemoryNode } from "../../../testkit/memory-node.js";
 import { explore, type TestCluster } from "../../../testkit/testing.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../cluster-fixture.js";
 
@@ -143,6 +144,7 @@ test.each([
   ["0.2.0", released],
   ["today", sdk],
 ])("a worker of %s gets the messages, encrypted and behind a limit", async (_, { process, worker, encrypted }) => {
+  if (worker === sdk.worker) await (cluster.node as MemoryNode).rise(3);
   const key = new Uint8Array(16);
   const pair = process("pair", { version: 1, concurrency: 1 }, async (p) => [await p.inbox("a"), await p.inbox("a")]);
   const client = cluster.newClient({ codec: sdk.encrypted(key) });

@@ -4,6 +4,8 @@
  */
 import { expect, test } from "vitest";
 import { activity, implement, process, type Limits } from "../../../sdk/sdk.js";
+import type { MemoryNode } from "../../../testkit/memory-node.js";
+import { readRecords } from "../../../tools/sim/model/invariants.js";
 import { chanceOf } from "../../../testkit/plan.js";
 import { createTestCluster, type TestWorker } from "../../../testkit/testing.js";
 
@@ -15,7 +17,7 @@ const periodMs = 10_000;
 const staleMs = 1000;
 
 class World {
-  readonly starts: { job: Job; at: number; endedAt: number }[] = [];
+  readonly starts: { job: Job; at: number; backAt?: number; endedAt: number }[] = [];
   readonly calls: number[] = [];
   readonly values: { from: number; until: number; values: Values }[] = [];
   readonly cluster;
@@ -93,15 +95,21 @@ class World {
       if (attempt <= n % 3) throw new Error("busy");
     });
     const job = process<Job>("job", { version: 1, ...limits }, async (p, job) => {
-      await p.step("begin", () => {
-        if (!this.starts.some((one) => one.job.n === job.n))
-          this.starts.push({ job, at: time.now(), endedAt: Infinity });
-      });
+      await p.step("begin", () => this.#begin(job));
       await p.sleep(job.seconds * 1000);
       if (job.n % 2 === 0) await p.call(call, job.n);
       await p.step("end", () => this.end(job.n));
     });
     return this.cluster.worker({ processes: [job], activities: [failing], lease: "3s", warn: () => undefined });
+  }
+
+  /** If a worker dies in the first step and a limit is lowered, nobody knows that the run has begun. So it may wait again. */
+  #begin(job: Job): void {
+    const now = this.cluster.time.now();
+    const first = this.starts.find((one) => one.job.n === job.n);
+    if (first === undefined) return void this.starts.push({ job, at: now, endedAt: Infinity });
+    const names = ["tenant", "all", "tenantRate", "tokens"] as const;
+    if (names.some((name) => this.allowed(name, now) < this.allowed(name, first.at))) first.backAt = now;
   }
 
   end(n: number): void {
@@ -148,7 +156,7 @@ test.for([1, 4, 16])("seed %i keeps all limits, and loses nothing", async (seed)
 
   const broken = starts.flatMap(({ job, at }, position) => {
     const earlier = starts.slice(0, position + 1);
-    const running = earlier.filter((one) => one.endedAt > at);
+    const running = earlier.filter((one) => one.endedAt > at && (one.job === job || at >= (one.backAt ?? 0)));
     const recent = earlier.filter((one) => one.at > at - periodMs);
     const own = (all: typeof starts) => all.filter((one) => one.job.tenant === job.tenant).length;
     const tokens = recent.reduce((sum, one) => sum + one.job.tokens, 0);
@@ -161,12 +169,8 @@ test.for([1, 4, 16])("seed %i keeps all limits, and loses nothing", async (seed)
   expect(calls.filter((at, n) => callsTo(at, n) > world.allowed("calls", at))).toEqual([]);
   expect(starts.length).toBeGreaterThanOrEqual(ids.size);
 
-  // A permit that is lost would show here, except that of a deleted run, which only a backlog looks for.
+  // A place that is lost would keep its key in use.
   await cluster.advance("1h");
-  const { States } = await client.listStates({ prefix: "slct.limit/", data: true });
-  const permits = States.filter(({ ID }) => ID.includes("~permit"));
-  for (const { Data } of permits) expect(await client.hasState((Data as { id: string }).id)).toBe(false);
-  const used = States.map(({ Data }) => (Data as { used?: number }).used ?? 0).reduce((sum, one) => sum + one);
-  expect(used).toBe(permits.length);
+  expect(readRecords((cluster.node as MemoryNode).view).pools.size).toBe(0);
   await cluster.close();
 });

@@ -226,7 +226,8 @@ export const errors: Programs = {
       return end();
     },
     changes: {
-      "0.3.0": { from: "paused", to: "cancelled", wasWrong: "The cancellation was accepted, but the run never ended." },
+      // Today's nodes resume the run for each client that lets it own its channels.
+      "0.2.0": { from: "paused", to: "cancelled", wasWrong: "The cancellation was accepted, but the run never ended." },
     },
   },
 
