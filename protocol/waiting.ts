@@ -75,6 +75,8 @@ export interface AtLimit {
   readonly select: SelectOut;
   readonly limit: NonNullable<ReturnType<typeof readGateId>>;
   readonly nowMs: number;
+  /** Its take has several limits, and this is only the first one. */
+  readonly isGuess?: boolean;
 }
 
 /**
@@ -84,10 +86,10 @@ export interface AtLimit {
 export function atTake(selects: readonly SelectOut[], nowMs: number, use?: LimitUseOut): AtLimit | undefined {
   for (const select of selects.filter(({ Result }) => Result === undefined)) {
     const take = select.Cases.find(({ Needs, NotBefore = 0 }) => Needs !== undefined && NotBefore <= nowMs);
-    const [need] = take?.Needs ?? [];
+    const [need, other] = take?.Needs ?? [];
     const { ID, Key } = use ?? { ID: need?.Limit ?? "", Key: need?.Key };
     const name = need && readRuleId(splitId(ID).id);
-    if (name) return { select, limit: { ...name, key: Key }, nowMs };
+    if (name) return { select, limit: { ...name, key: Key }, nowMs, isGuess: !use && other !== undefined };
   }
   return undefined;
 }
@@ -110,11 +112,11 @@ export function atGate(selects: readonly SelectOut[], nowMs: number): AtGate | u
 
 export type LimitFacts = { readonly [K in keyof LimitWaitOut]?: LimitWaitOut[K] | undefined };
 
-export function limitWaitOut({ limit, nowMs }: AtLimit, facts: LimitFacts = {}): LimitWaitOut {
+export function limitWaitOut({ limit, nowMs, isGuess }: AtLimit, facts: LimitFacts = {}): LimitWaitOut {
   const all = { Name: limit.name, Kind: limit.kind, Key: limit.key, ...facts };
   const name = `the ${all.Kind} limit ${all.Name}${all.Key === undefined ? "" : `, key ${all.Key}`}`;
   const parts = [useText(all), ...stopTexts(all, nowMs), placeText(all)].filter(Boolean);
-  const Message = `Waits for ${name}${parts.length > 0 ? ": " : ""}${parts.join("; ")}.`;
+  const Message = `Waits for ${name}${isGuess ? ", or for another of its limits" : ""}${parts.length > 0 ? ": " : ""}${parts.join("; ")}.`;
   const members = Object.entries({ ...all, Message }).filter(([, value]) => value !== undefined);
   return Object.fromEntries(members) as unknown as LimitWaitOut;
 }

@@ -8,7 +8,7 @@ import { activitiesMax, definitionId, definitionPrefix, definitionsIn, hasOption
 import { isNamed, isOwnLimit, limitsIn, needsOf, newestOf, ownerOf, versionsMax } from "../protocol/definitions.js";
 import type { DefinitionName, DefinitionOut, StoredDefinitions } from "../protocol/definitions.js";
 import { factsOf } from "../protocol/format.js";
-import { ruleId, type Rule } from "../protocol/limits.js";
+import { ruleId, type LimitName, type Rule } from "../protocol/limits.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import { taskOf } from "../protocol/run.js";
@@ -152,22 +152,30 @@ async function updateRules(service: Service, type: string, declared: Definitions
     if (isSame(newest, applied)) return list;
     const rules = await listRules(service, space);
     const ruling = newest.filter((one) => looks > 0 || declared.some((own) => isNamed(one, own)));
-    for (const limit of valuesOf({ declared, ruling, newest }, rules)) await declareRule(service, space, limit);
+    for (const limit of valuesOf({ list, declared, ruling, newest }, rules)) await declareRule(service, space, limit);
     applied = newest;
   }
   throw service.error("busy", `Others keep changing the definitions of ${type}. Try again.`);
 }
 
-/** A limit without a name is lifted if the highest version lacks it. A lower version only creates the rules that are missing. */
+/**
+ * A limit without a name is lifted if the highest version lacks it. But if that version has another limit of the kind, such as one
+ * with a key, the runs of lower versions keep theirs. A lower version only creates the rules that are missing.
+ */
 function valuesOf(
-  { declared, ruling, newest }: Readonly<Record<"declared" | "ruling" | "newest", Definitions>>,
+  { list, declared, ruling, newest }: Readonly<Record<"list" | "declared" | "ruling" | "newest", Definitions>>,
   rules: readonly Rule[],
 ) {
-  const none = { count: null };
-  const lower = declared.flatMap(limitsIn).map((limit) => (limit.isShared ? limit : { ...limit, bound: none }));
+  const listed = new Set(list.flatMap(limitsIn).map(ruleId));
+  const lifts = (highest: DefinitionOut, limit: LimitName) =>
+    isOwnLimit(limit, ownerOf(highest)) &&
+    !(listed.has(ruleId(limit)) && highest.Limits.some(({ Kind }) => Kind === limit.kind));
+  const liftedBy = (highest: Definitions, limits: readonly LimitName[]) =>
+    limits.flatMap((limit) => (highest.some((one) => lifts(one, limit)) ? { ...limit, bound: { count: null } } : []));
+  const own = declared.flatMap(limitsIn);
   const existing = new Set(rules.map(ruleId));
-  const missing = [...lower, ...newest.flatMap(limitsIn)].filter((limit) => !existing.has(ruleId(limit)));
-  const lifted = rules.filter((rule) => ruling.some((one) => isOwnLimit(rule, ownerOf(one))));
-  const all = [...missing, ...lifted.map((rule) => ({ ...rule, bound: none })), ...ruling.flatMap(limitsIn)];
+  const wanted = [...own, ...liftedBy(newest, own), ...newest.flatMap(limitsIn)];
+  const missing = wanted.filter((limit) => !existing.has(ruleId(limit)));
+  const all = [...missing, ...liftedBy(ruling, rules), ...ruling.flatMap(limitsIn)];
   return new Map(all.map((limit) => [ruleId(limit), limit])).values();
 }

@@ -77,6 +77,8 @@ export type MessageRef = ProcessRef<never, unknown> & {
   readonly to?: Recipient;
   readonly isChecked?: true;
   readonly isUnpinned?: true;
+  /** The starter does not have its definition. */
+  readonly isByName?: true;
 };
 
 /** What a definition has beyond its reference. */
@@ -98,7 +100,10 @@ export function external<Output>(process: ProcessRef<never, Output>): ProcessRef
 
 /** A workflow that is known by its name: the first worker takes its newest version, and applies its schema. */
 export function refOf(given: MessageRef | string): MessageRef {
-  return typeof given === "string" ? { name: given, version: "", isExternal: true, isUnpinned: true } : given;
+  if (typeof given === "string")
+    return { name: given, version: "", isExternal: true, isUnpinned: true, isByName: true };
+  // Each definition has `limits`, even if that is undefined.
+  return "limits" in given || given.to ? given : { ...given, isByName: true };
 }
 
 /** @param given made by `copyOfInput` */
@@ -112,7 +117,7 @@ export function newData(ref: MessageRef, seed: string, given: unknown): RunningD
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const own = ref.isUnpinned ? withDefaults(data, options) : data;
+  const own = ref.isByName ? withDefaults(data, { timeout, priority }) : data;
   const limited = isLimit(timeout) ? withTimeLimit(own, durationMs(timeout)) : own;
   const time = startAt !== undefined && { startAt: instant(startAt) };
   return {

@@ -79,7 +79,7 @@ async function definitionOf(name: string, given: { version: string | undefined; 
     return given.version === undefined ? undefined : external({ name, version: given.version });
   // To load the code of workflows would slow down the start of every command.
   const { activity } = await import("../../../sdk/library/activity.js");
-  return external(activity<never, unknown>(name, given.activity));
+  return { ...external(activity<never, unknown>(name, given.activity)), isByName: true };
 }
 
 function addResult(parent: Command): void {

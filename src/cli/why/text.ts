@@ -109,6 +109,7 @@ function takeLines({ Limit, At, Place, Of, Partners }: WaitOut): Line[] {
   const key = Limit.Key === undefined ? "" : `, key ${Limit.Key}`;
   return [
     `Waits for a place at the limit ${Limit.ID}${key}, number ${Place ?? "?"} of ${Of} in line`,
+    Limit.Count === 0 && "  the limit is set to 0, so no take passes",
     Partners.length > 0 && `  its holders include ${Partners.map(partyText).join(", ")}`,
   ];
 }

@@ -25,6 +25,7 @@ async function declare(...processes: ReturnType<typeof report>[]): Promise<strin
 
 const ways = {
   name: (id: string, Input: Job) => cluster.client.start("report", Input, { id }),
+  "name and version": (id: string, Input: Job) => cluster.client.start({ name: "report", version: "1" }, Input, { id }),
   HTTP: (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input }),
   "HTTP with a version": (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input, CodeVersion: 1 }),
   "a signal": (id: string, Input: Job) => ask(`POST ${run(`report/${id}`)}/tell`, { Inbox: "x", Start: { Input } }),
@@ -102,6 +103,23 @@ describe("in cluster version 3", () => {
     expect(await cluster.client.removeDefinition("report", { version: 2 })).toMatchObject([{ Version: "1" }]);
     expect(await cluster.client.listLimits()).toMatchObject([{ Value: "5" }]);
     expect((await failureOf(cluster.client.removeDefinition("report", { version: 2 }))).code).toBe("not_found");
+  });
+
+  test("the backlog of a version keeps its limit if the next version adds a key, and not if that has no limit", async () => {
+    const first = report({ concurrency: 1 });
+    await declare(first);
+    for (const id of ["1", "2"]) await cluster.client.start(first, { tenant: "a" }, { id });
+    await declare(first, report({ version: 2, concurrency: { keyField: "tenant", limit: 1 } }));
+    expect(await limitOf("report/2")).toMatchObject({ Value: "1", Place: 1 });
+    await declare(first, report({ version: 3 }));
+    expect(await limitOf("report/2")).toBeUndefined();
+  });
+
+  test("a list does not claim to know at which of several limits a run waits", async () => {
+    const defined = report({ concurrency: [{ keyField: "tenant", limit: 5 }, 1] });
+    for (const tenant of ["a", "b"]) await cluster.client.start(defined, { tenant });
+    const { Runs } = await cluster.client.listRuns({ status: "waiting" });
+    expect(Runs[0]?.Limit?.Message).toContain("key b, or for another of its limits");
   });
 
   test("no deployment lifts a stop, or deletes the value of a key", async () => {
