@@ -113,7 +113,7 @@ export const tiers: readonly Tier[] = [
     runs: "isolated",
     paths: [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
-      ...["e2e/compatibility/programs", "e2e/released", "e2e/rolling-upgrade", "e2e/gates-upgrade"],
+      ...["e2e/compatibility/programs", "e2e/released"],
       ...["deploy/git-install", "e2e/disasters/lost-nodes"],
       ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
       ...below("e2e/sdk", "leftovers", "places", "sdk-backend"),
