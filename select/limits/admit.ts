@@ -76,9 +76,10 @@ function serve(txn: Txn, pool: PoolDraft): boolean {
   }
   const ticket = ticketOf(txn, first);
   if (opensAt(pool, currentNeed(ticket), txn.nowMs) > txn.nowMs) return displace(txn, pool.id, first);
-  const lostAt = ticket.needs.slice(0, ticket.ranks.length - 1).findIndex((need) => isVoid(txn, need));
-  if (lostAt < 0) pass(txn, ticket);
-  else stepBack(txn, ticket, lostAt);
+  const lost = ticket.needs.slice(0, ticket.ranks.length - 1).find((need) => isVoid(txn, need));
+  // The worst claim goes first, because the lower limit may still have room for this one.
+  if (lost) return displace(txn, poolId(lost));
+  pass(txn, ticket);
   return true;
 }
 
@@ -88,10 +89,10 @@ function isVoid(txn: Txn, claim: Need): boolean {
   return isStopped(pool, txn.nowMs) || isExceeded(pool, claim, txn.nowMs);
 }
 
-/** The first take of the queue does not fit. It removes the claim of the worst take behind it. */
-function displace(txn: Txn, pool: PoolId, first: Row): boolean {
+/** Removes the claim of the worst take. @param first a take that does not fit: it removes no claim of a better one */
+function displace(txn: Txn, pool: PoolId, first?: Row): boolean {
   const worst = lastRow(txn, "claims", pool);
-  if (worst === undefined || worst.position < first.position) return false;
+  if (worst === undefined || (first && worst.position < first.position)) return false;
   const ticket = ticketOf(txn, worst);
   const at = ticket.needs.findIndex((need) => poolId(need) === pool);
   stepBack(txn, ticket, at);
