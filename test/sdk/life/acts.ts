@@ -19,7 +19,7 @@ export async function act(stage: Stage, action: Action): Promise<void> {
       return start(stage, action);
     case "burst":
       for (let n = action.n; n < action.n + action.count; n++) {
-        const job = { n, tenant: "a", seconds: 1, cents: 0 };
+        const job = { n, tenant: "a", seconds: 1, weight: 1, cents: 0 };
         await start(stage, { kind: "start", way: "typed", workflow: action.workflow, key: `${n}`, job });
       }
       return;
@@ -72,7 +72,9 @@ function sendStart(stage: Stage, { way, workflow, key, job, priority, timeoutSec
   const { model, client } = stage;
   const id = `${workflow}/${key}`;
   const isConverted = isFromOutside(way) && model.setting.definitions[workflow]?.hasSchema;
-  const input = isConverted ? outsideForm(job) : job;
+  // A window of 0.3.0 does not convert its events. The model could not tell which key such a run has.
+  const keepsTenant = way === "http window" && !model.setting.isCurrent;
+  const input = isConverted ? { ...outsideForm(job), ...(keepsTenant && { tenant: job.tenant }) } : job;
   const timeout = timeoutSeconds === undefined ? undefined : `${timeoutSeconds}s`;
   const body = { Input: input, Priority: priority, Timeout: timeout };
   const options = {

@@ -23,6 +23,8 @@ export interface StepFact {
   readonly version: number;
   readonly job: Job;
   readonly hasFailed?: boolean;
+  /** The cluster knows of an earlier attempt of this step. */
+  readonly isRepeat?: boolean;
 }
 
 export interface PayFact {
@@ -99,7 +101,7 @@ export function workflowOf(build: Build, code: Code, name: WorkflowName): Proces
     version: code.version,
     ...(timeoutSeconds !== undefined && { timeout: timeoutSeconds * 1000 }),
     ...(priority !== undefined && { priority }),
-    ...limitOptions(build.setting, code, name),
+    ...limitOptions(build, code, name),
   };
   const run = (p: ProcessContext, job: Job) => work(p, job, build, code);
   return sdk.process<Job>(name, options, hasSchema ? sdk.accepts(schema as unknown as z.ZodType<Job>, run) : run);
@@ -107,17 +109,17 @@ export function workflowOf(build: Build, code: Code, name: WorkflowName): Proces
 
 async function work(p: ProcessContext, job: Job, build: Build, code: Code): Promise<void> {
   const { id, key } = p.info;
-  const record = (step: StepFact["step"], hasFailed = false) =>
-    build.record({ kind: "step", id, step, version: code.version, job, hasFailed });
+  const record = (step: StepFact["step"], more: Partial<StepFact> = {}) =>
+    build.record({ kind: "step", id, step, version: code.version, job, ...more });
   const pay = () => p.call(payOf(build), { caller: id, n: job.n });
 
   record("enter");
-  await p.step("begin", () => record("begin"));
+  await p.step("begin", ({ attempt }) => record("begin", { isRepeat: attempt > 1 }));
   await p.sleep("2s");
   if (job.isFragile && build.isThrowing) throw new TypeError("a bug");
   await p.step("charge", () => {
     const hasFailed = job.fails === true && !build.mended.has(job.n);
-    record("charge", hasFailed);
+    record("charge", { hasFailed });
     if (hasFailed) throw new releases[build.release].Failure("the card is refused");
   });
   const paid = job.pays === "before" ? pay() : undefined;
@@ -127,13 +129,14 @@ async function work(p: ProcessContext, job: Job, build: Build, code: Code): Prom
   await p.step("end", () => record("end"));
 }
 
-function limitOptions(setting: Setting, code: Code, workflow: WorkflowName) {
+function limitOptions({ setting, release }: Build, code: Code, workflow: WorkflowName) {
   const limits = limitsOf(setting, workflow).filter(({ since = 1 }) => since <= code.version);
+  const hasFields = (limit: Limit) => limit.hasFields === true && release === "today";
   const optionsOf = (limit: Limit) => ({
     limit: valueText(limit, code.values[limitId(limit)] ?? limit.value),
     ...(limit.name !== workflow && { name: limit.name }),
-    ...(limit.isKeyed && { key: (job: Job) => job.tenant }),
-    ...(limit.isWeighed && { weight: (job: Job) => job.weight ?? 1 }),
+    ...(limit.isKeyed && (hasFields(limit) ? { keyField: "tenant" } : { key: (job: Job) => job.tenant })),
+    ...(limit.isWeighed && (hasFields(limit) ? { weightField: "weight" } : { weight: (job: Job) => job.weight ?? 1 })),
     ...(limit.full && { full: limit.full }),
   });
   const ofKind = <Value>(kind: string) => {

@@ -47,7 +47,10 @@ export function drawSetting(seed: number): Setting {
     };
   };
   const definitions = { order: definitionOf("order"), report: definitionOf("report"), sync: definitionOf("sync") };
-  return { seed, definitions, ...(dice.oneIn(4) && { hasCodec: true }), ...(isPlain && { isPlain }) };
+  return {
+    ...{ seed, definitions, ...(dice.oneIn(4) && { hasCodec: true }) },
+    ...(isPlain ? { isPlain } : dice.oneIn(3) && { isCurrent: true }),
+  };
 }
 
 function drawLimit(dice: Dice, name: string): Limit {
@@ -60,6 +63,7 @@ function drawLimit(dice: Dice, name: string): Limit {
     ...(isRate && (dice.oneIn(8) ? highRate : { periodSeconds: dice.pick([10, 30]) })),
     ...(dice.oneIn(2) && { isKeyed: true }),
     ...(isWeighed && { isWeighed }),
+    ...(dice.oneIn(2) && { hasFields: true }),
     ...(full && { full }),
     ...(name !== "pool" && dice.oneIn(6) && { since: 2 }),
   };
@@ -189,7 +193,8 @@ function drawSetLimit({ dice, model }: Turn): Action | undefined {
 /** Released workers get the code as it is, because nodes may ignore what they declare. */
 function drawDeploy({ dice, model }: Turn): Deploy {
   const old: readonly Release[] = model.setting.isPlain ? ["0.2.0", "today"] : ["0.3.0"];
-  if (dice.oneIn(3)) return { kind: "deploy", workers: dice.pick([[], [], old, ["0.3.0", "today"]]) };
+  const mixes: readonly (readonly Release[])[] = model.setting.isCurrent ? [] : [old, ["0.3.0", "today"]];
+  if (dice.oneIn(3)) return { kind: "deploy", workers: dice.pick([[], [], ...mixes]) };
   const limits = model.setting.isPlain ? [] : allLimits(model.setting).filter(() => dice.oneIn(4));
   const isHigher = dice.oneIn(3);
   return {

@@ -17,6 +17,7 @@ export interface Look {
 
 /** What has happened between two looks. */
 export interface News extends Look {
+  /** In the order in which they began. */
   readonly begun: readonly Run[];
   readonly ended: readonly Run[];
   /** Runs that have come or gone without a cause. */
@@ -38,12 +39,16 @@ export function follow(model: Model, look: Look): News {
 
   const active = [...wereOpen, ...model.runs.slice(known)];
   const begun = new Set<Run>();
+  if (model.workers.includes("0.3.0"))
+    for (const sent of model.events) sent.hasMetRelease ||= sent.handlings.size === 0;
   for (const fact of look.facts) {
     if (fact.kind === "event") noteEvents(model, fact);
     const run = fact.kind === "step" ? model.find(fact.id) : undefined;
     // The worker that completes a retry enters the code before the run waits for its limits, so a later entry counts.
     if (run && begun.has(run) && run.steps.size === 0) run.beganMs = undefined;
-    if (fact.kind === "step" && run && noteStep(run, fact)) begun.add(run);
+    if (fact.kind !== "step" || !run || !noteStep(run, fact)) continue;
+    begun.delete(run);
+    begun.add(run);
   }
   for (const run of active) {
     const shown = listed.find(({ ID, CreatedAt }) => ID === run.id && CreatedAt === run.createdMs);
@@ -107,12 +112,12 @@ function lose(run: Run, { nowMs }: Model): Violation {
  * may have no step to execute.
  * @returns whether the run has begun
  */
-function noteStep(run: Run, { step, version, hasFailed, atMs }: StepFact & Recorded): boolean {
+function noteStep(run: Run, { step, version, hasFailed, isRepeat, atMs }: StepFact & Recorded): boolean {
   run.version = version;
   if (step !== "enter") run.steps.add(step);
   if (step === "charge") run.chargedMs = atMs;
   if (hasFailed) run.hasFailedStep = true;
-  const begins = step === "begin" || (run.hasPast && run.beganMs === undefined);
+  const begins = run.beganMs === undefined ? step === "begin" || run.hasPast : step === "begin" && !isRepeat;
   if (begins) run.beganMs = atMs;
   return begins;
 }

@@ -75,6 +75,8 @@ export interface Sent extends Pick<Send, "to" | "key"> {
   readonly handlings: Set<string>;
   /** It has reached its workflow alone, and not in a list. */
   wasAlone?: boolean;
+  /** A worker of 0.3.0 was there before it was handled. */
+  hasMetRelease?: boolean;
 }
 
 export class Model {

@@ -27,8 +27,8 @@ function definitionText({ limits = [], ...options }: Definition): string {
 }
 
 function limitText(limit: Limit): string {
-  const { isWeighed, full, since } = limit;
-  return `${limitId(limit)} ${valueText(limit, limit.value)} ${membersText({ isWeighed, full, since })}`.trim();
+  const { isWeighed, hasFields, full, since } = limit;
+  return `${limitId(limit)} ${valueText(limit, limit.value)} ${membersText({ isWeighed, hasFields, full, since })}`.trim();
 }
 
 function actionText(action: Action): string {

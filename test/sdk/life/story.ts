@@ -20,6 +20,8 @@ export interface Setting {
   readonly hasCodec?: boolean;
   /** Workers of 0.2.0 take part. They know only plain limits, whose values never change. */
   readonly isPlain?: boolean;
+  /** No released worker takes part. */
+  readonly isCurrent?: boolean;
 }
 
 export interface Definition {
@@ -40,6 +42,8 @@ export interface Limit {
   /** Each tenant has its own limit. */
   readonly isKeyed?: boolean;
   readonly isWeighed?: boolean;
+  /** Its key and its weight are fields of the input, so a node can read them. Released code has functions. */
+  readonly hasFields?: boolean;
   readonly full?: "drop" | "replace";
   /** The first version of the code that has this limit. Default: 1. */
   readonly since?: number;

@@ -36,7 +36,10 @@ function* checkTimedOut(model: Model, run: Run): Iterable<Violation> {
 
 /** A retried run fails again only after it has repeated the work that its dry run has listed. */
 function* checkRepeated(model: Model, run: Run): Iterable<Violation> {
-  const isRepeated = (work: string) => run.steps.has(work) || (model.find(work)?.sinceMs ?? 0) >= run.sinceMs;
+  // A child that was retried by itself, and is still open, is only awaited.
+  const hasRunSince = ({ sinceMs, endedMs = Infinity }: Run) => sinceMs >= run.sinceMs || endedMs > run.sinceMs;
+  const isRepeated = (work: string) =>
+    run.steps.has(work) || model.runs.some((child) => child.id === work && hasRunSince(child));
   for (const work of run.repeats.filter((one) => !isRepeated(one)))
     yield { rule: "not repeated", run, text: `${run.name} has failed again, and its retry has not repeated ${work}` };
 }

@@ -26,7 +26,14 @@ function isLost(model: Model, sent: Sent, { listed }: News): boolean {
   const mayKeep = keepers.some(
     ({ Type, Status }) => Status !== "completed" && (Type !== "edits" || Status !== "failed"),
   );
-  return !mayKeep && !mayBeSuperseded(model, sent);
+  return !mayKeep && !mayBeSuperseded(model, sent) && !mayShareDeepWindow(model, sent);
+}
+
+/** A worker of 0.3.0 lets a deep event join a batch of up to three, which then cannot start. */
+function mayShareDeepWindow({ events }: Model, sent: Sent): boolean {
+  const ofKey = events.filter(({ to, key }) => to === sent.to && key === sent.key);
+  const isNear = (at: number) => Math.abs(at - ofKey.indexOf(sent)) < 3;
+  return sent.hasMetRelease === true && ofKey.some(({ event }, at) => event.isDeep && isNear(at));
 }
 
 function mayBeSuperseded({ events }: Model, sent: Sent): boolean {

@@ -3,7 +3,7 @@
  */
 import type { News } from "../follow.js";
 import { graceMs, type Model, type Run, type Violation } from "../model.js";
-import { isFromOutside } from "../story.js";
+import { isFromOutside, type Limit } from "../story.js";
 import type { Slot } from "../values.js";
 import { fits, hasSurelyBegun, isWaiting, mayUse, rivalsOf, slotName, surelyUses } from "./load.js";
 import { totalWeight, weightOf } from "./load.js";
@@ -12,7 +12,7 @@ import { totalWeight, weightOf } from "./load.js";
 const staleMs = 1000;
 
 export function* checkLimits(model: Model, { begun }: News): Iterable<Violation> {
-  for (const run of begun.filter(hasSurelyBegun)) yield* checkRoom(model, run);
+  for (const [at, run] of begun.entries()) if (hasSurelyBegun(run)) yield* checkRoom(model, run, begun.slice(at));
   if (!model.isCalm) return;
   const waiting = model.runs.filter(isWaiting);
   const blocked = blockedAmong(model, waiting);
@@ -23,11 +23,14 @@ export function* checkLimits(model: Model, { begun }: News): Iterable<Violation>
   }
 }
 
-function* checkRoom(model: Model, run: Run): Iterable<Violation> {
+/** @param later runs that began after it. One may have got its place in the same millisecond, and has a check of its own */
+function* checkRoom(model: Model, run: Run, later: readonly Run[]): Iterable<Violation> {
   const atMs = run.beganMs as number;
   const fromMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
   for (const slot of model.slotsOf(run)) {
-    const holders = rivalsOf(model, run, slot).filter((other) => surelyUses(other, slot, atMs));
+    const holders = rivalsOf(model, run, slot).filter(
+      (other) => !later.includes(other) && surelyUses(other, slot, atMs),
+    );
     const value = Math.max(...model.values.during(slot, { fromMs, toMs: atMs }));
     if (fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value })) continue;
     const names = holders.map(({ name }) => name).join(", ") || "no run";
@@ -68,9 +71,21 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
     other.beganMs !== undefined ||
     other.endedMs !== undefined ||
     (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
-  const holders = rivalsOf(model, run, slot).filter((other) => mayHold(other) && mayUse(other, slot, span));
-  const value = Math.min(...model.values.during(slot, span));
-  return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value });
+  const rivals = rivalsOf(model, run, slot).filter(mayHold);
+  const isFull = (limit: Limit) => {
+    const holders = rivals.filter((other) => mayUse(other, { ...slot, limit }, span));
+    return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value: limit.value });
+  };
+  const limits = model.values.during(slot, span).map((value) => ({ ...slot.limit, value }));
+  return limits.some((limit) => isFull(limit) || isFull(partOf(limit)));
+}
+
+/** A rate above 100 without weights is spread over equal parts of its period. */
+function partOf(limit: Limit): Limit {
+  const { value, periodSeconds, isWeighed } = limit;
+  const parts = Math.ceil(value / 100);
+  if (periodSeconds === undefined || isWeighed || parts < 2) return limit;
+  return { ...limit, value: Math.floor(value / parts), periodSeconds: periodSeconds / parts };
 }
 
 /** A new run whose only limit drops or replaces does not wait, unless the limit was stopped or changed. */
