@@ -62,10 +62,10 @@ export function follow(model: Model, look: Look): News {
 
 /** Adds a run that is new or was retried. */
 function adopt(model: Model, shown: RunSummaryOut, hasCalmStart: boolean): Violation[] {
-  const { ID: id, CreatedAt: createdMs, EndedAt } = shown;
+  const { ID: id, CreatedAt: createdMs } = shown;
   const last = model.find(id);
   const isSame = last?.createdMs === createdMs;
-  if (isSame && (last.endedMs === undefined || (last.endedMs === EndedAt && last.status !== "reset"))) return [];
+  if (isSame && (last.endedMs === undefined || hasSameEnd(model, last, shown))) return [];
   const origin = isSame ? last : originOf(model, id);
   if (origin === undefined) return [{ rule: "changed", text: `${id} has started, and nothing has asked for that` }];
   const { name, workflow, way, job, priority, timeoutMs, parent, isFork = false } = origin;
@@ -81,6 +81,14 @@ function adopt(model: Model, shown: RunSummaryOut, hasCalmStart: boolean): Viola
   });
   if (!isSame || model.retried.has(id)) return [];
   return [{ rule: "changed", run: last, text: `${id} had ended, and runs again without a retry` }];
+}
+
+/** A worker whose write was held up locks the run to see what has become of it. That moves the time that lists show as its end. */
+function hasSameEnd(model: Model, run: Run, { EndedAt, Status }: RunSummaryOut): boolean {
+  if (EndedAt === undefined || run.status === "reset") return false;
+  const mayBeLate = Status === run.status && !model.retried.has(run.id) && !model.isPast(model.upsetMs);
+  if (mayBeLate) run.shownEndMs = EndedAt;
+  return EndedAt === (run.shownEndMs ?? run.endedMs);
 }
 
 function originOf(model: Model, id: string): Origin | undefined {

@@ -51,6 +51,7 @@ export interface Run extends Origin {
   /** By then it has stored its beginning, so its rates have counted it. */
   chargedMs?: number;
   endedMs?: number;
+  shownEndMs?: number;
   hasFailedStep?: boolean;
   cancelledMs?: number;
   isTerminated?: boolean;

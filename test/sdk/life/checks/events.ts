@@ -1,6 +1,7 @@
 /**
  * Invariants 7 and 9: events reach their code, and the schedule starts its runs.
  */
+import type { EventFact } from "../application.js";
 import type { News } from "../follow.js";
 import { graceMs, type Model, type Sent, type Violation } from "../model.js";
 
@@ -8,7 +9,7 @@ export const scheduleEveryMs = 60_000;
 
 export function* checkEvents(model: Model, news: News): Iterable<Violation> {
   for (const fact of news.facts) {
-    if (fact.kind === "event" && Array.isArray(fact.input) !== fact.wantsList)
+    if (fact.kind === "event" && Array.isArray(fact.input) !== fact.wantsList && !mayHaveOldShape(model, fact))
       yield { rule: "shape", text: `code that takes ${fact.wantsList ? "a list" : "one event"} got another input` };
   }
   for (const sent of model.events) {
@@ -17,6 +18,12 @@ export function* checkEvents(model: Model, news: News): Iterable<Violation> {
     if (model.isCalm && isLost(model, sent, news)) yield { rule: "lost", sent, text: `${what} is lost` };
   }
   if (model.isCalm) yield* checkSchedule(model);
+}
+
+/** A worker of 0.3.0 starts its own target, even if the window was opened for the other kind. */
+function mayHaveOldShape({ codes, events }: Model, { input }: EventFact): boolean {
+  const own = events.filter(({ event }) => [input].flat().some(({ n }) => n === event.n));
+  return new Set(codes.map(({ window }) => window)).size > 1 && own.some(({ hasMetRelease }) => hasMetRelease);
 }
 
 /** A run that is open or has failed may still keep the event. A failed window keeps it in its input. */
