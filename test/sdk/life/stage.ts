@@ -75,7 +75,9 @@ export class Stage {
   /** Sends a request about a run, a cart or a window, and keeps it for a late repeat. */
   async http(about: string, request: Omit<HttpRequest, "requestId">): Promise<boolean> {
     const whole = { ...request, requestId: `request-${++this.#requests}` };
-    const isAccepted = await this.ask(this.#send(whole));
+    // A start that finds its run stores nothing, so the cluster forgets it like a refusal.
+    const hasEffect = ({ ok, status }: Response) => (request.method === "PUT" ? status === 201 : ok);
+    const isAccepted = await this.ask(this.#send(whole).then(hasEffect));
     if (!isAccepted) return false;
     this.#accepted.set(about, whole);
     this.model.requests.set(about, { verb: request.path.split("/")[3] ?? "start", run: this.model.find(about) });
@@ -95,7 +97,7 @@ export class Stage {
   }
 
   /** Repeats the request after a lost answer, as the manual says. */
-  async #send(request: HttpRequest): Promise<boolean> {
+  async #send(request: HttpRequest): Promise<Response> {
     const { method, path, body, requestId } = request;
     const headers = { "content-type": "application/json", "request-id": requestId };
     const sending = this.fleet.fetch(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
@@ -103,7 +105,7 @@ export class Stage {
     if (answer === undefined) return this.#send(request);
     const text = await answer.text();
     if (answer.status >= 500) throw new Error(`${method} ${path} got ${answer.status}: ${text}`);
-    return answer.ok;
+    return answer;
   }
 
   /** If the request had to wait, or a fault has hit a worker meanwhile, the runs may have changed by themselves. */

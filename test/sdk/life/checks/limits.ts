@@ -100,11 +100,18 @@ function* checkFull(model: Model, run: Run): Iterable<Violation> {
   yield { rule: "not full", run, text: `${run.name} waits at ${slotName(slot)}, which should ${slot.limit.full}` };
 }
 
+/** A node reads a key before the schema converts it. The run then takes again, and only its first queue counts its age. */
+function mayQueueTwice(model: Model, run: Run): boolean {
+  const isConverted = isFromOutside(run.way) && model.setting.definitions[run.workflow]?.hasSchema === true;
+  const limits = model.slotsOf(run).map(({ limit }) => limit);
+  return isConverted && limits.length > 1 && limits.some(({ isKeyed, hasFields }) => isKeyed && hasFields);
+}
+
 /** No run with the same needs has overtaken this one, which still waits. */
 function* checkOrder(model: Model, run: Run): Iterable<Violation> {
   const needsOf = (one: Run) => model.slotsOf(one).map(slotName).join();
   const isOrdered = (one: Run) => !one.hasPast && !one.mayLoseTurn && !one.hasMetRelease;
-  if (!isOrdered(run)) return;
+  if (!isOrdered(run) || mayQueueTwice(model, run)) return;
   // A start from outside may come without a take. Then the run has its place in the queue only when a worker has seen it.
   const arrivedMs = isFromOutside(run.way) && !run.hasCalmStart ? (run.queuedMs ?? Infinity) : run.createdMs;
   for (const other of model.runs) {
