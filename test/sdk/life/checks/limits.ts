@@ -70,6 +70,8 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
   const mayHold = (other: Run) =>
     other.beganMs !== undefined ||
     other.endedMs !== undefined ||
+    // A released worker would not notice that its run has lost a place, so the run keeps it.
+    (other.status === "paused" && other.hasMetRelease === true) ||
     (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
   const rivals = rivalsOf(model, run, slot).filter(mayHold);
   const isFull = (limit: Limit) => {
