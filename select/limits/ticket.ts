@@ -4,6 +4,8 @@
  * All takes pass their limits in the same order, so none waits for the claim of a take that waits for it.
  */
 import { invariant } from "../../protocol/invariant.js";
+import { readRuleId } from "../../protocol/limits.js";
+import { splitId } from "../../protocol/names.js";
 import { openState, type Draft } from "../draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";
@@ -58,7 +60,12 @@ function announce(txn: Txn, need: Need): void {
 
 /** Limits with keys come first. So the backlog of a key waits at its own limit, and does not fill the common queue. */
 function inOrder(one: Need, other: Need): number {
-  return Number(one.key === undefined) - Number(other.key === undefined) || (poolId(one) < poolId(other) ? -1 : 1);
+  return widthOf(one) - widthOf(other) || (poolId(one) < poolId(other) ? -1 : 1);
+}
+
+/** A worker of 0.3.0 takes its limits one by one, and shared ones later. Any other order could deadlock with it. */
+function widthOf({ limit, key }: Need): number {
+  return (key === undefined ? 2 : 0) + (readRuleId(splitId(limit).id)?.isShared ? 1 : 0);
 }
 
 /** The ticket has claims on all limits that it has reached. It joins the next queue, or gets its places. */

@@ -173,6 +173,14 @@ export const pinned = {
     setting: limited({}),
     actions: [deploy(), start(1, { seconds: 1 }), start(2), steer("pause", "report/2"), start(3), wait(15)],
   },
+  "a take and a released worker pass two limits in opposite orders": {
+    breaks: "waits",
+    setting: limited({ name: "pool" }, { periodSeconds: 10 }),
+    actions: [
+      ...[deploy({ workers: ["0.3.0"] }), start(1), wait(12)],
+      ...[start(2, {}, { way: "http" }), start(3, {}, { priority: 100 }), wait(500)],
+    ],
+  },
 } satisfies Record<string, Pinned>;
 
 export type FaultName = keyof typeof pinned;
