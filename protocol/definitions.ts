@@ -6,7 +6,7 @@ import type { Json } from "./answers.js";
 import { countMax, keyPart, limitType, parseBound, ruleId } from "./limits.js";
 import type { Bound, LimitKind, LimitName } from "./limits.js";
 import { namespaceOf, partOf, replacedIn } from "./names.js";
-import type { NeedBody } from "./requests.js";
+import type { RunNeed } from "./requests.js";
 import { isOlder } from "./serves.js";
 
 /** One version of a workflow, or one activity of a queue. */
@@ -146,13 +146,7 @@ export function mistakeIn(limits: readonly DefinedLimit[], isActivity: boolean):
 
 // --------------------------------------------------------------------------------------------------------------- needs
 
-/** What one run needs of a limit of its definition. `Limit` has no namespace. */
-export interface RunNeed extends NeedBody {
-  /** Each attempt needs it. */
-  readonly attempts?: true | undefined;
-  /** The key and the name of the limit, if the need has only their fingerprints. */
-  readonly names?: readonly string[] | undefined;
-}
+export type { RunNeed };
 
 /** The key and the weight of one run. A weight that is no number counts as 1. */
 export interface Share {
@@ -184,8 +178,11 @@ export function fieldOf(input: unknown, field: string): unknown {
 
 /** An object is no key. Its own members must not decide what its text is. */
 export function keyText(value: unknown): string {
-  const isObject = typeof value === "object" && value !== null;
-  return isObject ? "[object Object]" : String(value);
+  return typeof value === "object" && value !== null ? "[object Object]" : primitiveText(value);
+}
+
+function primitiveText(value: unknown): string {
+  return String(value);
 }
 
 /**

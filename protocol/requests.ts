@@ -209,3 +209,11 @@ export interface PatchBody extends ContentBody, ExtrasBody {
   /** The old `Data` becomes the member with this name of the new `Data`. */
   readonly Nest?: string | null | undefined;
 }
+
+/** What one run needs of a limit of its definition. `Limit` has no namespace. */
+export interface RunNeed extends NeedBody {
+  /** Each attempt needs it. */
+  readonly attempts?: true | undefined;
+  /** The key and the name of the limit, if the need has only their fingerprints. */
+  readonly names?: readonly string[] | undefined;
+}

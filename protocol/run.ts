@@ -2,7 +2,7 @@
  * The format of a run: the `Data` of its state, its journal, and the values in its channels. It is a wire format: clients and
  * workers of different versions read each other's. format.ts reads it, and has the table of what each release wrote.
  */
-import type { RunNeed } from "./definitions.js";
+import type { RunNeed } from "./requests.js";
 import type { Json, ResultOut } from "./answers.js";
 
 // ---------------------------------------------------------------------------------------------------------------- data

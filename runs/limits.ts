@@ -13,7 +13,8 @@ import {
   ruleIn,
   rulePrefix,
 } from "../protocol/limits.js";
-import type { Bound, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+import { isOwnLimit } from "../protocol/definitions.js";
 import { writtenPart } from "../protocol/names.js";
 import { nearest } from "../protocol/near.js";
 import { statePath } from "../protocol/paths.js";
@@ -50,6 +51,28 @@ export async function declareRule(
   if (await changeRule(service, id, next).catch(unless("not_found"))) return;
   const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared, defined };
   if (!(await create(service, id, { Data, Selects: ruleSelects }))) await changeRule(service, id, next);
+}
+
+/** Declares limits without a definition, as a worker of 0.3.0 does. Other limits of the `owners` are lifted. @throws `busy` */
+export async function declareLimits(
+  service: Service,
+  limits: readonly (LimitName & { readonly bound: Bound })[],
+  owners: readonly string[],
+): Promise<DeclaredRule[]> {
+  const earlier = (await listRules(service)).filter((rule) => owners.some((owner) => isOwnLimit(rule, owner)));
+  const all = [...earlier.map((rule) => ({ ...rule, bound: { count: null } })), ...limits];
+  const rules: DeclaredRule[] = [];
+  for (const [id, limit] of new Map(all.map((one) => [ruleId(one), one]))) {
+    const { kind, name, isShared, isKeyed, bound: declared } = limit;
+    const Data: Rule = { format: 1, number: 1, kind, name, isShared, isKeyed, declared };
+    const isNew = await create(service, id, { Data, Selects: ruleSelects });
+    const next = (rule: Rule): Rule =>
+      rule.defined !== undefined || boundText(rule.declared) === boundText(declared)
+        ? rule
+        : { ...rule, declared, set: undefined };
+    rules.push({ rule: await changeRule(service, id, next), isNew });
+  }
+  return rules;
 }
 
 /** No definition has the limit any longer. It keeps its value, and workers of 0.3.0 can declare it again. */

@@ -4,7 +4,7 @@
 import type { DefinitionOut } from "../../protocol/definitions.js";
 import type { LimitOut } from "../../protocol/limits.js";
 import { declareAll, listDefinitions, predicted, removeDefinition } from "../../runs/definitions.js";
-import { limitOut, listRules, setLimit } from "../../runs/limits.js";
+import { declareLimits, limitOut, listRules, setLimit } from "../../runs/limits.js";
 import type { Service } from "../../runs/service.js";
 import { withTake, type Spawn } from "../values/start.js";
 import { serviceOf, type Access } from "./access.js";
@@ -57,6 +57,11 @@ export function limitCalls(access: Access) {
     ): Promise<readonly DefinitionOut[]> {
       const name = "activity" in which ? { Activity: which.activity } : { Version: String(which.version) };
       return removeDefinition(serviceOf(access, options), type, name);
+    },
+
+    /** @internal A worker of 0.3.0 calls it when it starts. */
+    declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
+      return declareLimits(serviceOf(access, options), limits, owners);
     },
 
     /** @internal A worker calls it when it starts. */

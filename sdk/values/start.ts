@@ -102,8 +102,7 @@ export function external<Output>(process: ProcessRef<never, Output>): ProcessRef
 export function refOf(given: MessageRef | string): MessageRef {
   if (typeof given === "string")
     return { name: given, version: "", isExternal: true, isUnpinned: true, isByName: true };
-  // Each definition has `limits`, even if that is undefined.
-  return "limits" in given || given.to ? given : { ...given, isByName: true };
+  return given;
 }
 
 /** @param given made by `copyOfInput` */

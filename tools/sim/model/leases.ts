@@ -127,6 +127,10 @@ export function expire(world: World, due: ModelDeadline): void {
   if (!world.deadlines.includes(due) || due.dueMs > world.nowMs) return;
   const { state } = due;
   switch (due.kind) {
+    case "limit":
+    case "pool":
+    case "spend":
+      return;
     case "time":
     case "notBefore":
       world.fire(due);
