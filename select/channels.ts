@@ -89,12 +89,6 @@ export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?
   return undefined;
 }
 
-/** Deletes the channel if it is closed. Selects that the close has not woken yet keep waiting. */
-export function reopenChan(txn: Txn, id: ChanId): void {
-  const chan = openChan(txn, id);
-  if (chan.closed) clearChan(txn, chan);
-}
-
 /** Resolves the next selects that need not wait any longer. The channel may have been dropped, and be in use again. */
 export function continueWaking(txn: Txn, id: ChanId): void {
   const chan = openChan(txn, id);

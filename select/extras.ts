@@ -2,12 +2,12 @@
  * What PUT and PATCH do besides storing the state: make and close channels, register selects, create other states.
  */
 
-import { applyClose, applyMake, reopenChan } from "./channels.js";
+import { applyClose, applyMake } from "./channels.js";
 import { writeData } from "./data.js";
 import { newState, stateExists, touch, type Draft } from "./draft.js";
 import { note } from "./history.js";
 import { checkTake, releaseNamed } from "./limits/place.js";
-import { disownChan, freeChan, ownChan } from "./owner.js";
+import { disownChan, freeChan, ownChan, reopenChan } from "./owner.js";
 import { checkNew } from "./plan.js";
 import { register } from "./select.js";
 import type { Extras, SpawnSpec, Traits } from "./command.js";
@@ -28,7 +28,7 @@ export function applyExtras(
   const { own = [], disown = [] } = txn.has("owners") ? extras : {};
   releaseNamed(txn, draft, extras);
   if (extras.rest) txn.limits.rests.push(...extras.rest);
-  for (const one of reopen) txn.parts.push(() => reopenChan(txn, one));
+  for (const one of reopen) txn.parts.push(() => reopenChan(txn, one, draft.id));
   for (const one of make) txn.parts.push(() => applyMake(txn, one));
   for (const one of close) txn.parts.push(() => applyClose(txn, one, draft.id));
   if (draft.before === undefined) for (const one of own) txn.parts.push(() => freeChan(txn, one, draft.id));

@@ -57,6 +57,20 @@ export function freeChan(txn: Txn, id: ChanId, state: StateId): void {
   if (earlier.length > 0 && !earlier.some((one) => isInherited(txn, id, one))) clearChan(txn, chan);
 }
 
+/**
+ * Deletes the channel if it is closed. Selects that the close has not woken yet keep waiting.
+ * Other states remain its owners: a parent still needs the result of a retried child after that child is deleted.
+ */
+export function reopenChan(txn: Txn, id: ChanId, state: StateId): void {
+  const chan = openChan(txn, id);
+  if (!chan.closed) return;
+  const others = chan.owners.filter((one) => one.state !== state && isOwner(txn, id, one));
+  clearChan(txn, chan);
+  if (others.length === 0) return;
+  chan.owners = others;
+  chan.ownedKey = armCheck(txn, id, checkMs.min);
+}
+
 /** An `owned` deadline of the channel was due, and is deleted. To open a channel without owners has deleted it too. */
 export function checkOwners(
   txn: Txn,

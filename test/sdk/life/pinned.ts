@@ -134,6 +134,19 @@ export const pinned = {
     setting: plain,
     actions: [deploy(), order, wait(4), steer("delete", "report/1.1")],
   },
+  "18: a retried parent at a limit misses the deletion of its child": {
+    breaks: "abandoned",
+    setting: { seed: 1, definitions: { order: { limits: [{ name: "order", value: 1 }] } } },
+    actions: [
+      deploy(),
+      start(1, { seconds: 1, child: { workflow: "report", job: jobOf(1, { fails: true }) } }, { workflow: "order" }),
+      wait(15),
+      start(2, {}, { workflow: "order" }),
+      steer("retry", "order/1", { mends: true }),
+      steer("delete", "report/1.1"),
+      wait(60),
+    ],
+  },
   "19: priority is lost between two limits": {
     breaks: "by priority",
     setting: limited({ isKeyed: true }, {}),

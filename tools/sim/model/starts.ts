@@ -2,7 +2,7 @@
  * `If`, `IfEnded`, `Inherit`, `Reopen` and `Send` in the naive model.
  */
 import type { ErrorCode } from "../../../protocol/errors.js";
-import type { Extras, PatchCommand, PutCommand, SendSpec } from "../../../select/command.js";
+import type { PatchCommand, PutCommand, SendSpec } from "../../../select/command.js";
 import { hasEnded } from "./ends.js";
 import { demand } from "./model-error.js";
 import type { ModelSelect, ModelState } from "./records.js";
@@ -26,8 +26,14 @@ export function inheritanceOf(old: ModelState, { inherit: prefix }: PutCommand):
   return { prefix, from: [old, ...(old.inherits?.prefix === prefix ? old.inherits.from : [])] };
 }
 
-export function reopen(world: World, { reopen: chans = [] }: Extras): void {
-  for (const id of chans) if (world.chan(id).closed) world.chans.delete(id);
+export function reopen(world: World, { id: state, reopen: chans = [] }: PutCommand | PatchCommand): void {
+  for (const id of chans) {
+    const { closed, owners = [] } = world.chan(id);
+    if (!closed) continue;
+    const others = [...owners].filter(([one]) => one.id !== state && world.ownersOf(id).includes(one));
+    world.chans.delete(id);
+    if (others.length > 0) world.chans.set(id, { ...world.chan(id), owners: new Map(others) });
+  }
 }
 
 /**
