@@ -6,12 +6,11 @@
  * its next attempt. So the journal knows nothing of limits, and they can change without a new version.
  */
 import type { CaseOut, PlaceOut, ResultOut, StateOut } from "./answers.js";
-import type { RunNeed } from "./definitions.js";
 import { factsOf, withFacts } from "./format.js";
 import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId, type Ticket } from "./limits.js";
 import { cancelChannel, isPassOf, splitId, writtenPart } from "./names.js";
 import { caseOps } from "./operation.js";
-import type { NeedBody, PatchBody, SelectBody } from "./requests.js";
+import type { NeedBody, PatchBody, SelectBody, RunNeed } from "./requests.js";
 import { cancelSelect, prioritySelect, readRetrySelect, startSelect, taskOp } from "./run.js";
 import type { Queued, StoredData } from "./run.js";
 import { attemptPlaces, interruption, namesIn, startOf, startPlaces, takeOf } from "./start.js";

@@ -146,8 +146,6 @@ export function mistakeIn(limits: readonly DefinedLimit[], isActivity: boolean):
 
 // --------------------------------------------------------------------------------------------------------------- needs
 
-export type { RunNeed };
-
 /** The key and the weight of one run. A weight that is no number counts as 1. */
 export interface Share {
   readonly key: string | undefined;

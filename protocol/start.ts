@@ -3,12 +3,11 @@
  * and applies codecs to the data.
  */
 import type { Json } from "./answers.js";
-import type { RunNeed } from "./definitions.js";
 import { formatFor, withFacts } from "./format.js";
 import { replacedReason } from "./limits.js";
 import { cancelChannel, endChannel, namespaceOf, ownChannels } from "./names.js";
 import { caseOps } from "./operation.js";
-import type { CallbackBody, CaseBody, SelectBody, SpawnBody } from "./requests.js";
+import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "./requests.js";
 import { cancelSelect, startSelect } from "./run.js";
 import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
 

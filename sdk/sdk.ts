@@ -48,7 +48,7 @@ export type {
 } from "./process/context.js";
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
 export type { StepNotes, StepSummary } from "../protocol/run.js";
-export type { RunNeed } from "../protocol/definitions.js";
+export type { RunNeed } from "../protocol/requests.js";
 export type { Bound, LimitKind, LimitName } from "../protocol/limits.js";
 export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";

@@ -3,7 +3,8 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { fieldOf, keyText, mistakeIn, namedLimits, needOf } from "../../protocol/definitions.js";
-import type { DefinedLimit, InputPart, RunNeed, Share } from "../../protocol/definitions.js";
+import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
+import type { RunNeed } from "../../protocol/requests.js";
 import { boundText, gateId, limitKinds, limitType, parseBound, ruleId } from "../../protocol/limits.js";
 import type { Bound, LimitKind, LimitName } from "../../protocol/limits.js";
 import { carrying, problemsOf, shown } from "../values/options.js";

@@ -2,8 +2,7 @@
  * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { RunNeed } from "../../protocol/definitions.js";
-import type { CallbackBody, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import type { CallbackBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
 import { encode, type Codecs } from "./codec.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
@@ -105,18 +104,23 @@ export function refOf(given: MessageRef | string): MessageRef {
   return given;
 }
 
+/** A reference such as `{ name: "order", version: "2" }` has no definition either. */
+function lacksDefinition(ref: MessageRef): boolean {
+  return ref.isByName ?? !("run" in ref || "limits" in ref || "wrap" in ref || ref.name.startsWith("slct."));
+}
+
 /** @param given made by `copyOfInput` */
 export function newData(ref: MessageRef, seed: string, given: unknown): RunningData {
   const { name, version, wrap, task, isChecked, isExternal } = ref;
   const stored = storedInput(wrap === undefined ? given : wrap(given as never));
   const raw = isChecked ? undefined : isExternal ? "outside" : true;
-  return firstData({ process: name, version: ref.isUnpinned ? undefined : version, seed, task }, stored, raw);
+  return firstData({ process: name, version: ref.isUnpinned ? undefined : String(version), seed, task }, stored, raw);
 }
 
 /** A new process with the options of its start. @throws RangeError for what is no time */
 export function newSpawn(ref: MessageRef, id: string, data: RunningData, options: RunOptions): Spawn {
   const { startAt, timeout = ref.timeout, priority = ref.priority, labels, headers } = options;
-  const own = ref.isByName ? withDefaults(data, { timeout, priority }) : data;
+  const own = lacksDefinition(ref) ? withDefaults(data, { timeout, priority }) : data;
   const limited = isLimit(timeout) ? withTimeLimit(own, durationMs(timeout)) : own;
   const time = startAt !== undefined && { startAt: instant(startAt) };
   return {

@@ -25,6 +25,7 @@ async function declare(...processes: ReturnType<typeof report>[]): Promise<strin
 
 const ways = {
   name: (id: string, Input: Job) => cluster.client.start("report", Input, { id }),
+  "name and version": (id: string, Input: Job) => cluster.client.start({ name: "report", version: "1" }, Input, { id }),
   HTTP: (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input }),
   "HTTP with a version": (id: string, Input: Job) => ask(`PUT ${run(`report/${id}`)}`, { Input, CodeVersion: 1 }),
   "a signal": (id: string, Input: Job) => ask(`POST ${run(`report/${id}`)}/tell`, { Inbox: "x", Start: { Input } }),
