@@ -75,6 +75,8 @@ export interface RunningData extends StoredInput, RunNotes {
   /** The highest attempt in its streams. */
   readonly lastAttempt?: number;
   readonly publishing?: Publishing | undefined;
+  /** `p.since(version)` is false in the loop iteration, or else the run, of the operation `at`. */
+  readonly older?: readonly { readonly version: string; readonly at: string }[] | undefined;
   readonly retried?: Retried;
   /**
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
