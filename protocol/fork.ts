@@ -54,9 +54,14 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     keepsDates: kept.length === 0 ? undefined : keepsDates,
     refusedValue,
     minRelease: kept.length === 0 ? undefined : old.minRelease,
+    older: kept.length === 0 ? undefined : old.older,
     headers,
     timeoutMs,
   };
+  const writtenBy = old.gaps?.version ?? old.version;
+  const isMoved = kept.length > 0 && version !== writtenBy;
+  const gaps = { at: kept.length, children: {}, ...(isMoved && { version: writtenBy }) };
+  const hasLoops = Object.keys(point.loops).length > 0;
   return {
     ...format,
     process: old.process,
@@ -68,8 +73,9 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as object),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId },
-    // A worker drops the loops that the code does not reach.
-    ...(Object.keys(point.loops).length > 0 && { loops: point.loops, gaps: { at: kept.length, children: {} } }),
+    ...(hasLoops && { loops: point.loops }),
+    // A worker drops the loops that the code does not reach, and finds the calls of `p.since` that the fork has passed.
+    ...((hasLoops || isMoved || optional.older) && { gaps }),
   };
 }
 

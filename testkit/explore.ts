@@ -35,6 +35,11 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
    * then, or too late. Default false.
    */
   readonly cancel?: boolean;
+  /**
+   * The workflows of the next deployment. Each worker that replaces a dead one has these, so they are deployed at every write.
+   * The exploration fails if a step gets the idempotency key of another one.
+   */
+  readonly deploy?: Runs[number] | Runs;
   /** Number of runs with random faults, in addition to one run for each single fault. Default 50. */
   readonly runs?: number;
   /** Seed of the first random run; default 1. */
@@ -106,6 +111,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;
   const begin = () => {
+    const processes = workers === 0 ? before : after;
     if (workers++ < workersMax)
       cluster.worker({ processes, lease, logger, interceptors, ...(namespace && { namespace }) });
   };
@@ -118,7 +124,9 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
     Object.assign(cluster.client, { cancel });
   }
   const run = new Run(plan, { begin, cancel: (id) => own.cancel(id).then(letCancel), failSteps });
-  const processes = ([...given, ...queuesOf(activities)] as AnyProcess[]).map((one) => run.wrap(one));
+  const wrapped = (own: Runs) => ([...own, ...queuesOf(activities)] as AnyProcess[]).map((one) => run.wrap(one));
+  const before = wrapped(given);
+  const after = options.deploy ? wrapped([options.deploy].flat()) : before;
   cluster.onRequest = (request) => run.faultFor(request);
   begin();
   try {
@@ -133,6 +141,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   } catch (thrown) {
     run.error = thrown ?? new Error("thrown");
   }
+  if (options.deploy) run.error = run.takenKey ?? run.error;
   // If a process is paused, that is why the scenario failed.
   run.error = (await pausedIn(cluster, run.error).catch(() => undefined)) ?? run.error;
   await cluster.close();

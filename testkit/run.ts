@@ -23,6 +23,8 @@ interface RunOptions {
 export class Run {
   readonly plan: Plan;
   error: unknown;
+  /** A step has got the idempotency key of another one. */
+  takenKey: Error | undefined;
   /** Lines of the workers. */
   readonly warnings = new Set<string>();
   putBacks = 0;
@@ -37,6 +39,8 @@ export class Run {
   readonly #failing = new Set<string>();
   /** The step that each process has done since it was last put back. */
   readonly #done = new Map<string, string>();
+  /** The name of the first step that had each idempotency key. */
+  readonly #keys = new Map<string, string>();
   /** Processes that the scenario has started. */
   readonly #started = new Set<string>();
 
@@ -83,6 +87,10 @@ export class Run {
 
   async #attempt<T>(id: string, name: string, step: StepContext, run: (step: StepContext) => Promise<T>): Promise<T> {
     const what = `"step ${name}" of ${id}`;
+    const owner = this.#keys.get(step.idempotencyKey) ?? name;
+    this.#keys.set(step.idempotencyKey, owner);
+    if (owner !== name)
+      this.takenKey ??= new Error(`${what} has the idempotency key of "step ${owner}": mark the change with p.since`);
     const { failSteps } = this.#options;
     const mayFail = typeof failSteps === "boolean" || failSteps.includes(name);
     const code = this.#next((this.#attempts += 1), mayFail ? "sfe" : "s", what);

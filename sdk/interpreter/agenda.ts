@@ -126,6 +126,7 @@ function replayEntry(run: Run, at: number): Turn | undefined {
   if (mismatch) return { kind: "mismatch", mismatch };
   if (entry === undefined || isOver(run)) {
     run.isReplay = false;
+    run.unreplayed = run.origin.data.journal.slice(at).find((one) => isAnswer(run, one));
     run.agenda.unshift({ kind: "replayed" });
     return undefined;
   }

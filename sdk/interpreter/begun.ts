@@ -9,7 +9,7 @@
  * | after a checkpoint                    | `begun` in the data                                                    |
  * | after a wait, as in other runs before | `next` in the data, which counts only for a new version after a crash  |
  * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
- * | first in its run                      | perhaps none. After a crash such a run does not move to a new version  |
+ * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { stepNameIn } from "../../protocol/operation.js";
@@ -67,9 +67,11 @@ export function otherStepAt(run: Run, { op, is }: Named): string | undefined {
     if ("is" in step) return step.is === is ? undefined : step.is;
     return step.hidden === hiddenLabel(run.data, is) ? undefined : hiddenStep;
   }
-  // Only what follows from the results that the dead worker had. The handlers of an object share their places.
+  // Only what follows from the results that the dead worker had.
   const isOpenQuestion = next.length > 0 && !run.isReplay && run.turns === run.origin.data.turn;
-  if (!isOpenQuestion || (run.origin.process.eager && stepNameIn(is) === undefined)) return undefined;
+  // Branches share their places, as the handlers of an object do. Such code is only kept from giving the key to another step.
+  const { eager, keepsOlderWays } = run.origin.process;
+  if (!isOpenQuestion || ((eager ?? keepsOlderWays) && stepNameIn(is) === undefined)) return undefined;
   const prefix = `${placeOf(op)} `;
   const labels = next.filter((one) => one.startsWith(prefix)).map((one) => one.slice(prefix.length));
   return labels.includes(is) ? undefined : labels[0];

@@ -37,6 +37,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(isBeyondOld && { minRelease: "0.4" }),
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
+    ...(run.older.length > 0 && { older: run.older }),
     ...(needs && { needs }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,

@@ -50,5 +50,6 @@ export {
 } from "./run.js";
 export { beginPart, isInPart, lastOp, newScope, spawnsOf, type Scope } from "./scope.js";
 export { selectsMax } from "./selects.js";
+export { hasChangesOf, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { restartIteration } from "./takeover.js";

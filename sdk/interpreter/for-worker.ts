@@ -25,5 +25,6 @@ export {
   type Ending,
   type Run,
 } from "./run.js";
+export { hasChangesOf, withOlderWays } from "./since.js";
 export { withoutSpill } from "./spill.js";
 export { takeAborted, type DueStep, type NextAttempt, type StepResult } from "./steps.js";

@@ -17,6 +17,7 @@ import { hasPlace, notePlacesStored } from "./places.js";
 import { dropPortion, isFull } from "./portions.js";
 import { needsPutBack } from "./selects.js";
 import { isOver, isRecorded, noChanges, outcomeOf, thrownBy, type Run, noTrouble } from "./run.js";
+import { moveOf } from "./since.js";
 import { atMostOnce, endAttempt, startableSteps, takeDue, type AttemptEnd, type DueStep } from "./steps.js";
 import { forgetClosed } from "./notes.js";
 
@@ -125,7 +126,7 @@ export function takeReady(run: Run, hasOutput = false): Ready {
 /** Whether there is something to store before a step begins, or while one runs. */
 export function mustStore(run: Run): boolean {
   // A worker of the old version must not get the run once the new code has begun a step.
-  const isMoving = run.origin.migrating !== undefined && run.turns === run.origin.data.turn;
+  const isMoving = moveOf(run) !== undefined;
   // A place at a rate stays reserved until it is spent, so that must not wait for the end of a long step.
   if (hasPlace(run, "used")) return true;
   return isMoving || hasChanges(run) || isFull(run) || atMostOnce(run).some(({ isAnnounced }) => !isAnnounced);

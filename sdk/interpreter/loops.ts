@@ -7,6 +7,7 @@ import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope } from "./operations.js";
 import { isCancelled, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
+import { forgetOlderWays } from "./since.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
 
 /** JSON text of a failed iteration that is kept for a retry. A larger iteration begins again. */
@@ -58,6 +59,7 @@ export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   const frame = run.loops.get(loop);
   const { dropped, spared } = dropIteration(run, iteration, { next, earlier: frame?.spared });
   if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }));
+  forgetOlderWays(run, loop);
   notePast(run, dropped);
 }
 
@@ -112,6 +114,8 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   // A retry of a failed loop begins with the same carry.
   const { dropped, spared } = dropIteration(run, iteration, { next: "value" in end ? end.value : earlier, earlier });
   if (!last || last.last.journal.length === 0) notePast(run, dropped);
+  // A retry goes back into the iteration that has failed.
+  if (!last) forgetOlderWays(run, op);
   run.loops.delete(op);
   leaveLoop(iteration.parent as Scope);
   run.journal.push({

@@ -15,6 +15,7 @@ import { bytesOf, fullestPart, isAboutValues, tooMany } from "./payload.js";
 import { canJoinPortions } from "./portions.js";
 import { plainRequestOf, type Request } from "./request.js";
 import type { Effect, Origin, Run } from "./run.js";
+import { moveOf } from "./since.js";
 import { isAtMostOnce } from "./open.js";
 import { packRetries, unpackRetries } from "../../protocol/failed-steps.js";
 import { lostRetry, type DueStep } from "./steps.js";
@@ -172,6 +173,7 @@ function rewind(
     data: withEnded(run, ended),
     refused,
     migrating: undefined,
+    move: moveOf(run),
     mayHaveBegun: undefined,
     occupancy: run.occupancy,
     trouble: { ...run.trouble, isTold: run.trouble.isTold || rest.error !== undefined },

@@ -47,6 +47,8 @@ export interface Run {
   phase: Phase;
   /** The code gets what its journal has. */
   isReplay: boolean;
+  /** The code has ended in its replay, before it got this answer of the journal. */
+  unreplayed: JournalEntry | undefined;
   /** What has arrived and is not dealt with, in order. */
   readonly agenda: Task[];
   /** Selects with a result that the code is about to get. */
@@ -89,6 +91,8 @@ export interface Run {
   readonly vars: Record<string, Json>;
   readonly headers: ProcessHeaders;
   readonly journal: Journal;
+  /** Where `p.since` is false: see since.ts. */
+  older: readonly OlderWay[];
   /** Running loops, by operation. */
   readonly loops: Map<string, LoopFrame>;
   /** Failed steps that will be tried again, by operation. */
@@ -132,6 +136,15 @@ export interface Trouble {
 }
 
 export const noTrouble: Trouble = { isTooMuch: false, isTold: false };
+
+export type OlderWay = NonNullable<RunningData["older"]>[number];
+
+/** The run comes from the code of another version. */
+export interface Move {
+  readonly from: string;
+  /** That code may have got further than the journal says, and begun a step there. */
+  readonly isAhead: boolean;
+}
 
 /** See places.ts. */
 export interface HeldPlace {
@@ -198,6 +211,7 @@ export interface Origin extends Snapshot {
   readonly process: Definition;
   /** The stored selects, if the run moves to this version now. */
   readonly migrating?: readonly SelectOut[] | undefined;
+  readonly move?: Move | undefined;
   /** Its version was chosen now, and is not stored yet. */
   readonly isPinned?: true | undefined;
   /** Selects of the earlier version that are withdrawn. */
@@ -227,6 +241,7 @@ export interface Definition {
   readonly mustEnd?: true;
   readonly eager?: true;
   readonly hasNoSteps?: true;
+  readonly keepsOlderWays?: true;
 }
 
 /** What has happened since the last put-back. */
@@ -281,6 +296,8 @@ export interface Probe {
   readonly unasked: Set<string>;
   /** IDs of the processes that it has started, by operation. */
   readonly spawned: Map<string, string>;
+  /** The older ways that it has taken, each with the size of `asked` at its first call. */
+  readonly older: Map<OlderWay, number>;
 }
 
 /** A run whose code has not begun. It has its journal to replay. */
@@ -290,6 +307,7 @@ export function newRun(origin: Origin): Run {
     origin,
     phase: { is: "new" },
     isReplay: true,
+    unreplayed: undefined,
     agenda: [{ kind: "replay", at: 0 }],
     arrived: new Set(),
     nowMs: 0,
@@ -307,11 +325,12 @@ export function newRun(origin: Origin): Run {
     slot: undefined,
     owed: undefined,
     hasRefusedValue: data.refusedValue ?? false,
-    probe: origin.isProbe && { asked: new Map(), unasked: new Set(), spawned: new Map() },
+    probe: origin.isProbe && { asked: new Map(), unasked: new Set(), spawned: new Map(), older: new Map() },
     data,
     vars: {},
     headers: { ...data.headers },
     journal: new Journal(data.journal, factsOf(data).isApart ?? false),
+    older: data.older ?? [],
     loops: new Map(Object.entries(data.loops ?? {})),
     retries: unpackRetries(data),
     timers: new Map(),

@@ -285,6 +285,17 @@ export interface ProcessContext {
   /** A random UUID, version 4. */
   uuid(): string;
 
+  /**
+   * Marks a change that came with `version`. False only for a run of an earlier version that had passed such a call when
+   * `migrate` moved it. That run keeps the old way to its end, or to the end of its loop iteration.
+   * ```ts
+   * if (p.since(2)) await p.step("screen", screen);
+   * ```
+   * `slct run check` tells when the call can be deleted.
+   * @param version that of the workflow, or a lower one. Any other pauses the run
+   */
+  since(version: number | string): boolean;
+
   /** A small object that the API and the console show. It is stored when the process is put back. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;

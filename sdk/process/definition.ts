@@ -14,11 +14,11 @@ export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<In
   /** Change it when the code waits for or does something else than before. A process that runs keeps its version. */
   readonly version: number | string;
   /**
-   * Moves running processes of earlier versions to this one. It can change their input and carry, but not the journal:
-   * the new code must ask for everything that is recorded there. An iteration of a loop that has only waited begins
-   * again, so it may wait for something else.
+   * Moves open runs of earlier versions to this one. The new code must ask for everything that their journals have, so mark
+   * each change with `p.since`. A function can also change their input and carry. An iteration of a loop that has only
+   * waited begins again, so it may wait for something else.
    */
-  readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<Input>>;
+  readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
   /** What a run keeps after its end. Default `timeline`: input, steps and times. With `result`, only a failed run keeps its steps. */
   readonly keep?: "timeline" | "result";
 }
@@ -43,6 +43,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly eager?: true;
   /** No version of it has steps, so a run can always move to this one. */
   readonly hasNoSteps?: true;
+  /** It has `migrate: true`: wherever `p.since` is false, its code does what the earlier versions did. */
+  readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
   readonly limits?: LimitsOf | undefined;
@@ -78,8 +80,9 @@ export function process<Input = null, Output = void>(
     ...(priority !== undefined && { priority }),
     ...(keep && { keepOf: () => keep }),
   };
+  const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);
-  const definition = { name, version, run, limits, ...start, ...(migrate && { migrate }), ...(accepts && { accepts }) };
+  const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
   const kinds: KindsOf<ProcessOptions<Input>> = processKinds;
   return carrying(warningsAbout(`process ${name}`, options, kinds), definition);
 }

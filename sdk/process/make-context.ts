@@ -5,6 +5,7 @@ import {
   beginPart,
   endOperation,
   endScope,
+  hasChangesOf,
   isWaiting,
   lastOp,
   leaveLoop,
@@ -12,6 +13,7 @@ import {
   notice,
   passSpawns,
   step,
+  takesNewWay,
   tell,
   type Cancellation,
   type Scope,
@@ -43,6 +45,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     ...inboxes(scope, instance),
     ...work(scope, instance),
     ...chance(scope, instance),
+    since: (version) => since(scope, instance, String(version)),
     done: <R>(value?: R) => loopDone(value as R),
     vars: run.vars,
     defer: (undo) => {
@@ -137,6 +140,20 @@ function chance(scope: Scope, instance: Instance): Pick<ProcessContext, "random"
     return (stream ??= new Random(instance.run.data.seed, scope.path));
   };
   return { random: () => draw("p.random").next(), uuid: () => draw("p.uuid").uuid() };
+}
+
+function since(scope: Scope, { run, turns, settings }: Instance, version: string): boolean {
+  const { name, version: own } = settings.process;
+  const label = `p.since(${version})`;
+  turns.admit(label);
+  // Runs would take the new way now, and be sent the old way when they move to that version.
+  if (!hasChangesOf(own, version)) {
+    const advice = `it takes the version of its workflow or a lower one. Give ${name} the version ${version}`;
+    throw turns.break(new SlctError("not_durable", `${label} is in version ${own} of ${name}, but ${advice}`));
+  }
+  const isNew = takesNewWay(run, scope, version);
+  settings.onSince?.(version, isNew);
+  return isNew;
 }
 
 function infoOf(instance: Instance): ProcessInfo {

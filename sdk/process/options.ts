@@ -27,7 +27,14 @@ export const limitOptionKinds = {
 };
 
 export const objectKinds = { version, migrate: callable };
-export const processKinds = { ...objectKinds, ...limitOptionKinds, timeout: timeLimit, priority: whole, keep };
+export const processKinds = {
+  version,
+  migrate: either(flag, callable),
+  ...limitOptionKinds,
+  timeout: timeLimit,
+  priority: whole,
+  keep,
+};
 
 const policyKinds: KindsOf<RetryPolicy> = {
   attempts: count,

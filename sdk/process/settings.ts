@@ -25,6 +25,8 @@ export interface Settings extends Origin {
   readonly onBroken?: (error: SlctError) => void;
   /** For steps of the SDK. A program without endpoints cannot ask. */
   readonly hasState?: ((id: string) => Promise<boolean>) | undefined;
+  /** Called within each `p.since`, with its result. */
+  readonly onSince?: (version: string, isNew: boolean) => void;
   /** Keeps every operation that the code asks for, with its line. */
   readonly isTraced?: true;
 }

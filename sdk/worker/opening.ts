@@ -6,6 +6,7 @@ import {
   isBuiltIn,
   mayHaveBegun,
   withGapsOfCompensations,
+  withOlderWays,
   withoutSpill,
   type Run,
 } from "../interpreter/for-worker.js";
@@ -46,7 +47,7 @@ const deploymentMs = 5 * 60_000;
 export async function open(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Runner> {
   const options = await optionsOf(state, data, holder, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
-  if (!isFirstStepUnknown(state, runner.run)) return runner;
+  if (options.process.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
   const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
   const risk = `If this version begins with another step, that one gets its idempotency key`;
   const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
@@ -55,7 +56,7 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
 }
 
 /** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
-function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
+export function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, process, data, mayHaveBegun } = origin;
   const isOwn = isBuiltIn(process) || process.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
@@ -84,15 +85,23 @@ export async function completeRetry(
   const Add = [startNow, ...ended.map(ownCases)];
   const hasLostCaller = ended.some(({ Result }) => isEndChannel(Result?.Chan));
   const Close = [{ Chan: cancelChannel(state.ID), Value: callerEndedReason, IfOpen: true }];
+  const closed = await withoutGaps(options);
+  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add, ...(hasLostCaller && { Close }) };
+}
+
+/** The data with which a run continues after a retry, a reset or a fork. @throws SlctError if the code does not fit */
+export async function withoutGaps(options: Settings): Promise<RunningData> {
   const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) =>
     (await Runner.open({ ...options, data, mayHaveBegun, isProbe: true })).run;
   const given = options.data;
   const owed =
     given.retried?.isOwed &&
     withGapsOfCompensations(given, given.journal.some(isOwedMark) ? undefined : await probe(given));
-  let closed = owed?.data ?? given;
-  while (closed.gaps) closed = closeGaps(await probe(closed, owed?.mayHaveBegun), closed);
-  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add, ...(hasLostCaller && { Close }) };
+  for (let data = owed?.data ?? given; ;) {
+    const probed = await probe(data, owed?.mayHaveBegun);
+    data = closeGaps(probed, data);
+    if (data.gaps === undefined) return withOlderWays(probed, data);
+  }
 }
 
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
@@ -125,19 +134,26 @@ async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runt
 
 export function originOf(
   { ID: id, Vars: vars = {}, Selects, Attempt = 1, LastDetails }: StateOut,
-  { process, data, isMigrated, isPinned }: Found,
+  { process, data, migratedFrom, isPinned }: Found,
 ) {
   const registered = new Map(Selects.map(({ ID, Cases }) => [ID, labelOfBodies(Cases)]));
-  const isSuspect = isMigrated === true && (Attempt > 1 || returnedIn(LastDetails)?.workerDied === true);
+  const isMigrated = migratedFrom !== undefined;
+  const returned = returnedIn(LastDetails);
+  const hasDied = Attempt > 1 || returned?.workerDied === true;
+  // A task has one step, whatever the code.
+  const begun = process.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
+  const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;
+  const isAhead = hasDied || attempts > 0 || returned?.lostAttempts === true;
+  const from = data.gaps?.version ?? migratedFrom;
   return {
     id,
     process,
     data,
     vars,
     registered,
-    migrating: isMigrated && Selects,
-    // A task has one step, whatever the code.
-    mayHaveBegun: process.task ? undefined : mayHaveBegun(data, LastDetails, isSuspect),
+    migrating: isMigrated ? Selects : undefined,
+    move: from === undefined ? undefined : { from, isAhead },
+    mayHaveBegun: begun,
     isPinned,
     keep: process.keepOf?.(data.input),
   };

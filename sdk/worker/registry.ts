@@ -19,8 +19,8 @@ export type Runnable = Pick<AnyProcess, "name" | "version" | "migrate" | "limits
 export interface Found {
   readonly process: AnyProcess;
   readonly data: RunningData;
-  /** `data` was written by an earlier version. */
-  readonly isMigrated?: true;
+  /** The earlier version that has written `data`. */
+  readonly migratedFrom?: string;
   /** It was started without a version, and has got this one now. */
   readonly isPinned?: true;
 }
@@ -72,7 +72,7 @@ export class Registry {
     );
     const isEager = successor?.eager && successor !== exact && !hasBegun(data);
     if (exact && !isEager) return { process: exact, data };
-    if (successor) return { process: successor, data: migrated(successor, data), isMigrated: true };
+    if (successor) return { process: successor, data: migrated(successor, data), migratedFrom: data.version };
     const known = versions.length
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
       : `no such ${isTask ? "queue" : "process"}`;

@@ -1,0 +1,66 @@
+/**
+ * `p.since`: whether a run takes the way of a version, or keeps the older one.
+ *
+ * A call has no operation and no entry, so it can be deleted later. Only the move of a run to a newer version notes something:
+ * the calls that the run had passed. The move ends with its first commit, and no step begins before that.
+ */
+import type { RunningData } from "../../protocol/run.js";
+import { isOlder } from "../../protocol/serves.js";
+import type { Move, OlderWay, Run } from "./run.js";
+import { lastOp, type Scope } from "./scope.js";
+
+export function takesNewWay(run: Run, scope: Scope, version: string): boolean {
+  const at = lastOp(scope);
+  let way = run.older.find((one) => one.version === version && at.startsWith(iterationOf(one.at)));
+  if (way === undefined) {
+    if (!hasPassed(run, version)) return true;
+    way = { version, at };
+    run.older = [...run.older, way];
+  }
+  const { probe } = run;
+  if (probe && !probe.older.has(way)) probe.older.set(way, probe.asked.size);
+  return false;
+}
+
+/** The move of the run, until it is stored. */
+export function moveOf({ origin, turns }: Run): Move | undefined {
+  return turns === origin.data.turn ? origin.move : undefined;
+}
+
+/** Whether the code of `version` has the changes that came with `since`. */
+export function hasChangesOf(version: string, since: string): boolean {
+  return version === since || isOlder(since, version);
+}
+
+/** The next iteration of this loop takes the new ways. */
+export function forgetOlderWays(run: Run, loop: string): void {
+  if (run.older.length > 0) run.older = run.older.filter(({ at }) => !at.startsWith(`${loop}@`));
+}
+
+/**
+ * Gives the data of a retry, reset or fork the older ways that it needs. Steps that keep their idempotency keys need all of
+ * them. With new keys, a way stays only if the run keeps something that the code has asked for after the call.
+ * @param probed the last probe of gaps.ts
+ */
+export function withOlderWays(probed: Run, data: RunningData): RunningData {
+  const { probe, origin } = probed;
+  if (probe === undefined || probed.older.length === 0) return data;
+  const { retried, gaps } = origin.data;
+  // A run that has undone its work begins again with another seed.
+  const hasNewKeys = !retried?.isOwed && (retried?.keys === retried?.round || gaps?.at === 0);
+  const kept = new Set([...data.journal.map(({ op }) => op), ...Object.keys(data.loops ?? {})]);
+  const lastKept = [...probe.asked.keys()].findLastIndex((op) => kept.has(op));
+  const older = probed.older.filter((way) => !hasNewKeys || (probe.older.get(way) ?? Infinity) <= lastKept);
+  return { ...data, older: older.length > 0 ? older : undefined };
+}
+
+/** Whether code without the changes of `version` has come to this place, or may have. */
+function hasPassed(run: Run, version: string): boolean {
+  const move = moveOf(run);
+  return move !== undefined && (run.isReplay || move.isAhead) && !hasChangesOf(move.from, version);
+}
+
+/** `4@17.` for `4@17.2`. Empty outside of loops. */
+function iterationOf(op: string): string {
+  return /^.*@\d+\./.exec(op)?.[0] ?? "";
+}
