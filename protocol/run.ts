@@ -78,6 +78,8 @@ export interface RunningData extends StoredInput, RunNotes {
   /** `p.since(version)` is false in the loop iteration, or else the run, of the operation `at`. */
   readonly older?: readonly { readonly version: string; readonly at: string }[] | undefined;
   readonly retried?: Retried;
+  /** Why a repair has ended the attempts that ran. It is there until the next commit. */
+  readonly interrupted?: string;
   /**
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
    * says of called processes that had failed whether they go on.
@@ -150,6 +152,23 @@ export interface Retried {
   readonly isOwed?: true;
 }
 
+/** A change that an operator has made to a run. */
+export interface Repair {
+  /** Its number in the run, from 1. */
+  readonly n: number;
+  readonly what: "retry" | "now" | "settle" | "reset" | "resume";
+  readonly t: number;
+  /** The name of the token. */
+  readonly by?: string | undefined;
+  readonly reason?: string | undefined;
+  /** The step that was settled, or to which the run went back. */
+  readonly step?: string | undefined;
+  /** The version to which a reset has moved the run. */
+  readonly version?: string | undefined;
+  /** The failure that it has removed, in short. */
+  readonly error?: WrittenError | undefined;
+}
+
 /** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
 export interface RunNotes {
   /** The run keeps no timeline. */
@@ -163,6 +182,8 @@ export interface RunNotes {
   readonly past?: Past;
   /** The last inboxes that the code has used and whose channels have only a fingerprint. Workers up to 0.3 drop it. */
   readonly names?: readonly string[];
+  /** The last repairs, the oldest first: see repair.ts. Workers up to 0.3 drop it. */
+  readonly repairs?: readonly Repair[];
 }
 
 /** When the code reached each open select, by ID. */
