@@ -153,7 +153,8 @@ export interface StateRecord {
 
 export interface StateFilter {
   readonly prefix: string;
-  readonly status?: Status;
+  /** `open`: neither done nor failed. */
+  readonly status?: Status | "open";
   /** Each as `name=value`. A state must have all. */
   readonly labels?: readonly string[];
   /** `sinceMs <= updatedAtMs < beforeMs` */

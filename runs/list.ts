@@ -8,17 +8,19 @@ import type { CountsOut, StatesOut, Status } from "../protocol/answers.js";
 import { hiddenPrefixes, isHiddenFrom } from "../protocol/internal.js";
 import { prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
-import type { RunsOut, RunStatusFilter } from "../protocol/runs.js";
+import { runStatuses, type RunsOut, type RunStatusFilter } from "../protocol/runs.js";
 import { isEnd, isOwing, see, summaryOf, type Seen } from "../protocol/summary.js";
 import { nameLimit } from "./place.js";
 import type { Service } from "./service.js";
-import { get, seeState, workersOf } from "./states.js";
+import { apart, checkReadable, get, seeState, workersOf } from "./states.js";
 
 /** As the query of `GET /state`. */
 export interface RunQuery {
   readonly status?: RunStatusFilter | undefined;
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
+  /** Only the data of a run has it, so the search reads all runs that pass the other filters. */
+  readonly codeVersion?: string | undefined;
   /** Each as `name=value`. */
   readonly label?: readonly string[] | undefined;
   readonly since?: string | number | undefined;
@@ -35,6 +37,8 @@ const limitDefault = 100;
 const readsMax = 10;
 /** A count reads its states if there are fewer than this. */
 const exactCountMax = 500;
+/** A count by version reads at most so many such pages. */
+const countedPagesMax = 20;
 /** Begins a cursor among the cancelled runs that owe a compensation. No cursor of states has a colon. */
 const amongOwed = "owed:";
 /** The cursor behind the last of them. */
@@ -86,7 +90,7 @@ async function findAmong(service: Service, states: object, query: RunQuery): Pro
     const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
     for (const state of States) {
       const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(service, state);
-      if (seen && hasStatus(seen, status)) runs.push(seen);
+      if (seen && hasStatus(seen, status) && hasVersion(service, seen, query)) runs.push(seen);
     }
     // A page of states also ends at a size, and after a long search.
     if (Cursor === null || runs.length >= limit || States.length < asked.limit || reads === readsMax)
@@ -100,13 +104,47 @@ function statesOf({ status, label = [], ...others }: RunQuery) {
   const mark = markValues.find((one) => one === status);
   const isDone = mark !== undefined || status === "completed";
   const own = status === "retrying" || status === "owed" ? undefined : isDone ? "done" : status;
-  return { ...others, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
+  return { ...others, codeVersion: undefined, status: own, label: mark ? [...label, `${markLabel}=${mark}`] : label };
 }
 
 function hasStatus(seen: Seen, status: RunStatusFilter | undefined): boolean {
+  if (status === "open") return !isEnd(seen.status);
   if (status === "owed") return isOwing(seen);
   if (status !== "retrying") return status === undefined || status === seen.status;
   return !isEnd(seen.status) && (seen.run === undefined || Object.keys(seen.run.retries ?? {}).length > 0);
+}
+
+/** @throws `encoded`: to leave such a run out would say that its version is not in use */
+function hasVersion(service: Service, seen: Seen, { codeVersion }: RunQuery): boolean {
+  if (codeVersion === undefined) return true;
+  const version = (seen.run ?? seen.done)?.version;
+  if (!version) checkReadable(service, seen);
+  return version === codeVersion;
+}
+
+type Counted = Pick<RunsOut, "Counts" | "Complete">;
+
+/** The index does not know versions. Open runs come first: their numbers matter most if the limit ends the count. */
+async function countByVersion(service: Service, query: RunQuery): Promise<Counted> {
+  const names = [...runStatuses, "retrying", "owed"] as const;
+  const counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<(typeof names)[number], number>;
+  const states = { ...statesOf({ ...query, status: undefined }), counts: undefined, limit: exactCountMax };
+  const countPage = async (own: Service, page: { status: string; cursor: string | undefined }) => {
+    const { States, Cursor } = await get<StatesOut>(own, "/state", { ...states, ...page });
+    for (const state of States) {
+      const seen = isHiddenFrom(query, state.ID) ? undefined : await seeState(own, state);
+      if (seen && hasVersion(own, seen, query)) for (const name of names) counts[name] += Number(hasStatus(seen, name));
+    }
+    return Cursor ?? undefined;
+  };
+  const left = ["open", "failed", "done"];
+  for (let pages = 0, cursor: string | undefined; left[0] !== undefined && pages < countedPagesMax; pages++) {
+    const page = { status: left[0], cursor };
+    cursor = await apart(service, (own) => countPage(own, page));
+    if (cursor === undefined) left.shift();
+  }
+  const { owed, ...others } = counts;
+  return { Counts: owed > 0 ? counts : others, Complete: left.length === 0 };
 }
 
 /** Counts the runs of a query by the status of their states: all of them, or those with a mark. */
@@ -151,7 +189,8 @@ async function indexCounter(service: Service, query: RunQuery, total: CountsOut)
   };
 }
 
-async function countRuns(service: Service, query: RunQuery): Promise<Pick<RunsOut, "Counts" | "Complete">> {
+async function countRuns(service: Service, query: RunQuery): Promise<Counted> {
+  if (query.codeVersion !== undefined) return countByVersion(service, query);
   const total = await countStates(service, query);
   const count = (await exactCounter(service, query, total)) ?? (await indexCounter(service, query, total));
   const all = await Promise.all([count(), count("retrying"), count("cancelled"), count("terminated"), count("owed")]);

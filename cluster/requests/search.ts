@@ -42,10 +42,15 @@ export function matches(
   { prefix, status, labels = [], sinceMs = 0, beforeMs = Infinity }: StateFilter,
   state: Summary,
 ): boolean {
-  if (!state.id.startsWith(prefix) || (status !== undefined && state.status !== status)) return false;
+  if (!state.id.startsWith(prefix) || !statusesOf(status).includes(state.status)) return false;
   return (
     state.updatedAtMs >= sinceMs && state.updatedAtMs < beforeMs && labels.every((one) => state.labels?.includes(one))
   );
+}
+
+function statusesOf(status: StateFilter["status"]): readonly Status[] {
+  if (status === undefined) return statuses;
+  return status === "open" ? ["waiting", "pending", "running", "paused"] : [status];
 }
 
 /** The place of a state in a list. A cursor is the last place of its page. */
@@ -180,7 +185,7 @@ function passes(rows: Rows, query: StateQuery, { id, status }: Hit): boolean {
 async function* hitsOf(rows: Rows, query: StateQuery): AsyncGenerator<readonly Hit[]> {
   const { prefix, order, labels = [] } = query;
   const scope = scopesOf(prefix).at(-1) ?? "";
-  const lists = (query.status ? [query.status] : statuses).flatMap((status) => {
+  const lists = statusesOf(query.status).flatMap((status) => {
     const sizeOf = (label: string) => readCount(rows, rowKeys.count(label, scope, status));
     const [label = anyLabel] = labels.toSorted((a, b) => sizeOf(a) - sizeOf(b));
     const root = order ? rowKeys.byTime(label, scope, status) : rowKeys.byId(label, status);
