@@ -74,7 +74,8 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   if (data.gaps) return holder.store(await completeRetry(state, data, holder, runtime));
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
-  const life = `${state.CreatedAt} ${data.seed}`;
+  // A run in memory does not know of a later repair.
+  const life = `${state.CreatedAt} ${data.seed} ${data.repairs?.at(-1)?.n ?? 0}`;
   const outbox = await openOutbox(state.ID, admitted.data, holder);
   const runner =
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
@@ -124,7 +125,7 @@ class Activation {
     const attempt = (this.#runner.instance.attempt = this.#state.Attempt ?? 1);
     const { Selects, Results, LastDetails } = this.#state;
     const returned = returnedIn(LastDetails);
-    const why = returned?.lostAttempts && returned.message;
+    const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
     step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length });
     try {
       await this.#runner.deliver(await this.#decoded(Results), { isRepeated: attempt > 1 || why !== undefined, why });

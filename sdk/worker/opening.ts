@@ -56,7 +56,7 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
 }
 
 /** The first step of a run can begin before anything is written: see interpreter/begun.ts. The SDK knows its own code. */
-export function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
+function isFirstStepUnknown({ Attempt = 1 }: StateOut, { origin }: Run): boolean {
   const { id, migrating, process, data, mayHaveBegun } = origin;
   const isOwn = isBuiltIn(process) || process.hasNoSteps || id.startsWith("slct.");
   return migrating !== undefined && Attempt > 1 && data.journal.length === 0 && !isOwn && !mayHaveBegun?.steps.size;
@@ -143,7 +143,7 @@ export function originOf(
   // A task has one step, whatever the code.
   const begun = process.task ? undefined : mayHaveBegun(data, LastDetails, isMigrated && hasDied);
   const attempts = (begun?.steps.size ?? 0) + (data.ended?.length ?? 0) + Object.keys(data.retries ?? {}).length;
-  const isAhead = hasDied || attempts > 0 || returned?.lostAttempts === true;
+  const isAhead = hasDied || attempts > 0 || (returned?.lostAttempts ?? data.interrupted) !== undefined;
   const from = data.gaps?.version ?? migratedFrom;
   return {
     id,
