@@ -67,9 +67,7 @@ export class Registry {
     const versions = this.#versionsOf(data.process, isTask);
     if (factsOf(data).isUnpinned) return this.#pinned(data, versions);
     const exact = versions.find(({ version }) => version === data.version);
-    const successor = versions.findLast(
-      ({ migrate, version }) => migrate !== undefined && !isOlder(version, data.version),
-    );
+    const successor = successorOf(data.version, versions);
     const isEager = successor?.eager && successor !== exact && !hasBegun(data);
     if (exact && !isEager) return { process: exact, data };
     if (successor) return { process: successor, data: migrated(successor, data), migratedFrom: data.version };
@@ -79,6 +77,12 @@ export class Registry {
     throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`, {
       details: { Version: data.version },
     });
+  }
+
+  /** The code that would get a new run of this version. */
+  codeFor({ name, version }: Pick<AnyProcess, "name" | "version">): AnyProcess | undefined {
+    const versions = this.#versionsOf(name);
+    return versions.find((one) => one.version === version) ?? successorOf(version, versions);
   }
 
   /** Of versions without an order, the last one in the list is the newest. @throws SlctError `unknown_process` */
@@ -113,6 +117,10 @@ export class Registry {
     if (!isLike || queue === undefined) return false;
     return this.#versionsOf(process).length === 0 || queue.lacks?.(input) === undefined;
   }
+}
+
+function successorOf(old: string, versions: readonly AnyProcess[]): AnyProcess | undefined {
+  return versions.findLast(({ migrate, version }) => migrate !== undefined && !isOlder(version, old));
 }
 
 /** Whether an iteration has recorded something. */

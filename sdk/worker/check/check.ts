@@ -1,0 +1,146 @@
+/**
+ * The check before a deployment: replays the runs of a cluster with new code. This file chooses the runs.
+ */
+import type { StateOut } from "../../../protocol/answers.js";
+import type { Client } from "../../client.js";
+import { codecKind } from "../../client/checks.js";
+import { queuesOf, type Implementation } from "../../library/activity.js";
+import type { AnyProcess } from "../../process/definition.js";
+import { codecList } from "../../values/codec.js";
+import { SlctError, unless } from "../../values/errors.js";
+import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
+import type { KindsOf } from "../../values/options.js";
+import type * as web from "../../values/web.js";
+import type { Runnable } from "../registry.js";
+import type { ReplayOptions } from "../replay.js";
+import { Reader } from "./reading.js";
+import { reportOf, type CheckCounts, type CheckReport } from "./report.js";
+import { planningTypes, Survey } from "./survey.js";
+import type { Usage } from "./usage.js";
+
+/** Options of {@link check}. */
+export interface CheckOptions extends ReplayOptions {
+  /** It needs only the right to read. */
+  readonly client: Client;
+  /** All that the workers will have after the deployment: workflows in all their versions, objects and windows. */
+  readonly workflows: readonly (Runnable | Implementation | { readonly processes: readonly Runnable[] })[];
+  /** With them, open tasks of their queues are checked too. */
+  readonly activities?: readonly Implementation[];
+  /** Only the runs of these workflows. Default: all, so that a workflow that was dropped is noticed. */
+  readonly types?: readonly string[];
+  /** Workflows that other workers run. */
+  readonly ignore?: readonly string[];
+  /** How many completed runs are replayed of each version that has open ones. Default 100. */
+  readonly samples?: number;
+  /** Called after each run. `total` is the number of open states when the check began. */
+  readonly onProgress?: (progress: CheckCounts & { readonly total: number }) => void;
+  readonly signal?: web.AbortSignal;
+}
+
+const defaults = { samples: 100, foreignMs: 2000 } as const;
+/** Runs whose journals are in memory at the same time. */
+const parallelMax = 8;
+const failedMax = 1000;
+/** For each sample, so many ended runs of a workflow are searched for those of an old version. */
+const searchedPerSample = 50;
+/** Completed runs of any version that are replayed to find calls of `p.since`. */
+const scoutsMax = 10;
+
+const definition = kind("a definition", (value) => isRecord(value) && ("run" in value || "processes" in value));
+const checkKinds: KindsOf<CheckOptions> = {
+  client: required(record),
+  workflows: required(listOf("workflows", definition)),
+  activities: listOf("results of `implement`", definition),
+  types: listOf("names of workflows", text),
+  ignore: listOf("names of workflows", text),
+  interceptors: listOf("interceptors", record),
+  ...{ samples: atLeast(0), foreignMs: atLeast(0), codec: codecKind, onProgress: callable, signal: record },
+};
+
+/**
+ * Replays all open runs, and the last completed and failed ones, with the code of the next deployment. It reports the runs that
+ * would break, and the versions and calls of `p.since` that can be deleted. It only reads, and runs no step.
+ * ```ts
+ * const { ok, findings } = await check({ client, workflows: [order, billing] });
+ * ```
+ * @throws SlctError `bad_request` for wrong options, and the errors of requests
+ */
+export async function check(options: CheckOptions): Promise<CheckReport> {
+  const problems = problemsOf(options, checkKinds).map((problem) => problem.text);
+  if (options.types?.length === 0) problems.push("`types` is empty, so nothing would be checked");
+  if (problems.length > 0) throw new SlctError("bad_request", `check: ${problems.join("; ")}`);
+  const { client, types, ignore = [], interceptors = [], signal, onProgress } = options;
+  const { samples = defaults.samples, foreignMs = defaults.foreignMs } = options;
+  const codecs = codecList(options.codec);
+  const reader = new Reader(client, codecs, signal ? { signal } : {});
+  const definitions = definitionsOf(options);
+  // A misspelt name would pass every check.
+  const unknown = types?.find((type) => definitions.every(({ name }) => name !== type));
+  if (unknown !== undefined && (await reader.countOpen({ type: unknown })) === 0)
+    throw new SlctError("bad_request", `check: neither the code nor an open run has the workflow ${unknown}`);
+  const covers = (type: string) => !ignore.includes(type) && (types?.includes(type) ?? true);
+  const surroundings = { foreignMs, interceptors, isEncoded: codecs.length > 0 };
+  const survey = new Survey({ definitions, reader, covers, surroundings });
+
+  const filters = types ? Array.from(new Set(types), (type) => ({ type })) : [{}];
+  let total = 0;
+  for (const filter of filters) total += await reader.countOpen(filter);
+  const each = (states: AsyncIterable<StateOut>, judge: (state: StateOut) => Promise<void>) =>
+    inParallel(states, async (state) => {
+      signal?.throwIfAborted();
+      await judge(state);
+      onProgress?.({ ...survey.counts, total });
+    });
+
+  for (const filter of filters) await each(reader.open(filter), (state) => survey.open(state));
+  // A token for some workflows may not cover the schedules.
+  for (const type of planningTypes.filter((one) => types?.includes(one) === false))
+    await each(reader.open({ type }), (state) => survey.open(state)).catch(unless("forbidden"));
+  for (const [type, usage] of survey.usages)
+    await each(completedRuns(reader, { type, usage, samples }), (state) => survey.completed(state, usage));
+  for (const filter of filters) {
+    const failed = reader.newest({ ...filter, status: "failed" }, (count) => count < failedMax);
+    await each(failed, (state) => survey.failed(state));
+  }
+
+  const { findings } = survey.problems;
+  for (const [name, usage] of survey.usages)
+    findings.push(...usage.findings(usage.calls.size > 0 ? await reader.servedVersions(name) : []));
+  return reportOf(findings, survey.counts);
+}
+
+function definitionsOf({ workflows, activities = [] }: CheckOptions): readonly AnyProcess[] {
+  const all = [...workflows, ...activities];
+  const own = all.flatMap((one) => {
+    if ("processes" in one) return one.processes;
+    return "activity" in one ? [] : [one];
+  });
+  return [...(own as AnyProcess[]), ...queuesOf(all.filter((one) => "activity" in one))];
+}
+
+/** The last completed runs of each version that has open ones, and a few others. */
+async function* completedRuns(
+  reader: Reader,
+  { type, usage, samples }: { readonly type: string; readonly usage: Usage; readonly samples: number },
+): AsyncGenerator<StateOut> {
+  const wanted = new Map(Array.from(usage.stored, (version) => [version, samples]));
+  let scouts = scoutsMax;
+  const wantsMore = (count: number) =>
+    count < samples * searchedPerSample && (count < scoutsMax || [...wanted.values()].some((left) => left > 0));
+  for await (const state of reader.newest({ type, status: "done" }, wantsMore)) {
+    // A completed run whose key is no longer in use cannot break.
+    const data = await reader.dataOf(state).catch(unless("bad_answer"));
+    if (data === undefined || !("result" in data) || "error" in data.result) continue;
+    const left = wanted.get(data.version);
+    if (left !== undefined) wanted.set(data.version, left - 1);
+    if ((left ?? scouts--) > 0) yield state;
+  }
+}
+
+/** The lanes share one iterator, so the first error ends them all. */
+async function inParallel<T>(items: AsyncIterable<T>, use: (item: T) => Promise<void>): Promise<void> {
+  const lane = async () => {
+    for await (const item of items) await use(item);
+  };
+  await Promise.all(Array.from({ length: parallelMax }, lane));
+}

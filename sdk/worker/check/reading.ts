@@ -1,0 +1,115 @@
+/**
+ * The requests of a check. All of them only read.
+ */
+import type { Json, StateOut } from "../../../protocol/answers.js";
+import { isProcessData } from "../../../protocol/format.js";
+import { prefixOf } from "../../../protocol/names.js";
+import { labelOf } from "../../../protocol/operation.js";
+import { isEnvelope, runOf, type ProcessData, type RunningData } from "../../../protocol/run.js";
+import { upTo } from "../../../protocol/serves.js";
+import type { Client } from "../../client.js";
+import type { CallOptions } from "../../client/request.js";
+import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states.js";
+import { decode, type Codecs } from "../../values/codec.js";
+import { SlctError, unless } from "../../values/errors.js";
+import { withJournal } from "../../values/stored.js";
+
+/** States in one page. The service also ends a page at a size. */
+const pageStates = 250;
+
+export function isOpen({ Status }: StateOut): boolean {
+  return Status !== "done" && Status !== "failed";
+}
+
+export class Reader {
+  readonly #client: Client;
+  readonly #codecs: Codecs;
+  readonly #call: CallOptions;
+
+  constructor(client: Client, codecs: Codecs, call: CallOptions) {
+    this.#client = client;
+    this.#codecs = codecs;
+    this.#call = call;
+  }
+
+  async countOpen(filter: StateFilter): Promise<number> {
+    const { Counts } = await this.#client.countStates({ ...filter, ...this.#call });
+    return Counts.waiting + Counts.pending + Counts.running + Counts.paused;
+  }
+
+  /** One list by ID, so that no run is missed because its status changes meanwhile. */
+  async *open(filter: StateFilter): AsyncGenerator<StateOut> {
+    const open = { ...filter, status: "open" as const };
+    // Nodes up to 0.3 lack this filter.
+    const hasFilter = await this.#client.listStates({ ...open, ...this.#call, limit: 1 }).catch(unless("bad_request"));
+    for await (const state of this.#states(hasFilter ? open : filter)) if (isOpen(state)) yield state;
+  }
+
+  /** The states that have changed last, as long as `wantsMore` says so. It gets their number so far. */
+  async *newest(filter: ListStatesOptions, wantsMore: (count: number) => boolean): AsyncGenerator<StateOut> {
+    let count = 0;
+    for await (const state of this.#states({ ...filter, order: "newest" })) {
+      if (!wantsMore(count++)) return;
+      yield state;
+    }
+  }
+
+  #states(filter: ListStatesOptions): AsyncGenerator<StateOut> {
+    return this.#client.states({ ...filter, ...this.#call, limit: pageStates });
+  }
+
+  /** The state as it is now. Undefined if it was deleted. */
+  again({ ID }: StateOut): Promise<WholeState | undefined> {
+    return this.#client.getState(ID, this.#call).catch(unless("not_found"));
+  }
+
+  /** The state with its journal. That is a newer state if the run has dropped entries meanwhile. */
+  async whole(state: StateOut): Promise<WholeState | undefined> {
+    if (!state.JournalLength) return state;
+    const Journal = await this.#client.getJournal(state, this.#call).catch(unless("not_found"));
+    return Journal ? { ...state, Journal } : this.again(state);
+  }
+
+  /** Undefined if the state is no run. @throws SlctError if it cannot be read */
+  async dataOf({ Data }: StateOut): Promise<ProcessData | undefined> {
+    const data: unknown = await decode(this.#codecs, Data);
+    if (isProcessData(data)) return data;
+    const { slct, process } = (data ?? {}) as Partial<Record<string, unknown>>;
+    if (typeof slct !== "number" || typeof process !== "string") return undefined;
+    throw new SlctError("bad_answer", "a newer release of the SDK has written it");
+  }
+
+  /** What the run has kept, with its journal. @throws SlctError if it cannot be read */
+  async runOf({ Journal = [] }: WholeState, data: ProcessData): Promise<RunningData | undefined> {
+    const kept = runOf(data);
+    return kept && !isEnvelope(kept) ? withJournal(kept, this.#codecs, () => Promise.resolve(Journal)) : undefined;
+  }
+
+  /** @throws SlctError if a result cannot be read */
+  async withDecodedResults(state: StateOut): Promise<StateOut> {
+    const decoded = state.Results.map(async (result) => {
+      const Data = await decode(this.#codecs, result.Data);
+      return Data === undefined ? result : { ...result, Data };
+    });
+    return { ...state, Results: await Promise.all(decoded) };
+  }
+
+  /** The state as the next worker would get it if its holder died now: with the steps that the lease names. */
+  async withLease(state: StateOut, { turn }: RunningData): Promise<StateOut> {
+    if (state.Status !== "running") return state;
+    const run = await this.#client.getRun(state.ID, this.#call).catch(unless("not_found", "bad_answer"));
+    const now = run?.Version === state.Version ? (run.Now ?? []) : [];
+    const steps = now.filter(({ Kind, Status }) => Kind === "step" && Status === "running");
+    const begun = steps.map(({ Op, Name = "" }): Json => ({ op: Op, is: labelOf({ kind: "step", name: Name }), turn }));
+    return begun.length === 0 ? state : { ...state, LastDetails: { begun } };
+  }
+
+  /** The versions of a workflow that workers have now, as far as one node knows. */
+  async servedVersions(name: string): Promise<string[]> {
+    const asked = this.#client.listWorkers({ prefix: prefixOf(name), ...this.#call });
+    const { Workers = [] } = (await asked.catch(unless("forbidden"))) ?? {};
+    const types = Workers.flatMap(({ Active, Types }) => (Active ? Types : []));
+    const offers = types.flatMap(({ Type, Serves = [] }) => (Type === name ? Serves : []));
+    return offers.filter((one) => !one.startsWith(upTo("")));
+  }
+}

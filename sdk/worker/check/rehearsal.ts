@@ -1,0 +1,153 @@
+/**
+ * Gives one stored run to the new code as a worker would, and says what goes wrong. No step runs, and no request is sent.
+ */
+import type { StateOut } from "../../../protocol/answers.js";
+import { errorOf, readAs } from "../../../protocol/format.js";
+import { stepNameIn } from "../../../protocol/operation.js";
+import { planRetry, retriedData } from "../../../protocol/retry.js";
+import { readRetrySelect, type DoneData, type RunningData } from "../../../protocol/run.js";
+import { brokenBy, mayHaveBegun, outcomeOf, withoutSpill, type Run } from "../../interpreter/for-worker.js";
+import { ProcessLog } from "../../process/log.js";
+import { Runner } from "../../process/runner.js";
+import type { Settings } from "../../process/settings.js";
+import { firstLineOf } from "../../session/returns.js";
+import { isSlctError } from "../../values/errors.js";
+import { originOf, withoutGaps } from "../opening.js";
+import type { Found } from "../registry.js";
+import type { Problem } from "./report.js";
+
+/** A run with the code that a worker would choose for it. The results of its state are decoded. */
+export interface Rehearsal {
+  readonly state: StateOut;
+  readonly found: Found;
+  readonly surroundings: Pick<Settings, "guard" | "foreignMs" | "interceptors" | "isEncoded" | "onSince">;
+}
+
+/** A run with a lease counts as one whose worker has died, because the deployment may end that worker. @throws what breaks it */
+export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | undefined> {
+  const { state, found } = rehearsal;
+  const { gaps, queued, admission, partial } = found.data;
+  // Its selects are not those of its code.
+  if (gaps) return void (await withoutGaps(settingsOf(withoutSelects(rehearsal))));
+  if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal))));
+  const isHeld = state.Status === "running";
+  let runner = await replayed(isHeld ? settingsOfHeld(rehearsal) : settingsOf(rehearsal));
+  const left = outcomeOf(runner.run) && !partial ? openWorkOf(runner.run) : undefined;
+  if (left !== undefined) return endsBefore(runner, left);
+  await runner.deliver(state.Results);
+  for (let rewind; (rewind = runner.withoutInvalidValue());) runner = await runner.rewind(rewind);
+  throwIfBroken(runner);
+  return isHeld ? unknownStep(runner.run) : undefined;
+}
+
+/** A completed run shows where open ones can get. The code may go on behind its journal. @throws what breaks it */
+export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem | undefined> {
+  const runner = await replayed({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: undefined });
+  const { unreplayed } = runner.run;
+  return unreplayed && isOfCode(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
+}
+
+/** @param failed the steps that the retry repeats with their idempotency keys. @throws what breaks it */
+export async function rehearseRetry(rehearsal: Rehearsal, failed: Retry["failed"]): Promise<undefined> {
+  const steps = new Map(failed.map((step) => [step.op, step]));
+  await withoutGaps({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: { steps, next: [] } });
+}
+
+interface Retry {
+  readonly data: RunningData;
+  readonly failed: readonly { readonly op: string; readonly is: string }[];
+}
+
+/** A failed run as a retry would store it. Undefined if it cannot be retried with any code. */
+export function retryOf(id: string, done: DoneData, data: RunningData): Retry | undefined {
+  const { result, run, owed } = done;
+  if (!("error" in result) || (run === undefined && (!owed || owed.isFinal))) return undefined;
+  const plan = planRetry({ id, data, done, error: result.error, undone: run?.undone }, undefined);
+  if (plan === undefined) return undefined;
+  const failed = run?.undone ? [] : plan.rollback.removed.filter((entry) => readAs(entry, "step") && errorOf(entry));
+  return { data: retriedData(plan, {}, { nowMs: 0, newSeed: () => data.seed }), failed };
+}
+
+/** What has broken a run, in short. */
+export function problemOf(error: unknown, id: string): Problem {
+  const line = firstLineOf(error);
+  const place = lineIn(line);
+  if (!isSlctError(error, "journal_mismatch")) {
+    const text = line.replace(` (${place})`, "");
+    return { code: "bug", text, place, cause: place ?? withoutNumbers(text.replaceAll(id, "")) };
+  }
+  const { Recorded = "", Asked, Place = "" } = error.details as Partial<Record<string, string>>;
+  const asked = Asked === undefined ? "does not ask for it" : `asks for "${Asked}"`;
+  const text = `the journal has "${Recorded}", the code ${asked}`;
+  return { code: "mismatch", text, place: lineIn(Place), cause: kindOf(Recorded) };
+}
+
+function settingsOf({ state, found, surroundings }: Rehearsal): Settings {
+  const ignore = () => undefined;
+  const silent = { warn: ignore, log: new ProcessLog(ignore), nowMs: () => 0, hasOneCommit: true };
+  return { ...originOf(state, found), ...surroundings, ...silent };
+}
+
+/** A worker trusts code of the same version. The check does not, but it only keeps other steps from taking a key. */
+function settingsOfHeld(rehearsal: Rehearsal): Settings {
+  const settings = settingsOf({ ...rehearsal, state: { ...rehearsal.state, Attempt: 2 } });
+  if (settings.move) return settings;
+  const process = { ...settings.process, keepsOlderWays: true as const };
+  return { ...settings, process, mayHaveBegun: mayHaveBegun(settings.data, rehearsal.state.LastDetails, true) };
+}
+
+function withoutSelects(rehearsal: Rehearsal): Rehearsal {
+  return { ...rehearsal, state: { ...rehearsal.state, Selects: [] } };
+}
+
+async function replayed(settings: Settings): Promise<Runner> {
+  const runner = await Runner.open({ ...settings, ...withoutSpill(settings.data) });
+  throwIfBroken(runner);
+  return runner;
+}
+
+function throwIfBroken({ run }: Runner): void {
+  const error = brokenBy(run);
+  if (error) throw error;
+}
+
+/** The label of something that the run has done or begun, and that its code has ended without. */
+function openWorkOf({ unreplayed, origin: { registered, data, mayHaveBegun } }: Run): string | undefined {
+  if (unreplayed) return unreplayed.is;
+  const [step] = [...Object.values(data.retries ?? {}), ...(mayHaveBegun?.steps.values() ?? [])];
+  if (step) return "is" in step ? step.is : "a step";
+  return [...registered].find(([id]) => isOfCode(id) && !readRetrySelect(id))?.[1];
+}
+
+function endsBefore({ run, instance }: Runner, label: string): Problem {
+  const outcome = outcomeOf(run);
+  const how = outcome && "error" in outcome ? `fail at once with "${outcome.error.message}"` : "end at once";
+  const text = `the code would ${how}, without "${label}"`;
+  return { code: "ends", text, place: lineIn(instance.turns.last), cause: kindOf(label) };
+}
+
+/** The run moves while a worker is in a step that nothing names: see interpreter/begun.ts. */
+function unknownStep({ origin: { move, mayHaveBegun }, open, older, retries }: Run): Problem | undefined {
+  const [step] = open.due;
+  const known = (mayHaveBegun?.steps.size ?? 0) + (mayHaveBegun?.next.length ?? 0) + retries.size + older.length;
+  if (move === undefined || step === undefined || known > 0) return undefined;
+  const text = `its running step is not recorded yet. Make sure that version ${move.from} has "${step.is}" there too`;
+  return { code: "unknown_step", text, cause: kindOf(step.is), isWarning: true };
+}
+
+function isOfCode(op: string): boolean {
+  return /^\d/.test(op);
+}
+
+function lineIn(text: string): string | undefined {
+  return /([^\s(]+:\d+)\)?$/.exec(text)?.[1];
+}
+
+/** What labels share that differ only in the IDs of their runs. */
+function kindOf(label: string): string {
+  return stepNameIn(label) === undefined ? label.replace(/ .*/s, "") : withoutNumbers(label);
+}
+
+function withoutNumbers(text: string): string {
+  return text.replace(/\w*\d\w*/g, "");
+}

@@ -1,0 +1,223 @@
+/**
+ * Judges the runs of a check one by one, and keeps only their counts.
+ */
+import type { StateOut } from "../../../protocol/answers.js";
+import { queuedName } from "../../../protocol/internal.js";
+import { namespaceOf, scheduleName, typeOf } from "../../../protocol/names.js";
+import type { DoneData, RunningData } from "../../../protocol/run.js";
+import { isOlder } from "../../../protocol/serves.js";
+import type { WholeState } from "../../client/states.js";
+import type { AnyProcess } from "../../process/definition.js";
+import { firstLineOf } from "../../session/returns.js";
+import { isSlctError } from "../../values/errors.js";
+import { lineIn } from "../../values/frames.js";
+import { Registry } from "../registry.js";
+import { isOpen, type Reader } from "./reading.js";
+import { problemOf, rehearseCompleted, rehearseOpen, rehearseRetry, retryOf, type Rehearsal } from "./rehearsal.js";
+import { Problems, type Problem, type Subject } from "./report.js";
+import { Usage, type Need } from "./usage.js";
+
+export interface SurveyOptions {
+  readonly definitions: readonly AnyProcess[];
+  readonly reader: Reader;
+  /** Whether the runs of this workflow are meant for the code. */
+  readonly covers: (type: string) => boolean;
+  readonly surroundings: Omit<Rehearsal["surroundings"], "guard" | "onSince">;
+}
+
+interface Read {
+  readonly state: StateOut;
+  readonly data: RunningData;
+  readonly done: DoneData | undefined;
+}
+
+interface Judged {
+  readonly problem: Problem | undefined;
+  /** Calls that a replay cannot repeat. */
+  readonly warnings: ReadonlySet<string>;
+  readonly need: Need;
+}
+
+export class Survey {
+  readonly problems = new Problems();
+  readonly usages = new Map<string, Usage>();
+  readonly counts = { open: 0, completed: 0, failed: 0, skipped: 0 };
+  readonly #options: SurveyOptions;
+  readonly #registry: Registry;
+
+  constructor(options: SurveyOptions) {
+    this.#options = options;
+    this.#registry = new Registry(options.definitions);
+    for (const { name, task } of options.definitions)
+      if (!task && options.covers(name) && !isOfSdk(name))
+        this.usages.set(name, new Usage(name, this.#versionsOf(name)));
+  }
+
+  /** @param mayReread false if `listed` was just read again */
+  async open(listed: WholeState, mayReread = true): Promise<void> {
+    const { reader } = this.#options;
+    const isCovered = this.#covers(listed.ID);
+    if (!isCovered) this.counts.skipped += 1;
+    if (!isCovered && !planningTypes.includes(typeOf(listed.ID))) return;
+    const read = await this.#read(listed, "open");
+    if (read === undefined || read.done) return;
+    if (!isCovered) return this.#plan(read);
+    if (read.data.task) return this.#task(read);
+    const { data } = read;
+    const state = await reader.withLease(read.state, data);
+    const { problem, warnings, need } = await this.#judge(state, data, rehearseOpen);
+    // Which step a worker is about to begin is only a guess. Its next write tells.
+    const now = problem && mayReread && state.Status === "running" ? await reader.again(state) : undefined;
+    if (now && now.Version !== state.Version && isOpen(now)) return this.open(now, false);
+    this.#note(read, "open", problem);
+    for (const text of warnings)
+      this.problems.add(subjectOf(read, "open"), { code: "not_repeatable", text, isWarning: true });
+    this.#plan(read);
+    const usage = this.usages.get(data.process);
+    usage?.open.add(need);
+    if (data.version !== "" && problem?.code !== "no_version") usage?.stored.add(data.version);
+  }
+
+  /** A run that shows no way of an open one only helps to find the calls of `p.since`. */
+  async completed(listed: StateOut, usage: Usage): Promise<void> {
+    const read = await this.#read(listed, "completed");
+    if (read?.done === undefined || read.data.task) return;
+    const { version, older = [] } = read.data;
+    const { problem } = await this.#judge(read.state, read.data, rehearseCompleted);
+    if (usage.stored.has(version) && older.every((way) => usage.open.older.has(way.version)))
+      this.#note(read, "completed", problem);
+  }
+
+  async failed(listed: StateOut): Promise<void> {
+    const read = this.#covers(listed.ID) ? await this.#read(listed, "failed") : undefined;
+    const retry = read?.done && !read.data.task && retryOf(listed.ID, read.done, read.data);
+    if (!read || !retry) return;
+    const { problem, need } = await this.#judge(read.state, retry.data, (one) => rehearseRetry(one, retry.failed));
+    this.#note(read, "failed", problem);
+    this.usages.get(read.data.process)?.failed.add(need);
+  }
+
+  /** Another deployment may run the SDK's own workflows. */
+  #covers(id: string): boolean {
+    const type = typeOf(id);
+    return (
+      namespaceOf(id) === "" && this.#options.covers(type) && (!isOfSdk(type) || this.#versionsOf(type).length > 0)
+    );
+  }
+
+  #versionsOf(name: string): readonly AnyProcess[] {
+    return this.#options.definitions.filter((one) => one.name === name && !one.task);
+  }
+
+  #note(read: Read, status: Subject["status"], problem: Problem | undefined): void {
+    this.counts[status] += 1;
+    if (problem) this.problems.add(subjectOf(read, status), problem);
+  }
+
+  /** Undefined if the state is gone, is no run, has kept nothing, or cannot be decoded. */
+  async #read(listed: WholeState, status: Subject["status"]): Promise<Read | undefined> {
+    const { reader } = this.#options;
+    const state = listed.Journal ? listed : await reader.whole(listed);
+    if (state === undefined) return undefined;
+    try {
+      const stored = await reader.dataOf(state);
+      const data = stored && (await reader.runOf(state, stored));
+      const done = stored && "result" in stored ? stored : undefined;
+      return data && { state: await reader.withDecodedResults(state), data, done };
+    } catch (error) {
+      const workflow = typeOf(state.ID);
+      const text = `it cannot be decoded: ${firstLineOf(error)}`;
+      this.counts[status] += 1;
+      this.problems.add({ id: state.ID, status, workflow, version: "" }, { code: "unreadable", text });
+      // A schedule can start any workflow.
+      for (const [name, usage] of this.usages)
+        usage.hasUnreadable ||= status === "open" && (name === workflow || planningTypes.includes(workflow));
+      return undefined;
+    }
+  }
+
+  async #judge(
+    state: StateOut,
+    data: RunningData,
+    rehearse: (rehearsal: Rehearsal) => Promise<Problem | undefined>,
+  ): Promise<Judged> {
+    const calls = this.usages.get(data.process)?.calls;
+    const older = new Set(data.older?.map(({ version }) => version));
+    const onSince = (version: string, isNew: boolean) => {
+      if (!isNew) older.add(version);
+      if (calls?.get(version) === undefined) calls?.set(version, lineIn(new Error().stack));
+    };
+    const warnings = new Set<string>();
+    const guard = { mode: "warn" as const, report: (text: string) => void warnings.add(text) };
+    const need = { id: state.ID, from: data.version, to: data.version, older };
+    let found: Rehearsal["found"] | undefined;
+    try {
+      found = this.#registry.find(data);
+      need.to = found.process.version;
+      need.from = found.migratedFrom ?? need.to;
+      const surroundings = { ...this.#options.surroundings, guard, onSince };
+      return { problem: await rehearse({ state, found, surroundings }), warnings, need };
+    } catch (error) {
+      const isMissing = found === undefined && isSlctError(error, "unknown_process");
+      const problem = isMissing
+        ? this.#missing({ name: data.process, version: data.version })
+        : problemOf(error, state.ID);
+      return { problem, warnings, need };
+    }
+  }
+
+  #missing({ name, version }: Target): Problem {
+    const versions = this.#versionsOf(name).map((one) => one.version);
+    if (versions.length === 0) return { code: "no_workflow", text: `the code has no workflow ${name}` };
+    const advice = versions.every((one) => isOlder(one, version))
+      ? "A run never moves to a lower version, so roll back under a higher one"
+      : "Keep that version, or give a newer one migrate: true";
+    return { code: "no_version", text: `the code has no version ${version} of ${name}. ${advice}` };
+  }
+
+  /** A task has no journal to fit. Workers can share a queue without sharing its activities, so a missing one is a warning. */
+  #task(read: Read): void {
+    const queue = this.#options.definitions.find(({ name, task }) => task && name === read.data.process);
+    if (queue === undefined) return void (this.counts.skipped += 1);
+    const text = queue.lacks?.(read.data.input);
+    this.#note(read, "open", text === undefined ? undefined : { code: "no_activity", text, isWarning: true });
+  }
+
+  /** Schedules and windows keep the version of the workflow that they start. */
+  #plan({ state: { ID: id }, data }: Read): void {
+    const target = targetOf(data);
+    if (!target?.version || target.task || !this.#options.covers(target.name)) return;
+    const { name, version } = target;
+    const code = this.#registry.codeFor(target);
+    if (code) return this.usages.get(name)?.planned.add({ id, from: version, to: code.version, older: new Set() });
+    const missing = this.#missing(target);
+    const problem = { ...missing, text: `it will start a run, and ${missing.text}` };
+    this.problems.add({ id, status: "open", workflow: name, version }, problem);
+  }
+}
+
+/** The SDK's own workflows that start those of users. */
+export const planningTypes: readonly string[] = [scheduleName, queuedName];
+
+type Target = Pick<AnyProcess, "name" | "version" | "task">;
+
+/** The carries of library/schedules/scheduler.ts and library/windows.ts. */
+interface Planning {
+  readonly plan?: { readonly process: Target };
+  readonly rule?: { readonly quietMs?: unknown; readonly target?: Target } | null;
+}
+
+function targetOf({ process, input, loops = {} }: RunningData): Target | undefined {
+  if (process === queuedName) return (input as { readonly run?: Target } | null)?.run;
+  const { plan, rule } = (Object.values(loops)[0]?.carry ?? {}) as Planning;
+  if (process === scheduleName) return plan?.process;
+  return rule?.quietMs === undefined ? undefined : rule.target;
+}
+
+function isOfSdk(type: string): boolean {
+  return type.startsWith("slct.");
+}
+
+function subjectOf({ state, data }: Read, status: Subject["status"]): Subject {
+  return { id: state.ID, status, workflow: data.process, version: data.version };
+}

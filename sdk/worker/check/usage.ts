@@ -1,0 +1,115 @@
+/**
+ * Which versions of one workflow, and which of its calls of `p.since`, are still needed.
+ *
+ * Runs go on between a check and its deployment. So a call also stays for a run of an earlier version that has not reached it.
+ */
+import { isOlder } from "../../../protocol/serves.js";
+import { hasChangesOf } from "../../interpreter/for-worker.js";
+import type { AnyProcess } from "../../process/definition.js";
+import { unwrapped } from "../../process/wrapping.js";
+import { counted, Tally, type CheckFinding } from "./report.js";
+
+/** What one run needs of the code. */
+export interface Need {
+  readonly id: string;
+  /** The version that it has, and the one that would run it. */
+  readonly from: string;
+  readonly to: string;
+  /** The versions for which `p.since` is false in it. */
+  readonly older: ReadonlySet<string>;
+}
+
+/** Runs by version. */
+type Tallies = Map<string, Tally>;
+
+function note(tallies: Tallies, version: string, id: string): void {
+  const tally = tallies.get(version) ?? new Tally();
+  tallies.set(version, tally);
+  tally.add(id);
+}
+
+class Needs {
+  readonly versions: Tallies = new Map();
+  readonly older: Tallies = new Map();
+  /** Runs that have still to move, by the version that they have. */
+  readonly unmoved: Tallies = new Map();
+
+  add({ id, from, to, older }: Need): void {
+    for (const version of new Set([from, to])) note(this.versions, version, id);
+    for (const version of older) note(this.older, version, id);
+    if (from !== to) note(this.unmoved, from, id);
+  }
+}
+
+export class Usage {
+  readonly open = new Needs();
+  readonly failed = new Needs();
+  /** Of the runs that schedules and windows will start. */
+  readonly planned = new Needs();
+  /** The versions that open runs have now. */
+  readonly stored = new Set<string>();
+  /** The versions in its calls of `p.since`, each with a line if a replay has come there. */
+  readonly calls = new Map<string, string | undefined>();
+  /** What an open run needs is not known, so nothing can go. */
+  hasUnreadable = false;
+  readonly #name: string;
+  readonly #versions: readonly string[];
+
+  constructor(name: string, definitions: readonly AnyProcess[]) {
+    this.#name = name;
+    this.#versions = definitions.map(({ version }) => version);
+    for (const version of definitions.flatMap(callsIn)) this.calls.set(version, undefined);
+  }
+
+  /** @param served the versions that workers have now */
+  findings(served: readonly string[]): CheckFinding[] {
+    const newest = this.#versions.reduce((last, one) => (isOlder(one, last) ? last : one));
+    const all = [
+      ...this.#versions.filter((version) => version !== newest).map((version) => this.#ofVersion(version)),
+      ...Array.from(this.calls.keys(), (version) => this.#ofCalls(version, served)),
+    ];
+    return all.filter(({ verdict }) => verdict === "keep" || !this.hasUnreadable);
+  }
+
+  #ofVersion(version: string): CheckFinding {
+    const [open, planned] = [this.open.versions.get(version), this.planned.versions.get(version)];
+    const finding = (why: string) => this.#finding({ code: "version", version }, open ?? planned, why);
+    if (open) return finding(`${counted(open.count, "open run")} ${open.count === 1 ? "needs" : "need"} it`);
+    if (planned) return finding(`${planned.runs[0]} starts runs with it`);
+    return finding(`no open run has it${lostRetries(this.failed.versions.get(version))}`);
+  }
+
+  #ofCalls(version: string, served: readonly string[]): CheckFinding {
+    const isEarlier = (one: string) => !hasChangesOf(one, version);
+    const older = this.open.older.get(version);
+    const [from, unmoved] = [...this.open.unmoved].find(([one]) => isEarlier(one)) ?? [];
+    const finding = (why: string) => this.#finding({ code: "since", version }, older ?? unmoved, why);
+    if (older)
+      return finding(`${counted(older.count, "open run")} ${older.count === 1 ? "needs" : "need"} the old way`);
+    if (unmoved) return finding(`${counted(unmoved.count, "open run")} of version ${from} can still take the old way`);
+    const running = served.find((one) => isEarlier(one) && !this.#versions.includes(one));
+    const wait = running === undefined ? "" : `. First stop the workers of version ${running}, and check again`;
+    return finding(`no open run needs the old way${lostRetries(this.failed.older.get(version))}${wait}`);
+  }
+
+  #finding(part: Pick<CheckFinding, "code" | "version">, users: Tally | undefined, why: string): CheckFinding {
+    const { code, version } = part;
+    const { count, runs } = users ?? new Tally();
+    const place = code === "since" ? this.calls.get(version) : undefined;
+    const message = `${code === "since" ? `p.since(${version}) in` : `version ${version} of`} ${this.#name}: ${why}`;
+    const verdict = users ? "keep" : "remove";
+    return { verdict, code, workflow: this.#name, version, count, runs, ...(place && { place }), message };
+  }
+}
+
+function lostRetries(failed: Tally | undefined): string {
+  return failed ? `, but a retry of ${counted(failed.count, "failed run")} would need it` : "";
+}
+
+/** Replays find the calls in other functions, but only those that some run reaches. */
+function callsIn({ run, version: own }: AnyProcess): string[] {
+  const source = unwrapped(run).map((code) => Function.prototype.toString.call(code));
+  const code = source.join("\n").replace(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*/g, "");
+  const versions = Array.from(code.matchAll(/\.since\(\s*["']?([\w.-]+)["']?\s*\)/g), ([, version = ""]) => version);
+  return versions.filter((version) => hasChangesOf(own, version));
+}

@@ -1,0 +1,86 @@
+/**
+ * `slct run check`: prints what `check` of the SDK finds for the workflows of a module.
+ */
+import { Console } from "node:console";
+import type { Command } from "@commander-js/extra-typings";
+import type { CheckOptions, CheckReport } from "../../../sdk/sdk.js";
+import { key, whole } from "../arguments.js";
+import { loadCodecs } from "../codecs.js";
+import { noteOf } from "../errors.js";
+import type { Output } from "../output.js";
+import { act } from "../shell.js";
+import { visible } from "../text.js";
+import { loadWorkflows } from "../workflows-file.js";
+
+/** How often the progress is shown. A terminal has one line for it, and a log gets a new one each time. */
+const progressMs = { terminal: 200, log: 5000 };
+/** The module may have opened connections, which would keep the command alive. */
+const exitMs = 200;
+const clearLine = "\r\u001b[K";
+const styles = { breaks: "red", warn: "bold", keep: "bold", remove: "green" } as const;
+
+export function addCheck(run: Command): void {
+  const names = (name: string, earlier: string[] | undefined) => [...(earlier ?? []), key(name)];
+  run
+    .command("check <file>")
+    .description("replay the open runs with the workflows that a module exports. The exit code is 1 if one would break")
+    .option("--type <name>", "only runs of this workflow; can be repeated", names)
+    .option("--ignore <name>", "leave out a workflow that other workers run; can be repeated", names)
+    .option("--samples <n>", "completed runs to replay of each version that has open ones (default: 100)", whole(0))
+    .action(
+      act(async ({ client, out, signal }, file, { type: types, ...flags }, command) => {
+        // What the code logs must not mix with the report.
+        globalThis.console = new Console(process.stderr);
+        try {
+          const { check, code } = await loadWorkflows(file);
+          const codec = await loadCodecs((command.optsWithGlobals() as { codec?: string }).codec);
+          const given = { ...flags, ...(types && { types }), ...(codec.length > 0 && { codec }) };
+          const report = await withProgress((onProgress) => check({ ...code, ...given, client, signal, onProgress }));
+          await (out.format === "json" ? out.json(report) : out.write(textOf(report, out)));
+          for (const advice of adviceFor(report)) process.stderr.write(noteOf(advice));
+          return report.ok ? 0 : 1;
+        } finally {
+          setTimeout(() => process.exit(), exitMs).unref();
+        }
+      }),
+    );
+}
+
+async function withProgress<T>(work: (onProgress: NonNullable<CheckOptions["onProgress"]>) => Promise<T>): Promise<T> {
+  const { stderr } = process;
+  let shownMs = performance.now();
+  try {
+    return await work(({ open, skipped, completed, failed, total }) => {
+      if (performance.now() - shownMs < progressMs[stderr.isTTY ? "terminal" : "log"]) return;
+      shownMs = performance.now();
+      const ended = completed + failed > 0 ? `, and ${completed + failed} that have ended` : "";
+      const text = `checked ${open + skipped} of about ${total} open runs${ended}`;
+      stderr.write(stderr.isTTY ? clearLine + text : noteOf(text));
+    });
+  } finally {
+    if (stderr.isTTY) stderr.write(clearLine);
+  }
+}
+
+function textOf({ ok, findings, checked }: CheckReport, out: Output): string {
+  if (out.format === "name") {
+    const ids = findings.flatMap(({ verdict, runs }) => (verdict === "breaks" ? runs : []));
+    return ids.map((id) => `${out.plain(id)}\n`).join("");
+  }
+  const lines = findings.map(
+    ({ verdict, message }) => `${out.styled(styles[verdict], verdict.toUpperCase().padEnd(7))} ${visible(message)}\n`,
+  );
+  const { open, completed, failed, skipped } = checked;
+  const others = skipped > 0 ? `, and skipped ${skipped}` : "";
+  const result = ok ? "The code fits the open runs." : "Do not deploy this code.";
+  return `${lines.join("")}Checked ${open} open, ${completed} completed and ${failed} failed runs${others}. ${result}\n`;
+}
+
+function* adviceFor({ findings, checked }: CheckReport): Iterable<string> {
+  const codes = new Set(findings.flatMap(({ verdict, code }) => (verdict === "breaks" ? code : [])));
+  if (codes.has("mismatch") || codes.has("ends"))
+    yield "Give changed code a higher version with migrate: true, and mark each change with p.since.";
+  if (codes.has("no_workflow")) yield "Leave out a workflow that other workers run: --ignore NAME";
+  if (codes.has("unreadable")) yield "Give the codec of the workers: --codec FILE, or export it as codec.";
+  if (checked.open === 0) yield "No open run was checked. If you expect some, look at --endpoints and --namespace.";
+}
