@@ -316,6 +316,7 @@ const DefinitionBody = Type.Object({
 export const runBodies = {
   DefinitionBody,
   StartBody,
+  AskBody: Type.Object({ Name: name, Data: json("Any JSON: the value that p.request gives."), Headers: headers }),
   TellBody: Type.Object({
     Inbox: name,
     Data: json("Any JSON: what p.inbox gives."),

@@ -95,6 +95,7 @@ export interface Answers {
   readonly Heartbeat: runs.HeartbeatOut;
   readonly TaskEnd: runs.TaskEndOut;
   readonly Told: { readonly ID: string; readonly Inbox: string; readonly Created?: boolean };
+  readonly Answered: runs.AnsweredOut;
   readonly Retried: runs.RetryOut;
   readonly RunsChanged: runs.RunsChangedOut;
 }

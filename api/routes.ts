@@ -17,7 +17,7 @@ import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handl
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
 import { getRun } from "./handlers/run-wait.js";
-import { cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
+import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
 import { resetRun, retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
@@ -84,6 +84,7 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/timeline", right: "names", methods: { GET: overStates(getTimeline) } },
   { path: "/run/:id/stream/:name", right: "names", methods: { GET: overStates(readStream) } },
   { path: "/run/:id/tell", right: "names", methods: { POST: overStates(tellRun) } },
+  { path: "/run/:id/ask", right: "names", methods: { POST: overStates(askRun) } },
   { path: "/run/:id/cancel", right: "names", methods: { POST: overStates(cancelRun) } },
   { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },
   { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },

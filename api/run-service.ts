@@ -66,7 +66,7 @@ function serviceOf(asker: Asker, claim: Claim): Service {
       });
     },
     has: (feature) => Promise.resolve(has(whole.api.node.clusterVersion, feature)),
-    error: (code, message) => new SlctError(code, message),
+    error: (code, message, details) => new SlctError(code, message, details),
     nowMs: () => whole.api.node.nowMs(),
     newSeed: () => randomBytes(16).toString("hex"),
     workers: (prefix) => workersOf(whole, prefix),

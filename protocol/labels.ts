@@ -1,5 +1,5 @@
 /**
- * The label that the SDK adds to those of a run. The search index knows only the statuses of states, and their labels.
+ * The limits of labels, and the one that the SDK adds to a run. The search index knows only the statuses of states, and their labels.
  */
 
 /** The label by which filters find what the status of a state does not tell. */
@@ -11,6 +11,23 @@ export type Labels = { readonly [name: string]: string };
 
 /** Of one state. Each label adds rows to the search index of every node. */
 export const labelsMax = 16;
+
+export const labelBytesMax = { name: 64, value: 256 } as const;
+
+const encoder = new TextEncoder();
+
+function fits(text: unknown, bytesMax: number): text is string {
+  return typeof text === "string" && !/[\p{Cc}\p{Cs}]/u.test(text) && encoder.encode(text).length <= bytesMax;
+}
+
+/** Whether a variable with this name can be a label. */
+export function isLabelName(name: string): boolean {
+  return fits(name, labelBytesMax.name) && name !== "" && name !== markLabel && !name.includes("=");
+}
+
+export function isLabelValue(value: unknown): value is string {
+  return fits(value, labelBytesMax.value);
+}
 
 /** The labels of the user. */
 export function withoutMark(labels: Labels = {}): Labels {

@@ -97,6 +97,25 @@ export function isInboxOf(id: string, chan: string): boolean {
   return chan.startsWith(inboxPrefix(id));
 }
 
+/** It has no buffer: the run takes a request only in a select. */
+export function requestChannel(id: string, name: string): string {
+  return `${inboxPrefix(id)}?${partOf(name)}`;
+}
+
+/** The name of the request that has this channel. Undefined for other channels. */
+export function requestNameIn(chan: unknown): string | undefined {
+  return typeof chan === "string" ? /\/~in\/\?([^/]+)$/.exec(chan)?.[1] : undefined;
+}
+
+/** The run closes it with its answer to one request. */
+export function answerChannel(id: string, key: string): string {
+  return `${id}/~re/${key}`;
+}
+
+export function isAnswerOf(id: string, chan: string): boolean {
+  return chan.startsWith(answerChannel(id, ""));
+}
+
 /** The channel that is closed with the values of a stream from `offset` on. */
 export function streamChannel(id: string, name: string, offset: number): string {
   return `${id}/~out/${partOf(name)}/${offset}`;
@@ -142,14 +161,14 @@ export function isPrivateTo(id: string, chan: string): boolean {
 
 /** All channel names that a process uses, with its ID in front. */
 const own =
-  /^(.+)\/(?:result|cancel|in|~end|~(?:in|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+  /^(.+)\/(?:result|cancel|in|~end|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the process that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {
   return own.exec(chan)?.[1];
 }
 
-const partBytesMax = 48;
+export const partBytesMax = 48;
 
 /** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
 export function partOf(text: string): string {

@@ -5,8 +5,9 @@
  * and gives them with their namespace.
  */
 import type { Json } from "./answers.js";
+import { notTakenText } from "./ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
-import { inboxName, isInboxOf, replacedIn, resultOwner, typeOf } from "./names.js";
+import { inboxName, isAnswerOf, isInboxOf, replacedIn, requestNameIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
 import { cancelSelect, letterOf, marks, readPlaceName } from "./run.js";
@@ -58,6 +59,7 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
       return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
     }
     case "close":
+      if (entry.answer) return [{ Op, Kind: "answer", ...instant(t), ...answerOut(entry.answer) }];
       return [{ Op, Kind: "close", Name: place.space + operation.chan, ...instant(t), ...endOf(entry) }];
     case "make":
     case "chan":
@@ -67,6 +69,10 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
     case undefined:
       return [];
   }
+}
+
+function answerOut({ name: Name, error }: NonNullable<Notes["answer"]>): Pick<Draft, "Name" | "Status" | "Error"> {
+  return error ? { Name, Status: "refused", Error: errorOut(error) } : { Name, Status: "completed" };
 }
 
 function isHidden(entry: PastEntry): boolean {
@@ -176,6 +182,12 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
   const [first, second, third] = cases.filter(({ Chan }) => Chan != null);
   if (first === undefined && cases.some(({ Op }) => Op === caseOps.time)) return { Kind: "sleep" };
   const receiver = first?.Op === caseOps.recv ? resultOwner(first.Chan) : undefined;
+  const request = second?.Op === caseOps.send ? requestNameIn(second.Chan) : undefined;
+  if (receiver !== undefined && request !== undefined)
+    return { Kind: "request", Name: request, Child: place.space + receiver };
+  const asked = resultOwner(second?.Chan);
+  if (asked !== undefined && isAnswerOf(asked, String(first?.Chan)))
+    return { Kind: "answer", Child: place.space + asked };
   if (
     receiver !== undefined &&
     second?.Op === caseOps.send &&
@@ -194,11 +206,9 @@ function purposeOf(cases: readonly CaseShape[], place: Place): Pick<Draft, "Kind
 function selectName(cases: readonly CaseShape[], place: Place): string {
   const nameOf = (one: CaseShape) => {
     const { Kind, Name } = channelPurpose(one, place) ?? {};
-    return Kind === "message"
-      ? `inbox ${Name}`
-      : Kind === "call"
-        ? `result ${resultOwner(one.Chan)}`
-        : labelOfCase(one);
+    if (Kind === "message") return `inbox ${Name}`;
+    if (Kind === "request") return `request ${Name}`;
+    return Kind === "call" ? `result ${resultOwner(one.Chan)}` : labelOfCase(one);
   };
   return cases.map(nameOf).join(" | ");
 }
@@ -208,6 +218,8 @@ function channelPurpose(
   { space, ownId, run }: Place,
 ): Pick<Draft, "Kind" | "Name" | "Child"> | undefined {
   if (one.Op !== caseOps.recv) return undefined;
+  const request = requestNameIn(one.Chan);
+  if (request !== undefined) return { Kind: "request", Name: request };
   if (isInboxOf(ownId, String(one.Chan)))
     return { Kind: "message", Name: inboxName(ownId, String(one.Chan), run?.names) };
   const child = resultOwner(one.Chan);
@@ -230,8 +242,7 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   const EndedAt = Math.max(wait.firedAt, t ?? wait.firedAt);
   const QueuedMs = t === undefined || ms === undefined ? undefined : Math.max(0, t + ms - EndedAt);
   const fired: Draft = { ...open, Status: "completed", Case: wait.case, EndedAt, QueuedMs };
-  if (open.Kind === "message" && open.Child !== undefined)
-    return wait.case > 0 ? fired : { ...fired, ...failure({ message: `${open.Child} has ended`, code: "ended" }) };
+  if (open.Kind !== "call" && open.Child !== undefined) return { ...fired, ...exchangeWith(open, wait, won) };
   if (won && hasTake(cases) && won.Op !== caseOps.recv) return { ...fired, Name: labelOfCase(won) };
   if (won?.Op !== caseOps.recv)
     return open.Kind === "sleep" ? fired : { ...fired, Kind: "select", Name: selectName(cases, place) };
@@ -240,8 +251,17 @@ export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place:
   return { ...fired, ...purpose, ...receivedBy(wait, purpose?.Kind), ...refused };
 }
 
+/** How a signal or a request to another run has ended, or the wait for its answer. */
+function exchangeWith({ Child = "", Name = "" }: Draft, wait: WaitEntry, won: CaseShape | undefined): Partial<Draft> {
+  if (won?.Op === caseOps.send) return {};
+  if (won?.Op === caseOps.time) return failure({ message: notTakenText(Child, Name), code: "not_ready" });
+  return resultOwner(won?.Chan)
+    ? failure({ message: `${Child} has ended`, code: "ended" })
+    : receivedBy(wait, "answer");
+}
+
 function receivedBy({ data, isClosed, error }: WaitEntry, kind: RecordOut["Kind"] | undefined): Partial<Draft> {
-  if (kind === "message" && !isClosed) return letterOut(letterOf(data));
+  if ((kind === "message" || kind === "request") && !isClosed) return letterOut(letterOf(data));
   if (typeof error?.message === "string") return failure(error);
   const isSettled = isClosed && typeof data === "object" && data !== null && "value" in data;
   return { Output: isSettled ? valueOf(data as unknown as Stored) : data };

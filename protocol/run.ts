@@ -326,6 +326,8 @@ export interface Notes extends StepNotes {
   /** The ID of the run that was started, and its activity if it is a task. */
   readonly child?: string;
   readonly activity?: string;
+  /** Of the close that answers a request: the name of that request, and why it was refused. */
+  readonly answer?: { readonly name: string; readonly error?: WrittenError };
   /** Of a loop within a loop: what it leaves to the outer one. See {@link LoopFrame.spared}. */
   readonly spared?: readonly string[];
 }

@@ -160,6 +160,8 @@ export const recordKinds = [
   "sleep",
   "select",
   "message",
+  "request",
+  "answer",
   "call",
   "spawn",
   "close",
@@ -300,6 +302,15 @@ export interface StartBody {
   readonly Priority?: number | undefined;
   readonly Headers?: { readonly [name: string]: string } | undefined;
   readonly Callback?: CallbackBody | undefined;
+}
+
+/** `POST /run/{id}/ask` */
+export interface AnsweredOut {
+  readonly ID: string;
+  /** The name of the request. */
+  readonly Name: string;
+  /** What the code has given to `reply`. */
+  readonly Data: Json;
 }
 
 /** A message for `p.inbox(Inbox)`. */

@@ -76,9 +76,9 @@ export function withAwaited<Run extends RunRecords>(
   return { runs: [...runs], isComplete };
 }
 
-/** The receiver of a message is no child. */
+/** The receiver of a signal or a request is no child. */
 export function childOf({ Kind, Child }: RecordOut): string | undefined {
-  return Kind === "message" ? undefined : Child;
+  return Kind === "message" || Kind === "request" || Kind === "answer" ? undefined : Child;
 }
 
 export function isOpen({ Status }: RecordOut): boolean {

@@ -259,7 +259,8 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
     const { At: at, Case, Data, Closed } = Result;
     const entry = { op: ID, is: labelOfBodies(cases), at, case: Case, ...(Closed && { closed: Closed }) };
     const fired = waitRecord(Data === undefined ? entry : { ...entry, data: Data }, cases, seen);
-    return [{ ...fired, ...times, ...(fired.Kind === "message" && !fired.Child && { Status: "unread" }) }];
+    const isUnread = (fired.Kind === "message" || fired.Kind === "request") && !fired.Child;
+    return [{ ...fired, ...times, ...(isUnread && { Status: "unread" }) }];
   });
   const received = (run?.received ?? []).flatMap(({ Op, Chan, Data, Select }): Draft[] => {
     if (Op !== 1 || !isInboxOf(ownId, String(Chan))) return [];

@@ -5,6 +5,7 @@ import type { SelectOut } from "./answers.js";
 import type { LimitUseOut, WaitOut } from "./inspection.js";
 import { gateChannel, limitType, readGateId, readQueueChannel, readRuleId } from "./limits.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
+import { isAnswerOf, requestNameIn } from "./names.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
 /**
@@ -15,6 +16,10 @@ import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 export function awaitedText(id: string, { Op, Chan }: AnyCase, names?: readonly string[]): string | undefined {
   const owner = ownerOf(Chan ?? "");
   if (!Chan || owner === undefined || isOfLimit(Chan)) return undefined;
+  const request = requestNameIn(Chan);
+  if (request !== undefined)
+    return Op === "send" ? `${owner} to take the request ${request}` : `the request ${request}`;
+  if (isAnswerOf(owner, Chan)) return `the answer of ${owner}`;
   if (Op === "send") {
     if (Chan === inboxChannel(owner)) return `its turn at ${owner}`;
     return isInboxOf(owner, Chan) ? `${owner} to take the signal ${inboxName(owner, Chan, names)}` : undefined;
@@ -46,7 +51,9 @@ export function isUnserved({ Partners }: WaitOut): boolean {
 export function inboxesOf(id: string, records: readonly RecordOut[]): { inbox: string; chan: string }[] {
   const cases = records.flatMap(({ Status, Cases = [] }) => (Status === "waiting" ? Cases : []));
   return cases.flatMap(({ Op, Chan, Inbox }) =>
-    Op === "recv" && Chan && isInboxOf(id, Chan) ? { inbox: Inbox ?? inboxName(id, Chan, []), chan: Chan } : [],
+    Op === "recv" && Chan && isInboxOf(id, Chan) && !requestNameIn(Chan)
+      ? { inbox: Inbox ?? inboxName(id, Chan, []), chan: Chan }
+      : [],
   );
 }
 

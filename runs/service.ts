@@ -38,7 +38,7 @@ export interface Service {
   /** Whether the cluster has a feature. Just after its version has risen, the answer can still be false. */
   has(feature: Feature): Promise<boolean>;
   /** The error that the caller gets for a refusal. */
-  error(code: ErrorCode, message: string): Error;
+  error(code: ErrorCode, message: string, details?: Readonly<Record<string, unknown>>): Error;
   nowMs(): number;
   /** 32 hex digits that nobody can guess. */
   newSeed(): string;

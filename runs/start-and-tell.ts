@@ -4,6 +4,7 @@
  * Why no message is lost or stored twice: docs/decisions/040-start-and-tell.md.
  */
 import type { PutAnswerOut, ResultOut } from "../protocol/answers.js";
+import { replyKeyIn } from "../protocol/ask.js";
 import { inboxChannel, inboxPrefix, isInboxOf } from "../protocol/names.js";
 import { caseOps } from "../protocol/operation.js";
 import { statePath } from "../protocol/paths.js";
@@ -66,5 +67,7 @@ async function send(service: Service, call: StartAndTell, replaced: Seen | undef
 /** Signals that had left their inboxes when the run failed, and that its code did not get. */
 function unreadIn({ status, run, ownId }: Seen): ResultOut[] {
   const received = (status === "failed" && run?.received) || [];
-  return received.filter(({ Op, Chan }) => Op === caseOps.recv && isInboxOf(ownId, String(Chan)));
+  return received.filter(
+    ({ Op, Chan, Data }) => Op === caseOps.recv && isInboxOf(ownId, String(Chan)) && !replyKeyIn(Data),
+  );
 }

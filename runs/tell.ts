@@ -67,7 +67,7 @@ export async function tell(service: Service, id: string, message: Message): Prom
 }
 
 /** The letter with its sender and time. */
-export function stamped(service: Service, { letter, from }: Message): Letter {
+export function stamped(service: Service, { letter, from }: Pick<Message, "letter" | "from">): Letter {
   return { ...(from !== undefined && { from }), t: Math.floor(service.nowMs()), ...letter };
 }
 

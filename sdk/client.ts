@@ -5,6 +5,7 @@ import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
 import { eventCalls, type EventCalls } from "./client/events.js";
+import { handleCalls, type HandleCalls } from "./client/handles.js";
 import type { ClientInterceptor } from "./values/intercept.js";
 import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
@@ -66,7 +67,10 @@ export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/ans
 export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
 export type { LimitUseOut } from "../protocol/inspection.js";
 export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
-export type { StartAndTellOptions, TellOptions } from "./client/inboxes.js";
+export { typed } from "./values/shape.js";
+export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.js";
+export type { HandleCalls, RunHandle, StartedRun } from "./client/handles.js";
+export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
@@ -201,7 +205,8 @@ export interface Client
     TakeCalls,
     EventCalls,
     OperationCalls,
-    ProcessCalls,
+    Omit<ProcessCalls, keyof HandleCalls>,
+    HandleCalls,
     RunCalls,
     LimitCalls {
   /** The largest log index seen in an answer. */
@@ -235,6 +240,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...runCalls(access),
     ...limitCalls(access),
   };
+  const own = checked(all, warn);
   return withTarget<Client>(transport.target, {
     get index() {
       return transport.index;
@@ -243,6 +249,7 @@ export function createClient(options: ClientOptions | string): Client {
       return transport.clusterVersion;
     },
     namespace: given.namespace,
-    ...checked(all, warn),
+    ...own,
+    ...handleCalls(own),
   });
 }

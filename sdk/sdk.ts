@@ -1,7 +1,7 @@
 /**
  * `slct/sdk`: durable processes, and the workers that run them.
  */
-export { after, at, channel, otherwise, recv, send, take } from "./client.js";
+export { after, at, channel, createClient, otherwise, recv, send, take, typed } from "./client.js";
 export { encrypted, packed } from "./values/codec.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export { external } from "./values/start.js";
@@ -21,18 +21,24 @@ export { accepts } from "./process/accepts.js";
 export type { Accepting, HandlerInput, HandlerOutput } from "./process/accepts.js";
 export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
+export type { Client, RunHandle, Shape, StartedRun } from "./client.js";
+export { workflow } from "./process/workflow.js";
+export type { LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
 export { process } from "./process/definition.js";
 export type { AnyProcess, MigrationValues, ProcessDefinition, ProcessOptions } from "./process/definition.js";
 export type {
+  Asked,
   Awaitable,
   Awaiting,
   Child,
   Incoming,
   LoopContext,
   LoopDone,
+  OtherRun,
   ProcessContext,
   ProcessInfo,
   Receiving,
+  Requested,
   NotedStepOptions,
   RetryPolicy,
   Running,

@@ -1,6 +1,9 @@
 /**
  * `/run`: the routes of docs/api/runs.md. They check the request and call runs/, which makes requests about states and channels.
  */
+import { askWaitMs } from "../../protocol/ask.js";
+import { SlctError } from "../../protocol/errors.js";
+import { ask } from "../../runs/ask.js";
 import { changeRuns, type Action } from "../../runs/bulk.js";
 import { cancel, terminate } from "../../runs/end.js";
 import { fork } from "../../runs/fork.js";
@@ -14,9 +17,9 @@ import { newRun, startRun } from "../../runs/start.js";
 import { checkChange } from "../../runs/states.js";
 import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
-import { statusFilters } from "../../protocol/runs.js";
+import { statusFilters, type AnsweredOut } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
-import { bodyOf, idOf, json, neededBodyOf, type Exchange, type Reply } from "../exchange.js";
+import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
 import { forkOf, letterOf, pointOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
@@ -87,6 +90,16 @@ export const tellRun: RunHandler = async (exchange, service) => {
   if (start.Activity !== undefined) refuse("A task has no inbox. Leave out Start.Activity.");
   const how = { run: await newRun(service, id, start), callback: start.Callback, ifEnded: body.IfEnded ?? undefined };
   return answer(exchange, { ID: id, Inbox: inbox, Created: await startAndTell(service, { ...message, ...how }) });
+};
+
+export const askRun: RunHandler = async (exchange, service) => {
+  const { id, requestId } = changeOf(exchange);
+  const body = await neededBodyOf(exchange, "AskBody");
+  const name = textOf(body.Name, "Name") ?? "";
+  const waitMs = filterOf(exchange.query, "wait") === undefined ? askWaitMs : waitMsOf(exchange);
+  const got = await ask(service, id, { name, letter: letterOf(body), from: exchange.caller?.name, requestId, waitMs });
+  if ("why" in got) throw new SlctError(got.why, got.error.message, { reason: got.error.code });
+  return answer(exchange, { ID: id, Name: name, Data: got.value } satisfies AnsweredOut);
 };
 
 export const cancelRun: RunHandler = async (exchange, service) => {

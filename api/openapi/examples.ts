@@ -17,6 +17,7 @@ const Selects = [
 export const examples: Readonly<Partial<Record<BodyName, object>>> = {
   PutBody: { Data: { step: "wait for payment" }, Selects },
   StartBody: { Input: { total: 30 }, Labels: { tenant: "acme" }, Timeout: "7 days" },
+  AskBody: { Name: "changePlan", Data: "pro" },
   TellBody: { Inbox: "approve", Data: { yes: true } },
   CancelBody: { Reason: "the customer has called" },
   TerminateBody: { Reason: "its code is gone" },

@@ -1,6 +1,7 @@
 /**
  * Parameters of paths, queries and headers, for /openapi.json.
  */
+import { askWaitMs } from "../../protocol/ask.js";
 import { runStatuses, statusFilters } from "../../protocol/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
 import { ranges, type Range } from "../wire/query.js";
@@ -62,6 +63,11 @@ export const parameters = {
     "wait",
     ranged("number", ranges.wait),
     "Seconds to wait. The service ends a wait after 45 s, or after its --wait-max-ms.",
+  ),
+  askWait: query(
+    "wait",
+    ranged("number", { ...ranges.wait, default: askWaitMs / 1000 }),
+    "Seconds for the run to take the request and to answer it.",
   ),
   lease: query("lease", ranged("number", ranges.lease), "Seconds until a state that is handed out is pending again."),
   max: query("max", ranged("integer", ranges.max), "States to take at most."),

@@ -86,6 +86,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Told" },
     errors: [...body, "not_found", "ended", "closed", "exists", "busy", "callback_blocked"],
   },
+  "POST /run/{id}/ask": {
+    summary: "Send a request to a run, and wait for its answer.",
+    parameters: [...runMutation, "askWait"],
+    body: "AskBody",
+    bodyRequired: true,
+    answers: { 200: "Answered" },
+    errors: [...body, "not_found", "not_ready", "refused", "invalid_value", "unanswered", "ended", "closed", "encoded"],
+  },
   "POST /run/{id}/cancel": {
     summary: "Ask the code of a run to stop. It can still undo its work.",
     parameters: runMutation,

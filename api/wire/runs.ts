@@ -38,7 +38,7 @@ export function startOf(body: BodyOf<"StartBody">): Start {
   };
 }
 
-export function letterOf({ Data, Headers }: BodyOf<"TellBody">): Letter {
+export function letterOf({ Data, Headers }: BodyOf<"TellBody" | "AskBody">): Letter {
   const headers = headersOf(textsOf(Headers, "Headers") ?? {});
   if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
   return { value: valueOf(Data, "Data") ?? null, raw: "outside", ...headers };

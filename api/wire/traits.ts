@@ -7,10 +7,8 @@ import type { Traits } from "../../select/command.js";
 import type { Raw } from "../../select/types.js";
 import type { ContentBody } from "../../protocol/requests.js";
 import { namePrefix, refuse } from "./values.js";
-import { labelsMax } from "../../protocol/labels.js";
+import { labelBytesMax, labelsMax } from "../../protocol/labels.js";
 
-const nameBytesMax = 64;
-const valueBytesMax = 256;
 const decoder = new TextDecoder();
 
 export function parseTraits({ AttemptsMax, Labels, Priority }: ContentBody): {
@@ -32,11 +30,11 @@ function parseLabels(raw: Raw): string[] | null {
 export function checkedLabels(pairs: readonly (readonly [name: string, value: unknown])[]): string[] {
   if (pairs.length > labelsMax) throw new SlctError("too_many", `There are more than ${labelsMax} labels.`);
   const labels = pairs.map(([name, value]) => {
-    namePrefix(name, "The name of a label", nameBytesMax);
+    namePrefix(name, "The name of a label", labelBytesMax.name);
     if (name === "" || name.includes("=")) refuse('The name of a label must not be empty or contain "=".');
     const where = `The label ${JSON.stringify(name)}`;
     if (typeof value !== "string") refuse(`${where} must be a string.`);
-    return `${name}=${namePrefix(value, where, valueBytesMax)}`;
+    return `${name}=${namePrefix(value, where, labelBytesMax.value)}`;
   });
   return labels.sort();
 }

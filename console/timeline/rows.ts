@@ -1,6 +1,6 @@
 /** Orders the records of a run as the rows of a waterfall: branches, iterations and unfolded children are indented. Pure. */
 import type { RecordOut } from "../../protocol/runs.js";
-import { extentOf, openQueueOf, piecesOf, type Piece, type RunRecords } from "../../protocol/time-spent.js";
+import { childOf, extentOf, openQueueOf, piecesOf, type Piece, type RunRecords } from "../../protocol/time-spent.js";
 
 /** The part of a timeline that the page has read. */
 export interface Part extends RunRecords {
@@ -50,8 +50,8 @@ export function rowsOf(id: string, parts: ReadonlyMap<string, Part>, nowMs: numb
 
   function ofRecord(record: RecordOut, place: Pick<Row, "key" | "run" | "depth">): Row[] {
     const row = { is: "record", ...place, record, pieces: piecesOf(record, nowMs) } as const;
-    const { Child, Kind } = record;
-    if (Child === undefined || Kind === "message" || shown.has(Child)) return [row];
+    const Child = childOf(record);
+    if (Child === undefined || shown.has(Child)) return [row];
     if (!parts.has(Child)) return [{ ...row, fold: "closed" }];
     shown.add(Child);
     return [{ ...row, fold: "open" }, ...ofRun(Child, place.depth + 1)];

@@ -36,7 +36,7 @@ export function serviceOf({ requester, clock, codecs, newSeed }: Access, options
       });
     },
     has: (feature) => requester.has(feature, options),
-    error: (code, message) => new SlctError(code, message, { status: statuses[code] ?? 409 }),
+    error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
     nowMs: () => clock.now(),
     newSeed,
     codec: { encode: (value) => encode(codecs, value), decode: (value) => decode(codecs, value) },
@@ -50,4 +50,5 @@ const statuses: Readonly<Record<string, number>> = {
   too_many: 400,
   not_found: 404,
   too_large: 413,
+  timeout: 504,
 };

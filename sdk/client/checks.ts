@@ -120,6 +120,7 @@ const checks: Readonly<Record<string, Check>> = {
   vars: { at: 1, kinds: { until: callable, ...result }, first: idOf },
   cancel: { at: 2, kinds: cancel, first: idOf },
   tell: { at: 3, kinds: tell, first: idOf },
+  ask: { at: 3, kinds: { wait: duration, ...tell }, first: idOf },
   startAndTell: { at: 4, kinds: startAndTell, first: keyedOf },
   subscribe: { at: 2, kinds: subscribe, first: idOf },
   retry: { at: 1, kinds: retry, first: runsOf },

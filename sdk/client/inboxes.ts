@@ -1,16 +1,20 @@
 /**
- * `client.tell` and `client.startAndTell`: they check a message with its schema, and store it for a run.
+ * Signals and requests of a client: it checks a value with its schema, and sends it to a run.
  */
 import type { Json } from "../../protocol/answers.js";
+import { askWaitMs } from "../../protocol/ask.js";
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
+import { ask } from "../../runs/ask.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
 import { tell } from "../../runs/tell.js";
 import { validateStored } from "../values/channel.js";
+import { limitMs, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
-import { copyOfInput, store } from "../values/json.js";
+import { copyOfInput, restore, store } from "../values/json.js";
 import { processId, type ProcessRef } from "../values/reference.js";
+import { rejectionError } from "../values/shape.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
 import { serviceOf, type Access } from "./access.js";
@@ -20,6 +24,12 @@ import type { CallOptions, MutationOptions } from "./request.js";
 /** Options of `client.tell`. */
 export interface TellOptions extends MutationOptions {
   readonly headers?: Readonly<ProcessHeaders>;
+}
+
+/** Options of `run.ask`. A repetition with the same `requestId` gets the first answer. */
+export interface AskOptions extends TellOptions {
+  /** How long to wait for the run to take the request and to answer it. Default 10 s. */
+  readonly wait?: Duration;
 }
 
 /** Options of `client.startAndTell`. `headers` go with the message, and with the run if it is started. */
@@ -64,11 +74,20 @@ export function inboxCalls(access: Access, hasToken: boolean) {
       });
     },
 
-    /**
-     * As `tell`, for the run of `workflow` with the key `options.id`. If there is none, it is started with `input` and the
-     * message in one write. A run that exists keeps its input and options.
-     * @throws SlctError `ended` without `ifEnded`; `invalid_value`; `too_many` if the inbox is full
-     */
+    /** As `client.run(id).ask(name, value)`. */
+    async ask<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: AskOptions = {}): Promise<Json> {
+      const { requestId, wait = askWaitMs, ...others } = options;
+      const headers = { ...options.headers };
+      return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
+        const { inbox, ...message } = await messageOf(name, value, headers, others);
+        const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
+        const answer = await ask(serviceOf(access, others), id, asking);
+        if ("why" in answer) throw rejectionError(answer);
+        return restore(answer) as Json;
+      });
+    },
+
+    /** handles.ts has the signatures that users see. */
     async startAndTell<Input, Output = Json, T = Json>(
       workflow: ProcessRef<Input, Output> | string,
       input: Input,

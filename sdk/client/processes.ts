@@ -107,18 +107,7 @@ function starts(access: Access) {
     throw new SlctError("exists", `process ${id} was started for another request`, { status: 409 });
   }
 
-  /**
-   * Starts a process, unless one with the same name and key exists.
-   * @throws SlctError `exists` if that one was started for another `request`
-   */
-  function start<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Promise<Started<Output>>;
-  function start<Input, Output>(
-    process: ProcessRef<Input, Output>,
-    input: Input,
-    options?: StartOptions,
-  ): Promise<Started<Output>>;
-  /** By the name of a workflow: the first worker takes its newest version, and applies its schema to the input. */
-  function start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<Started<Output>>;
+  /** handles.ts has the signatures that users see. */
   async function start<Input, Output>(
     given: (ProcessRef<Input, Output> & MessageRef) | string,
     input?: Input,

@@ -10,6 +10,7 @@ import { undoingText } from "../../protocol/owed.js";
 import type { Labels, Mark } from "../../protocol/labels.js";
 import { checkCalls, type Circle } from "./circles.js";
 import { dataOf, headOf } from "./data.js";
+import { relabel, type Relabelled } from "./labels.js";
 import { takesOf, withPlaces } from "./places.js";
 import { requestOf, type Content, type Published, type Request, type Setting } from "./request.js";
 import { hasSelectsToAdd, selectsToAdd } from "./selects.js";
@@ -45,7 +46,7 @@ export interface Commit extends Draft {
   readonly request: Request;
 }
 
-interface Draft extends Content {
+interface Draft extends Content, Partial<Relabelled> {
   /** A call that would wait for ever. The code must run again, with its refusal. */
   readonly circle?: Circle;
   /** If the service refuses it for good, the run fails. Other runs are paused until an operator resumes them. */
@@ -70,6 +71,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
   const draft = portion ? portionCommit(run, portion, outgoing) : lastCommit(run, outgoing, keepsLock);
   const stored = spilledOf(run, draft, portion?.data.journal ?? run.journal.entries);
   if (stored) Object.assign(draft, { spilled: stored });
+  if (run.origin.process.labels && input.labels && !portion) Object.assign(draft, relabel(run, input.labels));
   const request = requestOf(run.origin.id, draft, input);
   // The end of a state gives back all its places.
   if (!("result" in draft.data)) Object.assign(request, { body: withPlaces(run, request.body, draft.data.takes) });
@@ -81,7 +83,7 @@ export function commitOf(run: Run, input: CommitInput): Commit {
  * @param labels as {@link Setting} has them
  */
 export function wantsJournals(run: Run, labels: Labels | undefined): boolean {
-  return needsJournal(run) || (labels === undefined && markOf(run) !== undefined);
+  return needsJournal(run) || (labels === undefined && (markOf(run) ?? run.origin.process.labels) !== undefined);
 }
 
 function markOf(run: Run): Mark | undefined {

@@ -18,6 +18,7 @@ export {
   addEffect,
   addOpen,
   bind,
+  dropRefusedValue,
   endOperation,
   endScope,
   interrupt,

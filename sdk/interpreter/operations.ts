@@ -7,7 +7,8 @@
 import { readAs } from "../../protocol/format.js";
 import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
 import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
-import { retrySelect, type JournalEntry } from "../../protocol/run.js";
+import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
+import { shortError } from "../../protocol/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { otherStepAt } from "./begun.js";
 import type { Thread } from "./cancellation.js";
@@ -195,6 +196,14 @@ export function refusalOf(
     run.unstored.hasOther = run.needsNewWorker = true;
   }
   return { sinceMs };
+}
+
+/** The entry of a refused signal or request keeps only its sender, and where the answer goes. */
+export function dropRefusedValue({ journal }: Run, entry: JournalEntry): void {
+  const { data, refusal } = readAs(entry, "wait") ?? {};
+  const kept = Object.entries(letterOf(data)).filter(([name]) => ["reply", "from", "t"].includes(name));
+  const letter = { ...Object.fromEntries(kept), value: null };
+  if (refusal) journal.replace({ ...entry, data: letter, refused: shortError(refusal) });
 }
 
 /** Ends a select before the service does, unless the code is about to get its result. */

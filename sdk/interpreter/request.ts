@@ -1,16 +1,19 @@
 /**
  * Turns the content of a commit into the body of its request. The worker applies its codecs to that, and adds only the lock.
  */
+import { replyKeyIn } from "../../protocol/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
 import { deletedResult, messageIn, replyChannelOf } from "../../protocol/end.js";
 import { writeRun } from "../../protocol/format.js";
 import {
   cancelChannel,
   inboxChannel,
+  isAnswerOf,
   isInboxOf,
   isMessage,
   isPromiseOf,
   ownChannels,
+  requestNameIn,
   resultChannel,
 } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
@@ -24,7 +27,7 @@ import type { Spilled } from "./spill.js";
 export interface Request {
   readonly body: Omit<PatchBody, "Lock" | "Hold">;
   /**
-   * A codec covers `Data`, the entries of `Journal`, and these items of `Close` and `Spawn`: their whole value, or only the trace of
+   * A codec covers `Data`, the entries of `Journal`, and these cases and items of `Close` and `Spawn`: their whole value, or only the trace of
    * an error in it.
    */
   readonly covered: ReadonlyMap<unknown, "value" | "trace">;
@@ -46,6 +49,8 @@ export interface Content {
   readonly mark: Mark | undefined;
   /** Only set if they have changed. */
   readonly vars?: Vars;
+  /** Only set if variables have changed them. */
+  readonly labels?: Labels | undefined;
   readonly add: readonly SelectBody[];
   readonly cancel: readonly string[];
   /** IDs of called runs to cancel, because their caller or its iteration has ended. */
@@ -84,7 +89,7 @@ const messagesMax = 512;
 
 export function requestOf(id: string, content: Content, setting: Setting): Request {
   const { labels, notices, atEnd } = setting;
-  const { vars, add, cancel, disown, effects, mark } = content;
+  const { vars, add, cancel, effects, mark } = content;
   const { data, journal } = content.spilled ?? content;
   const covered = new Map<unknown, "value" | "trace">();
   const makes = effects.flatMap((effect) => (effect.kind === "make" ? [effect.make] : []));
@@ -92,7 +97,11 @@ export function requestOf(id: string, content: Content, setting: Setting): Reque
   const states = startedBy(id, effects, setting);
   for (const state of states) covered.set(state, "value");
   const own = ownedBy(id, content);
-  const newLabels = labels && withMark(labels, mark);
+  // An answer that is owned and given up at once goes after the retention time, even if the run continues.
+  const disown = [...own.filter((chan) => isAnswerOf(id, chan)), ...content.disown];
+  for (const one of add.flatMap(({ Cases }) => Cases ?? []))
+    if (requestNameIn(one.Chan) && replyKeyIn(one.Data)) covered.set(one, "value");
+  const newLabels = labels && (withMark(content.labels ?? labels, mark) ?? content.labels);
   const body = {
     Data: "result" in data ? data : writeRun(withBegun(data, content.begun)),
     ...("failed" in data && { Failed: true }),
@@ -138,7 +147,7 @@ function closesOf(id: string, content: Content, covered: Map<unknown, "value" | 
   const values = batchesOf(published);
   if ("result" in data) values.push({ Chan: resultChannel(id), Value: data.result });
   const cancellations = bound.map((child) => ({ Chan: cancelChannel(child), Value: callerEndedReason }));
-  for (const close of byCode) covered.set(close, "trace");
+  for (const close of byCode) covered.set(close, isAnswerOf(id, close.Chan) ? "value" : "trace");
   for (const close of values) covered.set(close, "value");
   return [...byCode, ...values, ...cancellations];
 }
@@ -179,7 +188,7 @@ function ownedBy(id: string, { data, add, effects, published }: Content): string
     ...awaited.filter((chan) => isPromiseOf(id, chan) || isInboxOf(id, chan)),
     ...published.keys(),
     ...made.filter((chan) => chan.startsWith(`${id}/`)),
-    ...closed.filter((chan) => chan === inboxChannel(id)),
+    ...closed.filter((chan) => chan === inboxChannel(id) || isAnswerOf(id, chan)),
     // Older clients do not say it when they start a run.
     ...("result" in data ? ownChannels(id) : []),
   ]);

@@ -237,6 +237,8 @@ export interface Origin extends Snapshot {
 export interface Definition {
   readonly name: string;
   readonly version: string;
+  /** The variables that are also labels. */
+  readonly labels?: readonly string[] | undefined;
   readonly task?: true;
   readonly mustEnd?: true;
   readonly eager?: true;

@@ -6,13 +6,14 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { Case, CaseOptions, Cases, Fired, Received, Selected, Sent } from "../values/cases.js";
-import type { Channel, ChannelLike, EndOf, StandardSchema } from "../values/channel.js";
+import type { Channel, ChannelLike, EndOf, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import type { Duration } from "../values/duration.js";
 import type { Failure } from "../values/errors.js";
 import type { Need, Place, Taken } from "../values/take.js";
 import type { Topic } from "../values/topics.js";
 import type { ProcessHeaders, StepNotes } from "../../protocol/run.js";
 import type { ProcessRef } from "../values/reference.js";
+import type { Shape, Untyped, WorkflowRef } from "../values/shape.js";
 import type { RunOptions } from "../values/start.js";
 import type * as web from "../values/web.js";
 import type { Log } from "./log.js";
@@ -34,6 +35,40 @@ export interface Taking extends Case<Taken>, Awaitable<Place> {}
 /** The next message of an inbox. `await` gives its value; a select also gives the headers of its sender. */
 export interface Incoming<T>
   extends Case<{ readonly ok: true; readonly value: T; readonly headers: ProcessHeaders }>, Awaitable<T> {}
+
+/** A request that the run has taken. Only the first answer counts. It is stored together with what the code does next. */
+export interface Asked<T, Answer> {
+  readonly ok: true;
+  readonly value: T;
+  /** Those of the caller. */
+  readonly headers: ProcessHeaders;
+  readonly reply: (answer: Answer) => void;
+  /** The caller gets a {@link Failure} with this message. Its default code is `refused`. */
+  readonly refuse: (message: string, code?: string) => void;
+}
+
+/** The next request with one name. The run takes it only while this is awaited or selected. */
+export interface Requested<T, Answer> extends Case<Asked<T, Answer>>, Awaitable<Asked<T, Answer>> {}
+
+/** Another run, as a workflow sees it. Made by `p.run`. */
+export interface OtherRun<Output, D extends Shape> {
+  readonly id: string;
+  /** Stores a signal for it. @throws SlctError `ended` */
+  tell<K extends keyof D["signals"] & string>(name: K, value: SchemaInput<D["signals"][K]>): Promise<void>;
+  /**
+   * Sends a request, and waits for the answer.
+   * @param options `wait` is the time for the run to take the request, default 10 s. The answer may take longer
+   * @throws Failure if its code refuses; SlctError `not_ready`, `ended`, `unanswered`, `invalid_value`
+   */
+  ask<K extends keyof D["requests"] & string>(
+    name: K,
+    value: SchemaInput<D["requests"][K]["input"]>,
+    options?: { readonly wait?: Duration },
+  ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
+  result(): Awaiting<Output>;
+  /** @throws SlctError `closed` if it was cancelled before */
+  cancel(reason?: Json): void;
+}
 
 /** How a promise was settled. */
 export type Settled<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: Failure };
@@ -249,6 +284,10 @@ export interface ProcessContext {
   /** Starts a process and waits for its result. */
   call<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Awaiting<Output>;
   call<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
+  /** The handle of the run with this ID, such as `order/17`. It has no types. */
+  run(id: string): OtherRun<Json, Untyped>;
+  /** The handle of the run of `workflow` with this key. */
+  run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
   /** Waits for the result of any process, given the ID of its state. */
   result<T = Json>(id: string): Awaiting<T>;
   /** Cancels another process. @throws SlctError `closed` if it was cancelled before */

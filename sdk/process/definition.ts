@@ -4,6 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { checkProcessName, type ProcessRef } from "../values/reference.js";
 import { carrying, warningsAbout, type KindsOf } from "../values/options.js";
+import type { Requests, Signals } from "../values/shape.js";
 import type { Accepting } from "./accepts.js";
 import type { ProcessContext } from "./context.js";
 import { limitsOf, type Limits, type LimitsOf } from "./limits.js";
@@ -47,6 +48,10 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly keepsOlderWays?: true;
   /** What a run with this input keeps after its end. */
   readonly keepOf?: (input: Json) => ProcessOptions<never>["keep"];
+  readonly signals?: Signals | undefined;
+  readonly requests?: Requests | undefined;
+  /** The variables that are also labels. */
+  readonly labels?: readonly string[] | undefined;
   readonly limits?: LimitsOf | undefined;
   /** Of a queue: the definition of one of its activities. */
   readonly activityNamed?: (name: string) => ProcessRef<never, unknown> | undefined;
@@ -71,6 +76,16 @@ export function process<Input = null, Output = void>(
   options: ProcessOptions<Input>,
   run: ((p: ProcessContext, input: Input) => PromiseLike<Output>) & Accepting,
 ): ProcessDefinition<Input, Output> {
+  return define(name, options, run, processKinds);
+}
+
+/** @param kinds the options that cause no warning */
+export function define<Input, Output>(
+  name: string,
+  options: ProcessOptions<Input>,
+  run: ProcessDefinition<Input, Output>["run"] & Accepting,
+  kinds: KindsOf<ProcessOptions<Input>>,
+): ProcessDefinition<Input, Output> {
   checkProcessName(name);
   const version = String(options.version);
   const { accepts } = run;
@@ -83,6 +98,5 @@ export function process<Input = null, Output = void>(
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);
   const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
-  const kinds: KindsOf<ProcessOptions<Input>> = processKinds;
   return carrying(warningsAbout(`process ${name}`, options, kinds), definition);
 }

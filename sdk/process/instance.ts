@@ -39,7 +39,7 @@ import { readError, SlctError } from "../values/errors.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { causedBy, causesOf } from "./thrown.js";
-import type { LoopContext } from "./context.js";
+import type { LoopContext, Requested } from "./context.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Settings } from "./settings.js";
 import { never, valueOf, type StepCode } from "./step.js";
@@ -49,6 +49,7 @@ import { Values } from "./values.js";
 /** `p` as it is made. The SDK's own processes need more than users do. */
 export interface OwnContext extends LoopContext {
   readonly instance: Instance;
+  readonly request: (name: string) => Requested<unknown, unknown>;
   /** An object must answer a message whose handler is still in a loop. */
   readonly leaveLoop: () => void;
   /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
@@ -103,6 +104,8 @@ export class Instance {
   onError: ((error: unknown) => void) | undefined;
   /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
   callers: readonly string[] | undefined;
+  /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
+  readonly unanswered = new Map<string, () => void>();
   /** The code has asked for a signal. */
   hasInbox = false;
   /** How many workers have taken the run since it was last put back. */

@@ -15,6 +15,7 @@ import { restore } from "../values/json.js";
 import { readLoopError, writeLoopError, causedBy, causesOf } from "./thrown.js";
 import type { LoopDone } from "./context.js";
 import type { Instance } from "./instance.js";
+import { endRequests } from "./requests.js";
 import { never, valueOf } from "./step.js";
 
 type Body<C, R> = (carry: C, iteration: Scope) => PromiseLike<C | LoopDone<R>>;
@@ -36,10 +37,12 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     try {
       next = await body(structuredClone(restore(values.visible({ value: carry, none, dates }))) as C, iteration);
     } catch (thrown) {
+      endRequests(instance, iteration);
       const error = writeLoopError(thrown);
       endLoop(run, loop, iteration, { error, causes: causesOf(thrown) });
       throw causedBy(readLoopError(error, thrown), loop.op);
     }
+    endRequests(instance, iteration);
     if (isLoopDone<R>(next)) {
       const value = values.stored(next.value, "what a loop ends with");
       endLoop(run, loop, iteration, value);

@@ -33,6 +33,8 @@ import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
 import { notedStepKinds, scopeKinds } from "./options.js";
+import { otherRun } from "./other-runs.js";
+import { request } from "./requests.js";
 import { running, waiting } from "./waiting.js";
 
 export function makeContext(scope: Scope, instance: Instance): OwnContext {
@@ -43,6 +45,8 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     ...processes(scope, instance),
     ...channels(scope, instance),
     ...inboxes(scope, instance),
+    request: (name) => request(scope, instance, name),
+    run: otherRun.bind(undefined, scope, instance) as ProcessContext["run"],
     ...work(scope, instance),
     ...chance(scope, instance),
     since: (version) => since(scope, instance, String(version)),

@@ -36,6 +36,12 @@ export const processKinds = {
   keep,
 };
 
+/** workflow.ts throws for a signal or a request without a schema. */
+export const workflowKinds = {
+  ...processKinds,
+  ...{ signals: anything, requests: anything, vars: schema, labels: listOf("names of variables", text) },
+};
+
 const policyKinds: KindsOf<RetryPolicy> = {
   attempts: count,
   first: duration,

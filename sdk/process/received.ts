@@ -3,9 +3,11 @@
  * operation, and `read` gives the outcome of the select, or throws the error of the schema.
  *
  * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
- * and from then on the select refuses such values by itself.
+ * and from then on the select refuses such values by itself. A declared signal or request does so from the start.
  */
-import { progressOf, refusalOf, type Scope } from "../interpreter/for-code.js";
+import { dropRefusedValue, progressOf, refusalOf, resultOf, type Scope } from "../interpreter/for-code.js";
+import type { ResultOut } from "../../protocol/answers.js";
+import type { WrittenError } from "../../protocol/run.js";
 import { readAs } from "../../protocol/format.js";
 import { isSchemaError } from "../values/channel.js";
 import { isSlctError, SlctError, writeError, type Failure } from "../values/errors.js";
@@ -18,6 +20,28 @@ import { causedBy } from "./thrown.js";
 type Read<T> = () => T | Promise<T>;
 
 const schemaStep = "schema";
+
+/** The case of a declared signal or request. */
+export interface Screening {
+  /** Gets each value that the schema has refused, also in a replay. */
+  readonly onRefusal: (result: ResultOut, error: WrittenError) => void;
+}
+
+export function screening<C extends object>(
+  one: C,
+  onRefusal: Screening["onRefusal"] = () => undefined,
+): C & Screening {
+  return Object.assign(one, { onRefusal });
+}
+
+/** Refusals stay in the journal until their iteration ends, so those of a declared case keep no value. */
+export function endRefused({ run }: Instance, op: string, { onRefusal }: Screening): void {
+  const entry = run.journal.get(op);
+  const error = readAs(entry, "wait")?.refusal;
+  if (entry === undefined || error === undefined) return;
+  if (!run.isReplay) dropRefusedValue(run, entry);
+  onRefusal(resultOf(entry), error);
+}
 
 /** Gives a promise if the schema is asynchronous. */
 export function firstReading<T>(scope: Scope, instance: Instance, read: Read<T>): T | Promise<T> {

@@ -17,13 +17,14 @@ import {
 import { readAs } from "../../protocol/format.js";
 import { labelOfBodies, onlyReceive } from "../../protocol/operation.js";
 import type { CaseBody } from "../../protocol/requests.js";
+import type { JournalEntry } from "../../protocol/run.js";
 import * as cases from "../values/cases.js";
 import type { Case, Cases, Selected } from "../values/cases.js";
 import { nameOf } from "../values/channel.js";
 import { durationMs } from "../values/duration.js";
 import { Failure, readError, SlctError, writeError } from "../values/errors.js";
 import { selectOf, take } from "../values/take.js";
-import { firstReading, recorded, screened } from "./received.js";
+import { endRefused, firstReading, recorded, screened, type Screening } from "./received.js";
 import { isOutcome } from "./thrown.js";
 import type { Awaitable, ProcessContext, Running, Sending, Settled } from "./context.js";
 import { callSite, placeOf, withOrigin } from "./guard.js";
@@ -122,7 +123,7 @@ export async function selectIn<C extends Cases>(
   const entries = Object.entries(some);
   const own = entries.filter((entry): entry is [string, Running<unknown>] => isRunning(entry[1]));
   const others = Object.fromEntries(entries.filter(([, one]) => !isRunning(one))) as C;
-  const bodies = bodiesOf(scope, instance, others, again ? Math.max(0, run.clockMs - again.sinceMs) : 0);
+  const bodies = bodiesOf(scope, instance, others, again);
   let first: { readonly tag: string; readonly read: () => Settled<unknown> } | undefined;
   const entry = await instance.select(scope, { cases: bodies, choice: options.choice }, (open) => {
     for (const [tag, one] of own) {
@@ -141,9 +142,11 @@ export async function selectIn<C extends Cases>(
   };
   const inner = newScope(entry.op, scope.thread, scope);
   const read = () => cases.readSelected(others, resultOf(entry));
-  if (!first && (again ?? refusalOf(run, entry.op))) {
+  const declared = screeningOf(others, entry);
+  if (!first && (declared ?? again ?? refusalOf(run, entry.op))) {
     const verdict = await screened(inner, instance, read);
     const next = again ? scope : newScope(`${entry.op}.0`, scope.thread, scope);
+    if ("sinceMs" in verdict && declared) endRefused(instance, entry.op, declared);
     if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
     abortLosers();
     return verdict.valid;
@@ -154,9 +157,16 @@ export async function selectIn<C extends Cases>(
   return selected instanceof Promise ? recorded(inner, instance, selected, read) : selected;
 }
 
+/** The case that has fired, if it is a declared signal or request. */
+function screeningOf(some: Cases, entry: JournalEntry): Screening | undefined {
+  const fired = Object.values(some)[readAs(entry, "wait")?.case ?? -1];
+  return fired && "onRefusal" in fired ? (fired as Screening) : undefined;
+}
+
 /** @throws SlctError `too_large`, `invalid_value`, `not_durable` */
-function bodiesOf(scope: Scope, instance: Instance, some: Cases, elapsedMs: number): CaseBody[] {
-  for (const one of Object.values(some)) {
+function bodiesOf(scope: Scope, instance: Instance, some: Cases, again: Again | undefined): CaseBody[] {
+  const elapsedMs = again ? Math.max(0, instance.run.clockMs - again.sinceMs) : 0;
+  for (const one of again ? [] : Object.values(some)) {
     instance.unusedSends.delete(one);
     synchronous(one.check?.(), one.label);
   }

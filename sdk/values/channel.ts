@@ -41,6 +41,8 @@ export type SchemaOutput<S> = S extends StandardSchema<unknown, infer Out> ? Out
 export interface Channel<In, Out = In, End = Json | undefined> {
   readonly name: string;
   readonly schema?: StandardSchema<unknown, Out>;
+  /** How errors name its values, if it is a declared signal or request. */
+  readonly "~what"?: string;
   /** Never set. It makes channels of different types incompatible. */
   readonly "~types"?: { readonly in: (value: In) => void; readonly out: Out; readonly end: End };
 }
@@ -84,8 +86,8 @@ export function nameOf(chan: ChannelLike<never, unknown>): string | null {
  */
 export function validate<Out>(chan: ChannelLike<never, Out>, value: unknown): Out | Promise<Out> {
   if (chan === null || typeof chan === "string" || chan.schema === undefined) return value as Out;
-  const { name } = chan;
-  return checked(chan.schema, value, { what: `a value of channel ${name}`, details: { Chan: name } });
+  const { name, "~what": what = `a value of channel ${name}` } = chan;
+  return checked(chan.schema, value, { what, details: { Chan: name } });
 }
 
 /**

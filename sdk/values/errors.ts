@@ -18,8 +18,6 @@ export type SlctErrorCode =
   | "bad_answer"
   /** The node is older than the previous release. The first change that a client sends there may have been applied. */
   | "node_too_old"
-  /** A value does not fit its schema. `details.Issues` says where. */
-  | "invalid_value"
   /** The code of a process does not do what its journal says it did before. */
   | "journal_mismatch"
   /** The code of a process did something that a replay cannot repeat. */

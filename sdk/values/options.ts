@@ -90,7 +90,6 @@ const synonyms: ReadonlyMap<string, string> = new Map(
     rate: ["rateLimit", "throttle"],
     id: ["key", "workflowId", "idempotencyKey"],
     type: ["name", "process", "workflow"],
-    processes: ["workflows"],
     endpoints: ["url", "address"],
   }).flatMap(([ours, others]) => others.map((other) => [other, ours] as const)),
 );

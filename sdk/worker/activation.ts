@@ -274,6 +274,7 @@ class Activation {
       bound: run.bound,
       atEnd: this.#state.AtEnd,
     });
+    for (const warning of commit.skipped ?? []) this.#runtime.warn(warning);
     if (!(await this.#send(commit, keepsLock))) {
       this.#pacer.hurry();
       return false;

@@ -19,6 +19,9 @@ import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
 export interface RuntimeOptions {
+  /** The workflows that this program runs. */
+  readonly workflows?: readonly Runnable[];
+  /** The earlier name of `workflows`. */
   readonly processes?: readonly Runnable[];
   /** Activities that this program runs. Their callers can be processes on any worker. */
   readonly activities?: readonly Implementation[];
@@ -72,7 +75,8 @@ export class Runtime {
 
   /** @param worker the name under which it holds runs */
   constructor(options: RuntimeOptions, worker?: string) {
-    const { processes = [], activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
+    const processes = [...(options.workflows ?? []), ...(options.processes ?? [])];
+    const { activities = [], interceptors = [], guard = "warn", clock = systemClock } = options;
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...processes, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);

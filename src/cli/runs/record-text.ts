@@ -2,7 +2,7 @@
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
 import { tokensText } from "../../../protocol/timeline-tokens.js";
-import { inboxPrefix, isInboxOf, resultOwner } from "../../../protocol/names.js";
+import { inboxPrefix, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
@@ -97,6 +97,7 @@ function shortName({ Kind, Cases = [], Case }: RecordOut, name: string): string 
 
 function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
   if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
+  if (Op === "recv" && requestNameIn(Chan)) return `request ${requestNameIn(Chan)}`;
   if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `message ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
   const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
   return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
@@ -104,7 +105,8 @@ function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
 
 function statusOf({ Kind, Status, Child, Cases = [] }: RecordOut): string {
   if (Status !== "completed") return Status;
-  if (Kind === "message") return Child === undefined ? "received" : "sent";
+  if (Kind === "answer") return Child === undefined ? "sent" : "received";
+  if (Kind === "message" || Kind === "request") return Child === undefined ? "received" : "sent";
   if (Kind === "cancel" || Kind === "undo" || Kind === "retry") return "";
   return Kind === "select" && Cases.length > 1 ? "won" : "done";
 }
@@ -134,7 +136,10 @@ function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
     case "start":
     case "sleep":
       return [Status === "waiting" && DueAt !== undefined && `until ${timeText(DueAt)}`];
+    case "answer":
+      return [Child && `from ${Child}`];
     case "message":
+    case "request":
     case "select":
       return [Child && `to ${Child}`, From && `from ${From}`, Status === "waiting" && due && `timer ${due}`];
     case "call":
@@ -154,7 +159,7 @@ function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
 
 /** What the case that fired has won against. */
 function raceNotes({ Kind, Cases = [], Case, Child, DueAt, EndedAt }: RecordOut, { id }: Setting): Note[] {
-  if (Case === undefined || (Kind === "message" && Child !== undefined)) return [];
+  if (Case === undefined || (Kind !== "call" && Child !== undefined)) return [];
   const rest = Cases[Case]?.Op !== "time" && DueAt !== undefined && EndedAt !== undefined && DueAt - EndedAt;
   const lost = Cases.filter(({ Op, Chan }, at) => at !== Case && Chan !== null && (Op !== "time" || rest === false));
   return [

@@ -1,0 +1,90 @@
+/**
+ * Asks a run, and waits for its answer. protocol/ask.ts has the format.
+ */
+import type { ChannelOut, ResultOut } from "../protocol/answers.js";
+import { answerIn, endedText, notTakenText, type Answer, type Question } from "../protocol/ask.js";
+import { explainBriefly } from "../protocol/explanation.js";
+import { longFingerprint } from "../protocol/fingerprint.js";
+import { answerChannel, requestChannel, resultChannel } from "../protocol/names.js";
+import { caseOps } from "../protocol/operation.js";
+import { channelPath } from "../protocol/paths.js";
+import type { CaseBody } from "../protocol/requests.js";
+import { isEnvelope } from "../protocol/run.js";
+import type { Service } from "./service.js";
+import { apart, checkReadable, decode, encode, get, seeRun, unless } from "./states.js";
+import { stamped, type Message } from "./tell.js";
+
+export interface Asking extends Pick<Message, "letter" | "from" | "requestId"> {
+  readonly name: string;
+  /** For the run to take the request, and to answer it. */
+  readonly waitMs: number;
+}
+
+/** The longest wait of one select. */
+const legMs = 40_000;
+
+/** @throws `not_found`, `encoded`, `ended`; `not_ready` if the run has not taken the request; `timeout` if it has */
+export async function ask(service: Service, id: string, asking: Asking): Promise<Answer> {
+  const { name, requestId = service.newSeed() } = asking;
+  const endMs = service.nowMs() + asking.waitMs;
+  await apart(service, async (own) => checkReadable(own, await seeRun(own, id)));
+  const reply = longFingerprint(JSON.stringify([name, requestId]));
+  const answers = answerChannel(id, reply);
+  // The answer is the first case, so a repetition gets it also after the end of the run.
+  const ends = [answers, resultChannel(id)].map((Chan): CaseBody => ({ Op: caseOps.recv, Chan }));
+
+  if (asking.requestId === undefined || !(await wasTaken(service, answers))) {
+    const question: Question = { reply, ...stamped(service, asking) };
+    const send: CaseBody = { Op: caseOps.send, Chan: requestChannel(id, name), Data: await encode(service, question) };
+    const first = await selectUntil(service, [...ends, send], endMs, longFingerprint(answers));
+    if (first === undefined) throw await notTaken(service, id, name);
+    if (first.Error) throw service.error("closed", `${requestChannel(id, name)} is closed.`);
+    if (first.Op === caseOps.recv) return answerOf(service, first, endedText(id, name));
+  }
+  const result = await selectUntil(service, ends, endMs);
+  if (result) return answerOf(service, result, endedText(id, name));
+
+  await noteTaken(service, id, answers);
+  const advice = `Repeat it with the request ID ${requestId} to get the answer.`;
+  const message = `${id} has taken the request ${name}, but has not answered yet. ${advice}`;
+  throw service.error("timeout", message, { reason: "taken", RequestID: requestId });
+}
+
+/** Undefined if no case was ready in time. */
+async function selectUntil(
+  service: Service,
+  Cases: readonly CaseBody[],
+  endMs: number,
+  requestId?: string,
+): Promise<ResultOut | undefined> {
+  for (let leftMs = Math.max(0, endMs - service.nowMs()); ; leftMs -= legMs) {
+    const query = { wait: Math.ceil(Math.min(leftMs, legMs)) / 1000 };
+    const result = await service
+      .request<ResultOut>({ method: "POST", path: "/select", query, body: { Cases, Choice: "order" }, requestId })
+      .catch(unless("not_ready"));
+    if (result !== undefined || leftMs <= legMs) return result;
+  }
+}
+
+/** The service remembers a request ID for minutes, but an answer can take days. So the run owns the channel from now on. */
+async function noteTaken(service: Service, Owner: string, answers: string): Promise<void> {
+  const body = { Buffer: 0, KeepWaiters: true, Owner };
+  await service.request({ method: "PUT", path: channelPath(answers), body }).catch(unless("closed", "exists"));
+}
+
+async function wasTaken(service: Service, answers: string): Promise<boolean> {
+  const channel = await get<ChannelOut>(service, channelPath(answers)).catch(unless("not_found"));
+  return (channel?.Owners ?? []).length > 0;
+}
+
+async function notTaken(service: Service, id: string, name: string): Promise<Error> {
+  const { state } = await seeRun(service, id);
+  return service.error("not_ready", `${notTakenText(id, name)} The run ${explainBriefly(state, [])}`);
+}
+
+async function answerOf(service: Service, { Case, Data }: ResultOut, ended: string): Promise<Answer> {
+  if (Case > 0) throw service.error("ended", ended);
+  const answer = await decode(service, Data);
+  if (!isEnvelope(answer)) return answerIn(answer);
+  throw service.error("encoded", `The run has answered, but the codec ${answer.codec} hides its answer.`);
+}

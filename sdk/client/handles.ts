@@ -1,0 +1,152 @@
+/**
+ * The handle of a run: the verbs of the client for one ID, with the types of its workflow.
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { RunOut } from "../../protocol/runs.js";
+import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
+import { processId } from "../values/reference.js";
+import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
+import type { Started } from "../values/start.js";
+import type { Topic } from "../values/topics.js";
+import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
+import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./processes.js";
+import type { MutationOptions } from "./request.js";
+import type { RetryRunOptions } from "./retries.js";
+import type { GetRunOptions, RunCalls } from "./runs.js";
+
+/** One run. Making a handle sends no request, and its JSON has only its fields. */
+export interface RunHandle<Output = Json, D extends Shape = Untyped> {
+  /** `workflow/key`. */
+  readonly id: string;
+  /** Reads its status, input, output, open steps and waits. @throws SlctError `not_found` */
+  get(options?: GetRunOptions): Promise<RunOut>;
+  /** Waits for its end. @throws Failure if it has failed; SlctError `not_ready` after `wait`, or if a bug has paused it */
+  result(options?: ResultOptions): Promise<Output>;
+  /** Reads its variables. */
+  vars(options?: VarsOptions<Partial<D["vars"]>>): Promise<Partial<D["vars"]>>;
+  /** Waits until the variable `until` is set. @throws SlctError `not_ready` after `wait`; `ended` if the run ends before */
+  vars<K extends keyof D["vars"] & string>(
+    options: ResultOptions & { readonly until: K },
+  ): Promise<Partial<D["vars"]> & Required<Pick<D["vars"], K>>>;
+  /** Stores a signal for `p.inbox(name)`. @throws SlctError `ended`, `not_found`, `invalid_value`, `too_many` */
+  tell<K extends keyof D["signals"] & string>(
+    name: K,
+    value: SchemaInput<D["signals"][K]>,
+    options?: TellOptions,
+  ): Promise<void>;
+  /**
+   * Sends a request to `p.request(name)`, and waits for the answer.
+   * @throws Failure if the code refuses it; SlctError `not_ready` if the run has not taken it, and never will; `timeout` if the
+   *   run has taken it: repeat it with the same `requestId`; `invalid_value`, `unanswered`, `ended`, `not_found`
+   */
+  ask<K extends keyof D["requests"] & string>(
+    name: K,
+    value: SchemaInput<D["requests"][K]["input"]>,
+    options?: AskOptions,
+  ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
+  /** Asks its code to stop. @returns false if there is nothing to cancel */
+  cancel(reason?: Json, options?: CancelOptions): Promise<boolean>;
+  /** Ends it at once, and undoes nothing. @returns false if it had ended in another way */
+  terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
+  /** Continues it after a failure. @returns false if it has not failed */
+  retry(options?: RetryRunOptions): Promise<boolean>;
+}
+
+/** The handle that a start returns. */
+export interface StartedRun<Output = Json, D extends Shape = Untyped> extends RunHandle<Output, D>, Started<Output> {}
+
+/** The calls of a client that return a handle. */
+export interface HandleCalls {
+  /** The handle of the run with this ID, such as `order/17`. It has no types. */
+  run(id: string): RunHandle;
+  /** The handle of the run of `workflow` with this key. @throws SlctError `bad_id` */
+  run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): RunHandle<Output, D>;
+
+  start<Output, D extends Shape = Untyped>(
+    workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
+  ): Promise<StartedRun<Output, D>>;
+  /** By the name of a workflow: the first worker takes its newest version, and applies its schema to the input. */
+  start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedRun<Output>>;
+  // This overload is the last one, because the compiler may explain only that one.
+  /**
+   * Starts a run, unless one with the same workflow and key exists.
+   * @throws SlctError `exists` if that one was started for another `request`
+   */
+  start<Input, Output, D extends Shape = Untyped>(
+    workflow: WorkflowRef<Input, Output, D> | string,
+    input: Input,
+    options?: StartOptions,
+  ): Promise<StartedRun<Output, D>>;
+
+  startAndTell<Input, Output = Json, T = Json, D extends Shape = Untyped>(
+    workflow: WorkflowRef<Input, Output, D> | string,
+    input: Input,
+    name: string extends keyof D["signals"] ? Topic<T, unknown> : Channel<T, unknown>,
+    value: T,
+    options: StartAndTellOptions,
+  ): Promise<StartedRun<Output, D>>;
+  /**
+   * Sends a signal to the run of `workflow` with the key `options.id`. If there is none, it is started with `input` and the
+   * signal in one write. A run that exists keeps its input and options.
+   * @throws SlctError `ended` without `ifEnded`; `invalid_value`; `too_many` if the inbox is full
+   */
+  startAndTell<Input, Output, D extends Shape, K extends keyof D["signals"] & string>(
+    workflow: WorkflowRef<Input, Output, D>,
+    input: Input,
+    name: K,
+    value: SchemaInput<D["signals"][K]>,
+    options: StartAndTellOptions,
+  ): Promise<StartedRun<Output, D>>;
+}
+
+type Calls = ProcessCalls & RunCalls;
+type Given = WorkflowRef<unknown, unknown> | string;
+
+export function handleCalls(calls: Calls): HandleCalls {
+  const handles = {
+    run: (workflow: Given, key = "") =>
+      withVerbs(calls, workflow, { id: typeof workflow === "string" ? workflow : processId(workflow.name, key) }),
+    start: async (workflow: Given, input?: unknown, options?: StartOptions) =>
+      withVerbs(calls, workflow, await calls.start(workflow, input, options)),
+    async startAndTell(
+      workflow: Given,
+      input: unknown,
+      name: Topic<unknown>,
+      value: unknown,
+      options: StartAndTellOptions,
+    ) {
+      const signal = typeof name === "string" ? signalOf(declaredBy(workflow), name) : name;
+      return withVerbs(calls, workflow, await calls.startAndTell(workflow, input, signal, value, options));
+    },
+  };
+  return handles as unknown as HandleCalls;
+}
+
+function declaredBy(workflow: Given): Declarations {
+  return typeof workflow === "string" ? {} : workflow;
+}
+
+/** The methods are not enumerable, because programs serialize, store and compare what `start` returns. */
+function withVerbs(calls: Calls, workflow: Given, fields: { readonly id: string }): RunHandle {
+  const handle = { ...fields };
+  for (const [name, value] of Object.entries(verbsOf(calls, fields.id, declaredBy(workflow))))
+    Object.defineProperty(handle, name, { value, writable: true, configurable: true });
+  return handle as RunHandle;
+}
+
+function verbsOf(calls: Calls, id: string, declared: Declarations): Omit<RunHandle, "id"> {
+  type Vars = Untyped["vars"];
+  return {
+    get: (options) => calls.getRun(id, options),
+    result: (options) => calls.result(id, options),
+    vars({ until, ...options }: ResultOptions & { readonly until?: string | ((vars: Vars) => unknown) } = {}) {
+      const isReached = typeof until === "string" ? (vars: Vars) => Object.hasOwn(vars, until) : until;
+      return calls.vars<never>(id, { ...options, ...(isReached && { until: isReached }) });
+    },
+    tell: (name, value, options) => calls.tell(id, signalOf(declared, name), value, options),
+    ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options) as Promise<never>,
+    cancel: (reason, options) => calls.cancel(id, reason, options),
+    terminate: (reason, options) => calls.terminate(id, reason, options),
+    retry: (options) => calls.retry(id, options),
+  };
+}

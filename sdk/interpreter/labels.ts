@@ -1,0 +1,34 @@
+/**
+ * The labels that follow variables. The commit that stores a variable stores its label, so the journal knows nothing of them.
+ */
+import { isLabelValue, labelBytesMax, labelsMax, withoutMark, type Labels } from "../../protocol/labels.js";
+import type { Run } from "./run.js";
+
+export interface Relabelled {
+  /** Undefined if they stay as they are. */
+  readonly labels: Labels | undefined;
+  /** A warning for each variable that cannot be a label. */
+  readonly skipped: readonly string[];
+}
+
+/** The last label is for the mark of the SDK. */
+const ownMax = labelsMax - 1;
+
+/** @param before the labels that the state has */
+export function relabel({ origin: { process }, vars, stored }: Run, before: Labels): Relabelled {
+  const labels: Record<string, string> = { ...before };
+  const skipped: string[] = [];
+  const names = process.labels ?? [];
+  for (const name of names) {
+    const value = vars[name] ?? undefined;
+    const skip = (why: string) =>
+      skipped.push(`workflow ${process.name}: the label ${name} is skipped, because ${why}`);
+    if (!isLabelValue(value)) {
+      // A label of the start stays. One that came from the variable goes with its value.
+      if (labels[name] === stored.vars[name]) delete labels[name];
+      if (value !== undefined) skip(`p.vars.${name} is not one line of text with at most ${labelBytesMax.value} bytes`);
+    } else if (name in labels || Object.keys(withoutMark(labels)).length < ownMax) labels[name] = value;
+    else skip(`the run has ${ownMax} other labels`);
+  }
+  return { labels: names.some((name) => labels[name] !== before[name]) ? labels : undefined, skipped };
+}

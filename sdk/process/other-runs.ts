@@ -1,0 +1,81 @@
+/**
+ * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
+ */
+import type { Scope } from "../interpreter/for-code.js";
+import type { ResultOut } from "../../protocol/answers.js";
+import { answerIn, askWaitMs, endedText, notTakenText, type Question } from "../../protocol/ask.js";
+import { answerChannel, requestChannel, resultChannel } from "../../protocol/names.js";
+import { inRound } from "../../protocol/random.js";
+import { after, recv, send, type Case } from "../values/cases.js";
+import { validateStored } from "../values/channel.js";
+import { limitMs, type Duration } from "../values/duration.js";
+import { SlctError } from "../values/errors.js";
+import { restore } from "../values/json.js";
+import { processId } from "../values/reference.js";
+import { rejectionError, requestOf, signalOf, type Untyped, type WorkflowRef } from "../values/shape.js";
+import { storedHeaders } from "../values/start.js";
+import { topicName, type Topic } from "../values/topics.js";
+import type { OtherRun } from "./context.js";
+import { processes, secret } from "./effects.js";
+import { inboxes } from "./inboxes.js";
+import type { Instance } from "./instance.js";
+import { selectIn, synchronous } from "./waiting.js";
+
+export function otherRun(
+  scope: Scope,
+  instance: Instance,
+  workflow: WorkflowRef<never, unknown> | string,
+  key = "",
+): OtherRun<unknown, Untyped> {
+  const [id, declared] = typeof workflow === "string" ? [workflow, {}] : [processId(workflow.name, key), workflow];
+  return {
+    id,
+    tell: (name, value) => inboxes(scope, instance).tell(id, signalOf(declared, name), value),
+    ask: (name, value, { wait = askWaitMs } = {}) =>
+      ask(scope, instance, { to: id, topic: requestOf(declared, name, "input"), value, wait }) as Promise<never>,
+    result: () => processes(scope, instance).result(id),
+    cancel: (reason) => processes(scope, instance).cancel(id, reason),
+  };
+}
+
+interface Asking {
+  readonly to: string;
+  readonly topic: Topic<unknown>;
+  readonly value: unknown;
+  readonly wait: Duration;
+}
+
+async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }: Asking): Promise<unknown> {
+  const { run, values, settings } = instance;
+  const name = topicName(topic);
+  const Chan = requestChannel(to, name);
+  const stored = values.message(value ?? null, `the request ${name}`);
+  synchronous(validateStored(topic, stored), `ask ${name}`);
+
+  // The entry keeps the round, so that a request which a reset or a fork repeats gets an answer of its own.
+  const make = () => ({ kind: "make", make: { Chan, Buffer: 0, KeepWaiters: true, Owner: to } }) as const;
+  const { seed, retried } = run.data;
+  const { op, round } = instance.effect(scope, { kind: "make", chan: Chan }, make, retried && { round: retried.round });
+  const reply = secret(seed, "ask", inRound(op, round));
+  const question: Question = { reply, from: settings.id, t: run.clockMs, ...stored, ...storedHeaders(run.headers) };
+
+  const ended = failing(recv(resultChannel(to)), "ended", endedText(to, name));
+  const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
+  const late = failing(timer, "not_ready", notTakenText(to, name));
+  const offer = await selectIn(scope, instance, { ended, sent: send(Chan, question), late }, { choice: "order" });
+  if (offer.tag !== "sent") throw offer.error;
+
+  const read = ({ Data }: ResultOut): { readonly error: Error } | { readonly value: unknown } => {
+    const answer = answerIn(Data);
+    return "why" in answer ? { error: rejectionError(answer) } : { value: restore(values.visible(answer)) };
+  };
+  const answered = { ...recv(answerChannel(to, reply)), read };
+  const outcome = await selectIn(scope, instance, { answered, ended }, { choice: "order" });
+  if ("error" in outcome) throw outcome.error;
+  return outcome.value;
+}
+
+/** An error in the outcome of a case names its select as the cause, so that a retry repeats that select. */
+function failing(one: Case<unknown>, code: "ended" | "not_ready", message: string): Case<{ readonly error: Error }> {
+  return { ...one, read: () => ({ error: new SlctError(code, message, { status: 409 }) }) };
+}

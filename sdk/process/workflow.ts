@@ -1,0 +1,101 @@
+/**
+ * `workflow()`: a definition that declares its signals, requests and variables, and the `p` that knows their types.
+ */
+import { isLabelName, markLabel } from "../../protocol/labels.js";
+import { partBytesMax, partOf } from "../../protocol/names.js";
+import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
+import { SlctError } from "../values/errors.js";
+import type { Requests, Shape, Signals, WorkflowRef } from "../values/shape.js";
+import type { Accepting } from "./accepts.js";
+import type { Incoming, LoopContext, LoopDone, ProcessContext, Requested } from "./context.js";
+import type { Running, ScopeOptions } from "./context.js";
+import { define, type ProcessDefinition, type ProcessOptions } from "./definition.js";
+import { workflowKinds } from "./options.js";
+
+/** The `p` of a workflow. It accepts only the signals, requests and variables that the workflow declares. */
+export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext {
+  readonly vars: Partial<D["vars"]>;
+  inbox<T>(name: Channel<never, T>): Incoming<T>;
+  /** Takes the next signal with this name, even if it came long before. A value that fails the schema is refused and skipped. */
+  inbox<K extends keyof D["signals"] & string>(name: K): Incoming<SchemaOutput<D["signals"][K]>>;
+  /** Takes a request of `run.ask`. A value that fails the schema is refused and skipped. */
+  request<K extends keyof D["requests"] & string>(
+    name: K,
+  ): Requested<SchemaOutput<D["requests"][K]["input"]>, SchemaInput<D["requests"][K]["output"]>>;
+  go<T>(run: (p: WorkflowContext<D>) => PromiseLike<T>): Running<T>;
+  scope<T>(body: (p: WorkflowContext<D>) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
+  loop<Carry, R = void>(
+    carry: Carry,
+    body: (carry: Carry, p: WorkflowContext<D> & Pick<LoopContext, "done">) => PromiseLike<Carry | LoopDone<R>>,
+  ): Promise<R>;
+}
+
+/** The names of the variables whose values are strings. */
+export type LabelNames<Vars> = {
+  [K in keyof Vars]-?: Vars[K] extends string | null | undefined ? K : never;
+}[keyof Vars];
+
+/** The options of {@link workflow}. */
+export interface WorkflowOptions<Input, S extends Signals, R extends Requests, Vars> extends ProcessOptions<Input> {
+  /** What `run.tell` can send and `p.inbox` takes. */
+  readonly signals?: S;
+  /** What `run.ask` can send and `p.request` takes. */
+  readonly requests?: R;
+  /** The type of `p.vars`. Only the compiler checks it. */
+  readonly vars?: StandardSchema<unknown, Vars>;
+  /** Variables that are also labels, so that lists find the run by their values. */
+  readonly labels?: readonly NoInfer<LabelNames<Vars>>[];
+}
+
+/** A workflow that a worker can run and a client can start. Made by {@link workflow}. */
+export interface Workflow<Input, Output, D extends Shape = Shape>
+  extends ProcessDefinition<Input, Output>, WorkflowRef<Input, Output, D> {}
+
+/**
+ * Defines a durable workflow: after a crash, its runs continue on another worker. `run` may wait and act only through `p`.
+ * ```ts
+ * const order = workflow("order", { version: 1, signals: { approve: typed<boolean>() } }, async (p, id: string) => {
+ *   if (await p.inbox("approve")) await p.step("ship", () => ship(id));
+ * });
+ * ```
+ * @throws SlctError `bad_id` for an invalid name of the workflow, a request or a label; TypeError for a missing schema
+ */
+export function workflow<
+  Input = null,
+  Output = void,
+  S extends Signals = Record<never, never>,
+  R extends Requests = Record<never, never>,
+  Vars extends object = ProcessContext["vars"],
+>(
+  name: string,
+  options: WorkflowOptions<Input, S, R, Vars>,
+  run: ((p: WorkflowContext<{ signals: S; requests: R; vars: Vars }>, input: Input) => PromiseLike<Output>) & Accepting,
+): Workflow<Input, Output, { signals: S; requests: R; vars: Vars }> {
+  const { signals, requests } = options;
+  const labels = options.labels as readonly string[] | undefined;
+  for (const [signal, schema] of Object.entries(signals ?? {})) checkSchema(name, `signals.${signal}`, schema);
+  for (const [request, schemas] of Object.entries<Requests[string]>(requests ?? {}))
+    checkRequest(name, request, schemas);
+  for (const label of labels ?? []) checkLabel(name, label);
+  const definition = define(name, options, run as ProcessDefinition<Input, Output>["run"], workflowKinds);
+  return Object.assign(definition, { signals, requests, labels });
+}
+
+function checkSchema(name: string, option: string, schema: unknown): void {
+  if ("~standard" in Object(schema)) return;
+  throw new TypeError(`workflow ${name}: ${option} must be a Standard Schema, such as z.string() or typed()`);
+}
+
+function checkRequest(name: string, request: string, schemas: Requests[string] | undefined): void {
+  checkSchema(name, `requests.${request}.input`, schemas?.input);
+  checkSchema(name, `requests.${request}.output`, schemas?.output);
+  if (partOf(request) === request) return;
+  const rule = `the name of a request has 1 to ${partBytesMax} bytes and no slash`;
+  throw new SlctError("bad_id", `workflow ${name}: ${rule}: ${JSON.stringify(request)}`);
+}
+
+function checkLabel(name: string, label: string): void {
+  if (isLabelName(label)) return;
+  const rule = `the name of a label has 1 to 64 bytes and no "=", and is not "${markLabel}"`;
+  throw new SlctError("bad_id", `workflow ${name}: ${rule}: ${JSON.stringify(label)}`);
+}

@@ -1,0 +1,68 @@
+/**
+ * What a workflow declares for its callers: signals, requests and variables, each with a schema.
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { Rejection } from "../../protocol/ask.js";
+import type { StandardSchema } from "./channel.js";
+import { readError, SlctError } from "./errors.js";
+import type { ProcessRef } from "./reference.js";
+import type { Topic } from "./topics.js";
+
+/** The schema of each signal, by its name. */
+export type Signals = { readonly [name: string]: StandardSchema };
+/** The schemas of each request and of its answer, by its name. They must be synchronous. */
+export type Requests = { readonly [name: string]: { readonly input: StandardSchema; readonly output: StandardSchema } };
+
+/** The types that a workflow declares. */
+export interface Shape {
+  readonly signals: Signals;
+  readonly requests: Requests;
+  readonly vars: object;
+}
+
+/** The shape of a run whose workflow the compiler does not know. */
+export interface Untyped extends Shape {
+  readonly requests: { readonly [name: string]: Record<"input" | "output", StandardSchema<unknown, Json>> };
+  readonly vars: { readonly [name: string]: Json };
+}
+
+/** What callers know of a workflow. */
+export interface WorkflowRef<Input, Output, D extends Shape = Untyped> extends ProcessRef<Input, Output> {
+  readonly signals?: Signals | undefined;
+  readonly requests?: Requests | undefined;
+  /** Never set. It carries the types. */
+  readonly "~shape"?: D;
+}
+
+export type Declarations = Pick<WorkflowRef<never, unknown>, "signals" | "requests">;
+
+/** A schema that accepts every value. It gives a type to a signal, a request or the variables without a library. */
+export function typed<T>(): StandardSchema<T, T> {
+  return { "~standard": { version: 1, vendor: "slct", validate: (value) => ({ value: value as T }) } };
+}
+
+/** The signal with its schema, if it is declared. */
+export function signalOf({ signals }: Declarations, name: string): Topic<unknown> {
+  const schema = memberOf(signals, name);
+  return schema ? named(name, schema, `the signal ${name}`) : name;
+}
+
+/** The request or its answer with its schema, if it is declared. */
+export function requestOf({ requests }: Declarations, name: string, side: "input" | "output"): Topic<unknown> {
+  const schema = memberOf(requests, name)?.[side];
+  return schema ? named(name, schema, side === "input" ? `the request ${name}` : `the answer to ${name}`) : name;
+}
+
+function memberOf<T>(all: { readonly [name: string]: T } | undefined, name: string): T | undefined {
+  return all && Object.hasOwn(all, name) ? all[name] : undefined;
+}
+
+function named(name: string, schema: StandardSchema, what: string): Topic<unknown> {
+  return { name, schema, "~what": what };
+}
+
+/** A refusal by the code is a Failure, as every outcome that user code decides. */
+export function rejectionError({ why, error }: Rejection): Error {
+  if (why === "refused") return readError(error);
+  return new SlctError(why, error.message, { status: why === "unanswered" ? 409 : 422 });
+}
