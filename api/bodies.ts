@@ -238,6 +238,10 @@ const PatchBody = Type.Object({
   Add: maybeList(ref<SelectBody>("Select")),
   ...Extras.properties,
   Force: maybe(["boolean"], { description: "Needs no lock. Ends the lease and the pause, and removes all selects." }),
+  Amend: maybe(["boolean"], {
+    description:
+      "The change needs no lock. It ends the pause, and keeps the selects. With Data or Journal it ends the lease.",
+  }),
   Nest: maybe(["string"], { description: "The old Data becomes the member with this name of the new Data." }),
 });
 
@@ -265,6 +269,8 @@ const headers = json("An object of strings, which goes with the run to all that 
 const reason = maybe(["string"], { maxLength: 1024 });
 const taskLock = maybe(["string"], { description: "From the poll." });
 const dryRun = Type.Optional(Type.Boolean({ description: "Only say what would happen." }));
+const now = Type.Optional(Type.Boolean({ description: "Steps in backoff try at once, also in awaited runs." }));
+const repair = { Reason: reason, DryRun: dryRun };
 
 const selection = {
   Type: Type.Optional(Type.String({ description: "The workflow or queue. This or Prefix is needed." })),
@@ -336,15 +342,37 @@ export const runBodies = {
   }),
   CancelBody: Type.Object({ Reason: json("Any JSON. The code of the run gets it.") }),
   TerminateBody: Type.Object({ Reason: reason }),
-  RetryRunBody: Type.Object({ From: point, DryRun: dryRun }, strict),
-  ResetBody: Type.Object({ From: point, DryRun: dryRun }, strict),
+  RetryRunBody: Type.Object({ From: point, Now: now, ...repair }, strict),
+  SettleBody: Type.Object(
+    {
+      Step: point,
+      Value: json("Any JSON: what the step returns."),
+      Error: json("In place of Value, what it throws: a string, or an object with Message, Code and Details."),
+      ...repair,
+    },
+    strict,
+  ),
+  ResetBody: Type.Object(
+    {
+      From: point,
+      CodeVersion: maybe(["string", "integer"], { description: "The run continues with this version." }),
+      DropSignals: Type.Optional(Type.Boolean({ description: "Discard the signals that it has read since From." })),
+      ...repair,
+    },
+    strict,
+  ),
+  ResumeRunBody: Type.Object(repair, strict),
   ForkBody: Type.Object({
     ID: maybe(["string"], { description: "Of the new run, or only its key. Default: a new key." }),
     From: point,
     CodeVersion: maybe(["string", "integer"], { description: "Of the new run." }),
   }),
   EndRunsBody: Type.Object({ ...selection, Reason: reason }, strict),
-  RetryRunsBody: Type.Object({ ...selection, From: point }, strict),
+  RetryRunsBody: Type.Object({ ...selection, From: point, Now: now, Reason: reason }, strict),
+  TellRunsBody: Type.Object(
+    { ...selection, Inbox: name, Data: json("Any JSON: what p.inbox gives."), Headers: headers },
+    strict,
+  ),
   HeartbeatBody: Type.Object({
     Lock: taskLock,
     Details: json("Any JSON: how far the attempt is. The next one gets it as LastDetails."),

@@ -40,7 +40,8 @@ function usesLimits(command: PutCommand | PatchCommand): boolean {
 }
 
 function isAtomic(command: PutCommand | PatchCommand): boolean {
-  const own = command.kind === "put" ? (command.send ?? command.ifEnded) : (command.force ?? command.nest);
+  const own =
+    command.kind === "put" ? (command.send ?? command.ifEnded) : (command.force ?? command.amend ?? command.nest);
   return (
     (own ?? command.if ?? command.reopen ?? command.replace) !== undefined ||
     (command.close ?? []).some(({ ifOpen }) => ifOpen)

@@ -17,8 +17,8 @@ import { getCluster, getHealth, getMetrics, getOpenapi, getReady } from "./handl
 import { receiveValue, selectCases, sendValue } from "./handlers/plain.js";
 import { resumeState, resumeStates } from "./handlers/resume.js";
 import { getRun } from "./handlers/run-wait.js";
-import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun } from "./handlers/runs.js";
-import { resetRun, retryRun, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
+import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun, resetRun } from "./handlers/runs.js";
+import { resumePausedRun, retryRun, settleStep, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
@@ -89,6 +89,8 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/terminate", right: "names", methods: { POST: overStates(terminateRun) } },
   { path: "/run/:id/retry", right: "names", methods: { POST: overStates(retryRun) } },
   { path: "/run/:id/reset", right: "names", methods: { POST: overStates(resetRun) } },
+  { path: "/run/:id/settle", right: "names", methods: { POST: overStates(settleStep) } },
+  { path: "/run/:id/resume", right: "names", methods: { POST: overStates(resumePausedRun) } },
   { path: "/run/:id/fork", right: "names", methods: { POST: overStates(forkRun) } },
   {
     path: "/definition/:type",

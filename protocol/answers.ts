@@ -139,6 +139,8 @@ export interface StateOut extends Partial<LeaseOut> {
   readonly NextCallAt?: number;
   /** What the last holder sent with its heartbeats. */
   readonly LastDetails?: Json;
+  /** Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat. */
+  readonly Holder?: { readonly Details: Json };
   /** The number of this hand-out since the last put-back. */
   readonly Attempt?: number;
   /** Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it. */

@@ -146,7 +146,7 @@ export const features = {
   atomicChanges: {
     since: 3,
     before: "refuse",
-    fields: ["If", "Force", "Nest", "Reopen", "Replace", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
+    fields: ["If", "Force", "Amend", "Nest", "Reopen", "Replace", "Close[].IfOpen", "Send", "IfEnded", "Inherit"],
     refusal: "A state can be changed without its lock",
   },
   endTraits: {

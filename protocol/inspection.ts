@@ -85,6 +85,8 @@ export interface FindingOut {
    * @jsonType string
    */
   readonly Problem?: RunProblemOut["Code"];
+  /** Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused. */
+  readonly Ended?: true;
 }
 
 /** What a state waits for, and who could serve it. */

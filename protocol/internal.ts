@@ -4,7 +4,8 @@
 import { limitType } from "./limits.js";
 import { messageName, namespaceOf, prefixOf, scheduleName, splitId, typeOf } from "./names.js";
 
-export type Change = "cancel" | "terminate" | "retry" | "reset" | "fork" | "restart" | "pause" | "delete";
+export type Change =
+  "cancel" | "terminate" | "retry" | "reset" | "settle" | "tell" | "fork" | "restart" | "pause" | "delete";
 
 interface Internal {
   /** What such a run is, and what to do instead of a change. */

@@ -142,12 +142,15 @@ function retryOf({ state: { Selects, UpdatedAt }, run }: Symptoms): RunProblemOu
   const steps = Object.entries(run?.retries ?? {}).map(([Op, step]) => ({ Op, ...step, failures: attemptsMade(step) }));
   const [worst] = steps.sort((one, other) => other.failures - one.failures);
   if (worst === undefined) return undefined;
-  const { Op, is, attempts, failures, error, tries } = worst;
+  const { Op, is, attempts, attemptsMax, lost = 0, failures, error, tries } = worst;
   const timer = Selects?.find(({ ID, Result }) => ID === retrySelect(Op, attempts) && Result === undefined);
   const NextAt = timer?.Cases[0]?.At;
   const often = failures === 1 ? "once" : `${failures} times`;
   const Message = `${is.replace(/^step/, "Step")} has failed ${often}: ${shortened(error.message, errorLengthMax)}`;
-  return { Code: "retrying", Message, Since: tries?.[0]?.t ?? UpdatedAt, Op, ...(NextAt !== undefined && { NextAt }) };
+  const Since = tries?.[0]?.t ?? UpdatedAt;
+  // A lost attempt has a number, but uses up none of the policy's.
+  const limit = typeof attemptsMax === "number" && { Attempt: failures + 1, AttemptsMax: attemptsMax + lost };
+  return { Code: "retrying", Message, Since, Op, ...(NextAt !== undefined && { NextAt }), ...limit };
 }
 
 function listed(names: readonly string[]): string {

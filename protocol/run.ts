@@ -84,7 +84,12 @@ export interface RunningData extends StoredInput, RunNotes {
    * A retry has removed failures from the journal. Entries from the position `at` on may have followed from them. `children`
    * says of called processes that had failed whether they go on.
    */
-  readonly gaps?: { readonly at: number; readonly children: { readonly [id: string]: boolean } };
+  readonly gaps?: {
+    readonly at: number;
+    readonly children: { readonly [id: string]: boolean };
+    /** The version that has written the journal, if a reset or a fork has given the run another one. */
+    readonly version?: string;
+  };
   /** The options that its start has left to the definition. It is there until the run begins. */
   readonly defaults?: readonly ("timeout" | "priority")[] | undefined;
   /** Of a task: what its caller has computed for the limits, because a worker that has only HTTP lacks that code. */
@@ -449,6 +454,8 @@ export interface StepRetry {
   readonly is: string;
   /** Attempts that have failed so far. */
   readonly attempts: number;
+  /** After so many failures the step gives up. Only for display: absent without a limit, and up to release 0.3.0. */
+  readonly attemptsMax?: number;
   /** Further attempts, whose worker died. */
   readonly lost?: number;
   readonly error: WrittenError;

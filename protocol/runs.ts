@@ -67,6 +67,9 @@ export interface RunProblemOut {
   readonly Op?: string;
   /** When the next attempt of the step is due. */
   readonly NextAt?: number;
+  /** The number of the next or running attempt, and that of the last one. Both are absent if no limit is known. */
+  readonly Attempt?: number;
+  readonly AttemptsMax?: number;
 }
 
 /** The limit that a run waits for. A list, and a token that may not read `slct.limit/`, get only its name, kind and key. */
@@ -169,6 +172,7 @@ export const recordKinds = [
   "cancel",
   "undo",
   "retry",
+  "repair",
   "end",
 ] as const;
 
@@ -193,7 +197,7 @@ export interface RecordOut {
   readonly Op: string;
   /** @jsonType string */
   readonly Kind: (typeof recordKinds)[number];
-  /** The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select. */
+  /** The step, the inbox, the workflow or `queue.activity` that is called, the channel, the cases of a select, or the repair. */
   readonly Name?: string;
   /** @jsonType string */
   readonly Status: (typeof recordStatuses)[number];
@@ -220,6 +224,13 @@ export interface RecordOut {
   /** The run or the token that has sent a message. Writers of the raw channel can forge it. */
   readonly From?: string;
   readonly SentAt?: number;
+  /** Of a retry or a repair: the name of the token that has made it. Writers of the raw state can forge it. */
+  readonly By?: string;
+  readonly Reason?: string;
+  /** The step that a repair has settled, or to which it has sent the run back. */
+  readonly Step?: string;
+  /** The version to which a reset has moved the run. */
+  readonly CodeVersion?: string;
   /** Of `start`: the input. Of a step that runs: its last heartbeat. Otherwise what the code got. */
   readonly Output?: Json;
   /** `Output` is only the beginning of the JSON text, which has so many characters. */
@@ -324,7 +335,7 @@ export interface TellBody {
   readonly IfEnded?: "restart" | undefined;
 }
 
-/** What a retry does, or would do. */
+/** What a retry or another repair does, or would do. */
 export interface RetryOut {
   readonly ID: string;
   readonly DryRun: boolean;
@@ -336,7 +347,19 @@ export interface RetryOut {
   readonly Complete: boolean;
   /** Runs that have a failed compensation. The retry only finishes that, and they end with their first error again. */
   readonly Owed?: readonly string[];
+  readonly Settled?: SettledOut;
+  /** Of a reset: the children that it cancels. */
+  readonly Cancelled?: readonly string[];
+  /** Of a reset: how many signals the run gets again. */
+  readonly Signals?: number;
+  /** Of a resume. False: the run was not paused. */
+  readonly Resumed?: boolean;
+  /** What the repair does not do, in sentences for people. */
+  readonly Warnings?: readonly string[];
 }
+
+/** The step or the call that gets an outcome by hand, as it was before. */
+export type SettledOut = Pick<RecordOut, "Op" | "Kind" | "Name" | "Status" | "Child">;
 
 /**
  * A step or a child that a retry runs again.

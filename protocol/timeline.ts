@@ -66,7 +66,7 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   const isIdleUndo = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
   const recorded = entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen)));
-  const open = isLast ? [...retryOf(seen), ...openOf(seen, page)] : [];
+  const open = isLast ? [...retryOf(seen), ...repairsOf(seen), ...openOf(seen, page)] : [];
   const present = [...recorded, ...open];
   const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
@@ -174,8 +174,22 @@ function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
   );
 }
 
+function repairsOf({ run }: Seen): Draft[] {
+  const { repairs = [] } = run ?? {};
+  const lastRetry = repairs.findLast(({ what, t }) => what === "retry" && t === run?.retried?.at);
+  return repairs.map(({ n, what, t, by, reason, step, version, error }) => ({
+    Op: n === lastRetry?.n ? "retry" : `repair.${n}`,
+    ...(what === "retry" ? { Kind: "retry" } : { Kind: "repair", Name: what }),
+    Status: "completed",
+    ...instant(t),
+    ...{ By: by, Reason: reason, Step: step, CodeVersion: version },
+    Error: error && errorOut(error),
+  }));
+}
+
+/** A fork, or a retry that the repairs of the run do not have. */
 function retryOf({ run, space }: Seen): Draft[] {
-  if (run?.retried === undefined) return [];
+  if (run?.retried === undefined || run.repairs?.some(({ t }) => t === run.retried?.at)) return [];
   const { at, error, forkOf } = run.retried;
   const why = error ? { Error: errorOut(error) } : forkOf !== undefined && { Name: `fork of ${space}${forkOf}` };
   return [{ Op: "retry", Kind: "retry", Status: "completed", ...instant(at), ...why }];
@@ -301,7 +315,7 @@ function joinCalls(drafts: readonly Draft[]): Draft[] {
 function inOrder(drafts: readonly Draft[]): Draft[] {
   let last = 0;
   const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
-  const rank = ({ Kind }: Draft) => (Kind === "retry" ? 0 : 1);
+  const rank = ({ Kind }: Draft) => (Kind === "retry" || Kind === "repair" ? 0 : 1);
   return timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft)).map(({ draft }) => draft);
 }
 

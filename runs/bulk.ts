@@ -1,15 +1,18 @@
 /**
- * Cancels, terminates or retries one page of the runs that pass a filter.
+ * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
+import { invariant } from "../protocol/invariant.js";
 import type { RunsChangedOut, RunStatus, RunStatusFilter } from "../protocol/runs.js";
 import { isEnd } from "../protocol/summary.js";
 import { cancel, terminate } from "./end.js";
 import { findRuns, type RunQuery } from "./list.js";
-import { retry } from "./retry.js";
+import { resumeRun } from "./resume.js";
 import type { Service } from "./service.js";
 import { apart, checkChange } from "./states.js";
+import { tell, type Message } from "./tell.js";
+import { retryOrTryNow } from "./try-now.js";
 
-export const actions = ["cancel", "terminate", "retry"] as const;
+export const actions = ["cancel", "terminate", "retry", "resume", "tell"] as const;
 export type Action = (typeof actions)[number];
 
 export interface Selection {
@@ -22,6 +25,11 @@ export interface Selection {
   readonly Limit?: number | undefined;
   readonly Reason?: string | undefined;
   readonly From?: string | undefined;
+  readonly Now?: boolean | undefined;
+  /** What `tell` sends. */
+  readonly signal?: Pick<Message, "inbox" | "letter"> | undefined;
+  /** The name of the token. */
+  readonly by?: string | undefined;
   readonly requestId?: string | undefined;
 }
 
@@ -36,7 +44,7 @@ const parallelMax = 16;
 /** The run has changed since the list was read, so the action no longer applies to it. */
 const overtaken = ["not_found", "ended", "not_failed"];
 /** The action refuses this run, but not the others. */
-const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many"];
+const refusals = ["bad_request", "encoded", "busy", "too_large", "too_many", "closed"];
 
 /**
  * The cursor has the time of the first page. Runs that were created later are left out, so that the pages end.
@@ -53,7 +61,7 @@ export async function changeRuns(service: Service, action: Action, selection: Se
     type,
     prefix,
     label,
-    status: action === "retry" ? (Status ?? "failed") : Status,
+    status: Status ?? defaultStatus(action, selection),
     cursor,
     limit,
   });
@@ -62,7 +70,8 @@ export async function changeRuns(service: Service, action: Action, selection: Se
     ? Number(time)
     : Math.ceil(Math.max(service.nowMs(), ...page.runs.map(({ CreatedAt }) => CreatedAt)));
   const runs = page.runs.filter(
-    ({ CreatedAt, status }) => CreatedAt <= firstMs && (action === "retry" || !isEnd(status)),
+    ({ CreatedAt, status }) =>
+      CreatedAt <= firstMs && ((action === "retry" && (Status ?? !selection.Now)) || !isEnd(status)),
   );
   const [Changed, Refused]: [string[], RunsChangedOut["Refused"][number][]] = [[], []];
   for (let at = 0; at < runs.length; at += parallelMax) {
@@ -90,24 +99,34 @@ function findIds(service: Service, query: RunQuery): Promise<{ runs: Found[]; cu
   });
 }
 
-function checkSelection(service: Service, action: Action, { Type, Prefix, Status }: Selection): void {
+/** Without one, an action looks at all open runs. A step in backoff may be in a child, which the status does not show. */
+function defaultStatus(action: Action, { Now }: Selection): RunStatusFilter | undefined {
+  if (action === "resume") return "paused";
+  return action === "retry" && !Now ? "failed" : undefined;
+}
+
+function checkSelection(service: Service, action: Action, { Type, Prefix, Status, Now, From }: Selection): void {
   if (!Type && !Prefix) throw service.error("bad_request", "An action by filter needs a Type or a Prefix.");
+  if (Now && From !== undefined) throw service.error("bad_request", "A retry takes Now or From, not both.");
   if (Status === undefined) return;
-  if (action === "retry" && Status !== "failed" && Status !== "owed")
+  if (action === "resume" && Status !== "paused")
+    throw service.error("bad_request", `Only paused runs can be resumed, not ${Status} ones.`);
+  if (action === "retry" && !Now && Status !== "failed" && Status !== "owed")
     throw service.error("bad_request", `Only failed runs can be retried, not ${Status} ones.`);
   if (action === "retry" || Status === "retrying") return;
   if (Status === "owed") throw service.error("bad_request", `An owed run has ended, so nobody can ${action} it.`);
   if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }
 
-async function change(
-  service: Service,
-  action: Action,
-  ID: string,
-  { DryRun, Reason, From, requestId }: Selection,
-): Promise<boolean> {
-  checkChange(service, ID, action);
-  if (action === "retry") return Boolean(await retry(service, ID, { from: From, isDryRun: DryRun, requestId }));
-  if (DryRun) return true;
-  return (action === "cancel" ? cancel : terminate)(service, ID, { reason: Reason, requestId });
+async function change(service: Service, action: Action, id: string, selection: Selection): Promise<boolean> {
+  const { DryRun: isDryRun, Reason: reason, From: from, Now: isNow, signal, by, requestId } = selection;
+  const options = { isDryRun, reason, by, requestId };
+  if (action === "resume") return (await resumeRun(service, id, options)).Resumed === true;
+  checkChange(service, id, action);
+  if (action === "retry") return Boolean(await retryOrTryNow(service, id, { ...options, from, isNow }));
+  if (isDryRun) return true;
+  if (action !== "tell") return (action === "cancel" ? cancel : terminate)(service, id, options);
+  invariant(signal !== undefined, "tell has a signal");
+  await tell(service, id, { ...signal, from: by, requestId });
+  return true;
 }

@@ -1,25 +1,38 @@
 /**
- * Sends an open run back to one of its operations, in one entry. protocol/reset.ts decides what it keeps.
+ * Sends a run back to one of its operations, in one entry. protocol/reset.ts decides what it keeps.
  */
+import { begunSteps } from "../protocol/amend.js";
 import type { ResultOut } from "../protocol/answers.js";
-import { cancelChannel } from "../protocol/names.js";
-import type { CloseItem } from "../protocol/requests.js";
-import { planReset, signalIn, unreadValues, type ResetPlan } from "../protocol/reset.js";
+import { withMark } from "../protocol/labels.js";
+import { cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
+import { withRepair } from "../protocol/repair.js";
+import { inVersion, planReset, pointFor, signalIn, unreadValues, type ResetPlan } from "../protocol/reset.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
-import { callerEndedReason, type StoredData } from "../protocol/run.js";
+import { startSelect, type StoredData } from "../protocol/run.js";
 import type { RetryOut } from "../protocol/runs.js";
+import { shortError } from "../protocol/shorten.js";
 import type { Seen } from "../protocol/summary.js";
-import { terminatedRun } from "../protocol/timeline.js";
 import { isRepeated, requestIdFor } from "./change.js";
-import { unfinishedIn } from "./children.js";
+import { checkRepeated, repeatedBy, unfinishedIn } from "./children.js";
 import { hidesSteps, originals, readOutline, storedLength } from "./outline.js";
-import { patchOf, retryOut, rewrite, type RetryOptions } from "./retry.js";
+import {
+  amend,
+  checkCluster,
+  newRepair,
+  repairOut,
+  withRepairedRun,
+  type Effects,
+  type RepairOptions,
+} from "./repair.js";
+import { makeWay, patchOf, rewrite } from "./retry.js";
 import type { Service } from "./service.js";
-import { checkReadable, hasEnded, seeRun, unless } from "./states.js";
-import { stillOpen } from "./termination.js";
+import { checkReadable, decode, getChannel, unless } from "./states.js";
 
-export interface ResetOptions extends RetryOptions {
-  readonly from: string;
+export interface ResetOptions extends RepairOptions {
+  /** An operation, the name of a step or a called run, or `start`. See {@link pointFor} for its default. */
+  readonly from?: string | undefined;
+  readonly version?: string | undefined;
+  readonly dropsSignals?: boolean | undefined;
 }
 
 /** How often the run may change between the read of its journal and the write. */
@@ -29,46 +42,64 @@ const signalsLengthMax = 1024 * 1024;
 /** The service closes so many channels in one request. */
 const cancelledMax = 1024;
 
-/** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
-export async function reset(service: Service, id: string, options: ResetOptions): Promise<RetryOut> {
-  const requestId = options.isDryRun ? undefined : requestIdFor("reset", options.requestId);
-  for (let misses = 0; misses < missesMax; misses++) {
-    const seen = await seeRun(service, id);
-    if (!(await service.has("atomicChanges")))
-      throw service.error("not_ready", "A run can be reset when the cluster version is 3 or higher.");
-    const acceptRepeated = async (error: unknown) => {
-      unless("ended", "bad_request", "too_large")(error);
-      if (await isRepeated(service, seen.state, requestId)) return [];
-      throw error;
-    };
-    const tried = resetOnce(service, seen, { ...options, requestId }).catch(acceptRepeated);
-    const again = await tried.catch(unless("version_mismatch"));
-    if (again) return retryOut(id, options.isDryRun === true, { Again: [...again] });
-  }
-  throw service.error("busy", `${id} keeps changing. Pause it first: the reset ends the pause.`);
+/** @throws `not_found`, `not_ready`, `encoded`, `bad_request`, `too_large`, `busy` */
+export async function reset(service: Service, id: string, given: ResetOptions): Promise<RetryOut> {
+  await checkCluster(service, "A run can be reset");
+  const options = { ...given, requestId: requestIdFor("reset", given.requestId) };
+  const effects = await withRepairedRun(service, id, options, async (seen, looks) => {
+    if (looks > missesMax)
+      throw service.error("busy", `${id} keeps changing. Pause it first: the reset ends the pause.`);
+    checkReadable(service, seen);
+    const { state, run } = seen;
+    if (run === undefined) throw service.error("bad_request", `${id} has kept no journal for a reset. Start it again.`);
+    const from = pointFor(run, options);
+    if (from === undefined)
+      throw service.error("bad_request", 'A reset needs From: the name of a step, an Op of the timeline, or "start".');
+    const plan = await planOf(service, seen, run, from);
+    const isWaiting =
+      run.journal?.length === 0 && state.Selects.some(({ ID, Result }) => ID === startSelect && !Result);
+    return isWaiting ? moveWaiting(service, seen, run, options) : goBack(service, seen, plan, options);
+  });
+  return repairOut(id, options, effects);
 }
 
-/** @returns what runs again: nothing for a repeated request */
-async function resetOnce(service: Service, seen: Seen, options: ResetOptions): Promise<ResetPlan["again"]> {
-  const { state, run, status } = seen;
-  if (hasEnded(seen)) throw service.error("ended", `${state.ID} has ended: it is ${status}. Retry or fork it instead.`);
-  checkReadable(service, seen);
-  const plan = await planOf(service, seen, run as StoredData, options.from);
-  const received = await unreadAfter(service, seen, plan);
-  const Close = await laterChildren(service, seen, plan);
-  if (options.isDryRun) return plan.again;
-  const earlier = unfinishedIn({ seed: plan.run.data.seed, journal: plan.rollback.journal });
-  const children = Object.fromEntries(earlier.map(({ id }) => [id, true]));
-  const now = { nowMs: service.nowMs(), newSeed: () => service.newSeed() };
-  const data = { ...retriedData(plan, children, now), received };
+/** A run that waits for its start keeps its time, and its place in a queue. */
+async function moveWaiting(service: Service, seen: Seen, run: StoredData, options: ResetOptions): Promise<Effects> {
+  const { version, isDryRun, requestId } = options;
+  const repair = { ...newRepair(service, "reset", options), step: startSelect, version };
+  if (!isDryRun)
+    await amend(service, seen, { data: withRepair(inVersion(run, run, version), repair), patch: {} }, requestId);
+  return {};
+}
+
+async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: ResetOptions): Promise<Effects> {
+  const { state, done } = seen;
+  const { ID: id } = state;
+  const { version, requestId } = options;
+  const signals = options.dropsSignals ? [] : await laterSignals(service, seen, plan);
+  const received = [...signals, ...(await unread(service, seen, plan))];
+  const Cancelled = await laterChildren(service, seen, plan);
+  const children = earlierChildren(seen, plan);
+  const inTheWay = await checkRepeated(service, seen, repeatedBy(plan, children));
+  const effects = { Again: plan.again, Cancelled, Signals: signals.length, Warnings: plan.warnings };
+  if (options.isDryRun) return effects;
+  if (inTheWay.length > 0 && (await isRepeated(service, state, requestId))) return {};
+  await makeWay(service, inTheWay);
+  const error = done && "error" in done.result ? shortError(done.result.error) : undefined;
+  const repair = { ...newRepair(service, "reset", options), step: plan.step, version, error };
+  const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed() });
+  const data = withRepair(inVersion({ ...retried, received }, plan.run.data, version), repair);
   const body = {
     ...(await patchOf(service, state, data, plan.run.data)),
-    Add: retriedSelects(state.ID, data),
-    Close,
+    Labels: withMark(state.Labels, undefined),
+    Add: retriedSelects(id, data),
+    Close: Cancelled.map((child) => ({ Chan: cancelChannel(child), Value: "its parent was reset", IfOpen: true })),
+    Reopen: [permitChannel(id, plan.run.data), ...ownChannels(id)],
+    Own: ownChannels(id),
     // Its worker takes its places again, as after a retry.
     Free: [...new Set(state.Places?.map(({ As }) => As))],
   };
-  return (await rewrite(service, state, body, options.requestId)) ? plan.again : [];
+  return (await rewrite(service, state, body, requestId)) ? effects : {};
 }
 
 /** Plans on the outline of the journal. The steps that the plan removes have entries of their own there. */
@@ -79,52 +110,65 @@ async function planOf(
   from: string,
   stepsFrom = Infinity,
 ): Promise<ResetPlan> {
-  const LastDetails = (await service.holder?.(seen.state.ID))?.details ?? seen.state.LastDetails ?? null;
-  const state = { ...seen.state, LastDetails };
-  // The same steps are aborted as by a termination.
-  const { begun = [] } = terminatedRun({ ...seen, state }, run, service.nowMs()) ?? run;
+  const { state } = seen;
   const focus = { from, stepsFrom, ops: new Set(state.Results.map(({ Select }) => Select)) };
+  const begun = begunSteps(state, run, from);
   const plan = planReset(seen, await readOutline(service, state, { ...run, begun }, focus), from);
   if (typeof plan === "string") throw service.error("bad_request", plan);
   if (stepsFrom < Infinity || !hidesSteps(plan.rollback.removed)) return plan;
   return planOf(service, seen, run, from, storedLength(plan.rollback.journal));
 }
 
-/** A signal does not come twice, so those that the removed part has read return to the run. So do values on their way to it. */
-async function unreadAfter(service: Service, seen: Seen, plan: ResetPlan): Promise<ResultOut[]> {
-  const { state, ownId } = seen;
+/** A signal does not come twice, so those that the removed part has read return to the run. */
+async function laterSignals(service: Service, { state, ownId }: Seen, plan: ResetPlan): Promise<ResultOut[]> {
   const signals: ResultOut[] = [];
   let length = 0;
   for await (const entry of originals(service, state, plan.rollback.removed)) {
     const signal = signalIn(entry, ownId);
     if (signal === undefined) continue;
     length += JSON.stringify(signal).length;
-    if (length > signalsLengthMax)
-      throw tooLarge(service, `The signals that ${state.ID} has read since then are too large`);
+    if (length > signalsLengthMax) {
+      const why = `The signals that ${state.ID} has read since then are too large to return.`;
+      throw service.error("too_large", `${why} Choose a later step, or drop the signals.`);
+    }
     signals.push(signal);
   }
-  const unread = unreadValues(seen, plan.run.data);
+  return signals;
+}
+
+/** The values that are on their way to the run. */
+async function unread(service: Service, seen: Seen, plan: ResetPlan): Promise<ResultOut[]> {
+  const values = unreadValues(seen, plan.run.data);
   // A node reads large results as null if a state has many of them.
-  if (unread.some(({ Data }) => Data === null))
+  if (values.some(({ Data }) => Data === null))
     throw service.error(
       "busy",
-      `${state.ID} has received a value that a reset could lose. Let a worker take it first.`,
+      `${seen.state.ID} has received a value that a reset could lose. Let a worker take it first.`,
     );
-  return [...signals, ...unread];
+  return Promise.all(values.map(async (one) => ({ ...one, Data: (await decode(service, one.Data)) ?? null })));
 }
 
-/** A child with an `id` from the code continues, because the next start with that ID finds it. */
-async function laterChildren(service: Service, { state, space }: Seen, plan: ResetPlan): Promise<CloseItem[]> {
+/** For `gaps.children`. Of those that it leaves out, the worker starts the calls again that the end of the run has cancelled. */
+function earlierChildren(
+  { status }: Seen,
+  { run, rollback: { journal }, isEnding }: ResetPlan,
+): Record<string, boolean> {
+  const { seed, gaps } = run.data;
+  if (gaps) return gaps.children;
+  // A termination cancels only activities.
+  const isTerminated = status === "terminated";
+  const surviving = journal.filter(({ activity }) => (isTerminated ? activity === undefined : !isEnding));
+  return Object.fromEntries(unfinishedIn({ seed, journal: surviving }).map(({ id }) => [id, true]));
+}
+
+/** The children to cancel. One with an `id` from the code continues, because the next start with that ID finds it. */
+async function laterChildren(service: Service, { state, space }: Seen, plan: ResetPlan): Promise<string[]> {
   const later = unfinishedIn({ seed: plan.run.data.seed, journal: plan.rollback.removed });
-  const chans = later.flatMap(({ id, isNamed }) => (isNamed ? [] : cancelChannel(space + id)));
-  if (chans.length > cancelledMax)
-    throw tooLarge(service, `${state.ID} has more than ${cancelledMax} unfinished children since then`);
-  return stillOpen(
-    service,
-    chans.map((Chan) => ({ Chan, Value: callerEndedReason, IfOpen: true })),
-  );
-}
-
-function tooLarge(service: Service, why: string): Error {
-  return service.error("too_large", `${why}. Choose a later step, or fork the run and terminate it.`);
+  const ids = later.flatMap(({ id, isNamed }) => (isNamed ? [] : space + id));
+  if (ids.length > cancelledMax) {
+    const why = `${state.ID} has more than ${cancelledMax} unfinished children since then.`;
+    throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
+  }
+  const chans = await Promise.all(ids.map((id) => getChannel(service, cancelChannel(id)).catch(unless("forbidden"))));
+  return ids.filter((_, at) => chans[at]?.Receivers);
 }

@@ -7,26 +7,27 @@ import { journalChange, writeRun } from "../protocol/format.js";
 import { ownChannels } from "../protocol/names.js";
 import { owedBy, retriedRun } from "../protocol/owed.js";
 import { channelPath } from "../protocol/paths.js";
+import { withRepair, type NewRepair } from "../protocol/repair.js";
+import { shortError } from "../protocol/shorten.js";
 import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
 import type { FailedRun, RetryPlan } from "../protocol/retry.js";
 import type { DoneData, RunningData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
-import type { PatchBody } from "../protocol/requests.js";
+import type { CloseItem, PatchBody } from "../protocol/requests.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { checkRepeated, repeatedBy } from "./children.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
+import { listedMax, newRepair, repairOut, type RepairOptions } from "./repair.js";
 import { forget } from "./restart.js";
 import type { Service } from "./service.js";
 import { retryInSteps } from "./several-requests.js";
 import { apart, checkReadable, encode, seeRun, unless, withRun } from "./states.js";
 
-export interface RetryOptions {
+export interface RetryOptions extends RepairOptions {
   /** An operation, or the name of a step or a called run. Default: what has failed. */
   readonly from?: string | undefined;
-  readonly isDryRun?: boolean | undefined;
-  readonly requestId?: string | undefined;
 }
 
 interface Lists {
@@ -35,17 +36,24 @@ interface Lists {
   readonly Owed: string[];
 }
 
-/** @see RetryOptions */
-interface Revival extends RetryOptions {
+export function newLists(): Lists {
+  return { Again: [], MaybeAgain: [], Owed: [] };
+}
+
+/** `requestId` is that of the write. */
+interface Revival extends RepairOptions {
+  readonly repair: NewRepair;
   readonly lists: Lists;
+  /** See {@link Retried.request}. */
+  readonly request?: string | undefined;
+  /** A failed task that stays as it is, and the result that its caller gets in place of its error. */
+  readonly settled?: { readonly child: string; readonly result: CloseItem } | undefined;
   /** The run that the user has named, if this one is below it. */
   readonly top?: Seen;
   /** The run that has awaited this one. */
   readonly parent?: Seen;
 }
 
-/** Of each list in the answer. */
-const listedMax = 1000;
 /** The service reopens so many channels in one request. Further promises of a run are deleted before, one by one. */
 const reopenedMax = 1024;
 /** Characters of the entries that a retry moves in the journal. It needs one request for that, and none can be larger. */
@@ -56,58 +64,75 @@ const movedLengthMax = 20 * 1024 * 1024;
  *   `from`, if the retry would repeat nothing, or if it would repeat work that a failed compensation has not undone
  */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
-  const { isDryRun = false, requestId } = options;
+  const { from, isDryRun } = options;
+  const request = options.requestId && fingerprint(options.requestId);
+  const requestId = requestIdFor("retry", options.requestId);
   return withRun(service, id, async (seen) => {
     const { retried } = seen.run ?? {};
-    const lists: Lists = { Again: [], MaybeAgain: [], Owed: [] };
+    const lists = newLists();
     // The run remembers its last retry, and the service remembers the earlier ones.
-    const isLast = !isDryRun && requestId !== undefined && retried?.request === fingerprint(requestId);
+    const isLast = !isDryRun && request !== undefined && retried?.request === request;
     const acceptRepeated = async (error: unknown) => {
       unless("not_failed", "bad_request")(error);
-      if (isDryRun || !(await isRepeated(service, seen.state, requestIdFor("retry", requestId)))) throw error;
+      if (isDryRun || !(await isRepeated(service, seen.state, requestId))) throw error;
     };
-    const isNew = !isLast && (await reviveFailed(service, seen, { ...options, lists }).catch(acceptRepeated));
-    return retryOut(id, isDryRun, isNew ? lists : { Owed: isLast && retried.isOwed ? [id] : [] });
+    const repair = { ...newRepair(service, "retry", options), step: from };
+    const revival = { ...options, request, requestId, repair, lists };
+    const isNew = !isLast && (await reviveFailed(service, seen, from, revival).catch(acceptRepeated));
+    return repairOut(id, options, isNew ? lists : { Owed: isLast && retried.isOwed ? [id] : [] });
   });
 }
 
-export function retryOut(ID: string, DryRun: boolean, lists: Partial<Lists>): RetryOut {
-  const { Again = [], MaybeAgain = [], Owed = [] } = lists;
-  return {
-    ...{ ID, DryRun, Again: Again.slice(0, listedMax), MaybeAgain: MaybeAgain.slice(0, listedMax) },
-    ...(Owed.length > 0 && { Owed: Owed.slice(0, listedMax) }),
-    Complete: Math.max(Again.length, MaybeAgain.length) <= listedMax,
-  };
-}
-
-async function reviveFailed(service: Service, seen: Seen, options: Revival): Promise<boolean> {
+async function reviveFailed(
+  service: Service,
+  seen: Seen,
+  from: string | undefined,
+  options: Revival,
+): Promise<boolean> {
   const { state, status, done } = seen;
   if (status === "failed" || isOwing(seen)) checkReadable(service, seen);
-  if (done && (done.failed ?? isOwing(seen))) return revive(service, seen, done, options);
-  const advice = status === "paused" ? " Resume it instead." : done ? " Fork it to run it again." : "";
-  throw service.error("not_failed", `Only a failed run can be retried, and ${state.ID} is ${status}.${advice}`);
+  if (!done || !(done.failed ?? isOwing(seen)))
+    throw service.error(
+      "not_failed",
+      `Only a failed run can be retried, and ${state.ID} is ${status}.${adviceFor(seen)}`,
+    );
+  const plan = await planFor(service, seen, done, from);
+  const objection = objectionTo(plan, state.ID, from);
+  if (objection !== undefined) throw service.error("bad_request", objection);
+  return revive(service, seen, plan, options);
+}
+
+function adviceFor({ status, done, run }: Seen): string {
+  if (status === "paused") return " Resume it instead.";
+  if (done) return " Fork it to run it again.";
+  return run?.retries ? ' With "now", its failing steps are tried at once.' : "";
 }
 
 /** Children come first, because the run must know which of them go on. @returns false for a repeated request */
-async function revive(service: Service, seen: Seen, done: DoneData, options: Revival): Promise<boolean> {
+export async function revive(service: Service, seen: Seen, plan: RetryPlan, options: Revival): Promise<boolean> {
   const { state } = seen;
-  const { isDryRun, requestId, lists, top = seen } = options;
-  const plan = await checkedPlan(service, seen, done, options);
+  const { isDryRun, requestId, by, reason, lists, settled, top = seen } = options;
   if (plan.isOwed) lists.Owed.push(state.ID);
   const { again, maybe } = againOf(plan, seen);
   // One more than is listed shows that the list is not complete.
   lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
   lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
-  const { children, failed, inTheWay } = await childrenOf(service, plan, top);
+  const { children, failed, inTheWay } = await childrenOf(service, plan, top, settled?.child);
   const changesOthers = !isDryRun && failed.length + inTheWay.length > 0;
-  if (changesOthers && (await isRepeated(service, state, requestIdFor("retry", requestId)))) return false;
+  if (changesOthers && (await isRepeated(service, state, requestId))) return false;
+  const below = { isDryRun, by, reason, repair: newRepair(service, "retry", options), lists, top, parent: seen };
   const act = async (child: Seen) =>
-    child.done && canContinue(child) && revive(service, child, child.done, { isDryRun, lists, top, parent: seen });
+    child.done && canContinue(child) && revive(service, child, await planFor(service, child, child.done), below);
   for (const id of failed) await withRun(service, id, act).catch(unless("not_found"));
-  for (const id of isDryRun ? [] : inTheWay) await apart(service, (own) => forget(own, id, hasError));
+  if (!isDryRun) await makeWay(service, inTheWay);
   const isNew = isDryRun === true || (await store(service, seen, plan, { ...options, children }));
   await dropOutline(service, state);
   return isNew;
+}
+
+/** Deletes the runs that have ended with an error, and whose IDs new children need. */
+export async function makeWay(service: Service, ids: readonly string[]): Promise<void> {
+  for (const id of ids) await apart(service, (own) => forget(own, id, hasError));
 }
 
 /** @returns false for a repeated request */
@@ -115,21 +140,27 @@ async function store(
   service: Service,
   { state, space }: Seen,
   plan: RetryPlan,
-  { requestId, parent, children }: Revival & { readonly children: Readonly<Record<string, boolean>> },
+  options: Revival & { readonly children: Readonly<Record<string, boolean>> },
 ): Promise<boolean> {
-  const request = requestId === undefined ? undefined : fingerprint(requestId);
-  const data = retriedData(plan, children, { nowMs: service.nowMs(), newSeed: () => service.newSeed(), request });
+  const { requestId, request, repair, parent, children, settled } = options;
+  const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed(), request });
+  const data = withRepair(retried, { ...repair, error: shortError(plan.run.error) });
   // The end of a terminated parent is still closed, and would cancel the task at once.
   const isCalled = data.task && parent?.ownId === data.parent && parent?.status !== "terminated";
   const body = {
     ...(await patchOf(service, state, data, plan.run.data)),
     Add: retriedSelects(state.ID, data, isCalled ? parent?.state.ID : undefined),
-    Reopen: [...plan.channels.map((chan) => space + chan), ...ownChannels(state.ID)],
+    Reopen: [
+      ...plan.channels.map((chan) => space + chan),
+      ...ownChannels(state.ID),
+      ...(settled ? [settled.result.Chan] : []),
+    ],
+    ...(settled && { Close: [settled.result] }),
     Own: ownChannels(state.ID),
   };
   try {
     if (!(await service.has("atomicChanges"))) return await retryInSteps(service, state, body);
-    return await rewrite(service, state, body, requestIdFor("retry", requestId));
+    return await rewrite(service, state, body, requestId);
   } catch (error) {
     if (body.Journal?.Add?.length) unless("too_large", "too_many")(error);
     throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
@@ -153,7 +184,7 @@ export async function rewrite(
 }
 
 /** @throws `bad_request` */
-async function checkedPlan(service: Service, seen: Seen, done: DoneData, { from, top }: Revival): Promise<RetryPlan> {
+export async function planFor(service: Service, seen: Seen, done: DoneData, from?: string): Promise<RetryPlan> {
   const { state, ownId } = seen;
   const [run, { result }] = [retriedRun(done), done];
   const noJournal = () => {
@@ -164,8 +195,6 @@ async function checkedPlan(service: Service, seen: Seen, done: DoneData, { from,
   const { undone, ...stored } = run;
   const plan = await planOf(service, state, stored, { id: ownId, error: result.error, undone, done, from });
   if (!plan.isOwed && done.run === undefined) throw noJournal();
-  const objection = top ? undefined : objectionTo(plan, state.ID, from);
-  if (objection !== undefined) throw service.error("bad_request", objection);
   return plan;
 }
 
@@ -218,10 +247,11 @@ function movesTooMuch(service: Service, { ID }: StateOut): Error {
  * Finds the called runs that have failed and can continue. The code starts the others again.
  * @returns `gaps.children` for the worker, those runs, and the runs whose IDs the new children need
  */
-async function childrenOf(service: Service, plan: RetryPlan, top: Seen) {
-  const children: Record<string, boolean> = {};
+async function childrenOf(service: Service, plan: RetryPlan, top: Seen, settled: string | undefined) {
+  const children: Record<string, boolean> = settled === undefined ? {} : { [settled]: true };
   const failed: string[] = [];
   for (const id of new Set([...plan.children, ...plan.calls])) {
+    if (id === settled) continue;
     const seen = await seeRun(service, top.space + id).catch(unless("not_found"));
     // A deleted call may have completed, and then its caller still finds the result.
     if (seen === undefined && !plan.children.includes(id)) continue;

@@ -223,9 +223,14 @@ const quickLooks = 3;
  * Calls `act` with the run as it is, and again whenever somebody else was faster.
  * @throws `busy`
  */
-export async function withRun<T>(service: Service, id: string, act: (seen: Seen) => Promise<T>): Promise<T> {
+export async function withRun<T>(
+  service: Service,
+  id: string,
+  act: (seen: Seen) => Promise<T>,
+  query: Request["query"] = {},
+): Promise<T> {
   for (let looks = -quickLooks, wait = {}; looks < looksMax; looks++) {
-    const seen = await seeRun(service, id, wait);
+    const seen = await seeRun(service, id, { ...query, ...wait });
     const done = await act(seen).then((value) => ({ value }), unless("lock_error", "version_mismatch"));
     if (done) return done.value;
     wait = { after: seen.state.Version, wait: Math.min(20 * (3 ** Math.max(0, looks) - 1), holdMs / 4) / 1000 };

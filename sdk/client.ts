@@ -1,6 +1,7 @@
 /**
  * `slct/client`: a typed client of the service. It needs nothing but `fetch`.
  */
+import { tokenNameOf } from "./client/access.js";
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
@@ -74,6 +75,7 @@ export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inbo
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
 export type { ListLeasesOptions } from "./client/operations.js";
+export type { RepairOptions, ResetOptions, Settlement } from "./client/repairs.js";
 export type { RetryFilter, RetryRunOptions } from "./client/retries.js";
 export type {
   ChangeRunsOptions,
@@ -93,6 +95,7 @@ export type {
   RecordCaseOut,
   RecordOut,
   RetryOut,
+  SettledOut,
   RunOut,
   LimitWaitOut,
   RunProblemOut,
@@ -230,13 +233,22 @@ export function createClient(options: ClientOptions | string): Client {
   const requester = new Requester(transport);
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
   const calls = { ...stateCalls(requester), ...channelCalls(requester) };
-  const access = { calls, requester, clock: transport.clock, codecs: codecList(given.codec), newSeed, interceptors };
+  const tokenName = tokenNameOf(requester, Boolean(given.token));
+  const access = {
+    tokenName,
+    calls,
+    requester,
+    clock: transport.clock,
+    codecs: codecList(given.codec),
+    newSeed,
+    interceptors,
+  };
   const all = {
     ...calls,
     ...takeCalls(calls, transport.clock),
     ...eventCalls(requester),
     ...operationCalls(requester),
-    ...processCalls(access, Boolean(given.token)),
+    ...processCalls(access),
     ...runCalls(access),
     ...limitCalls(access),
   };

@@ -1,9 +1,9 @@
 /**
- * PUT and PATCH of a state: put it back under its lock, or change it by force. start.ts has the PUT without a lock.
+ * PUT and PATCH of a state: put it back under its lock, or change it without. start.ts has the PUT without a lock.
  */
 
 import { applyClose } from "./channels.js";
-import { clearDelay, checkLock, dropLease, renewLease, resume } from "./lock.js";
+import { abandonLease, clearDelay, checkLock, dropLease, renewLease, resume } from "./lock.js";
 import { checkCondition, checkVersion, missing } from "./condition.js";
 import { nestData, writeData } from "./data.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
@@ -75,9 +75,10 @@ function closeIf(txn: Txn, draft: Draft, command: PatchCommand): Handled {
 function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   const journal = txn.has("journal") ? command.journal : undefined;
   const isForced = command.kind === "patch" && command.force === true;
+  const isAmended = command.kind === "patch" && command.amend === true;
   const refusal =
     checkConditions(draft, command) ??
-    (isForced ? undefined : checkLock(txn, draft, command.lock)) ??
+    (isForced || isAmended ? undefined : checkLock(txn, draft, command.lock)) ??
     (journal && checkJournal(draft.now.journal?.length ?? 0, journal));
   if (refusal) return refusal;
   const plan = planOf(txn, draft, command);
@@ -87,10 +88,15 @@ function putBack(txn: Txn, draft: Draft, command: PutBack): Handled {
   const unstored = store(txn, draft, command);
   if (unstored) return unstored;
   if (journal) writeJournal(txn, draft, journal);
-  applyPlan(txn, draft, plan, command.hold ?? false);
-  if (isForced) takeOver(txn, draft);
-  else confirmPlaces(draft);
-  if (!command.hold) noteEnd(txn, draft, command);
+  draft.now.selects = [...plan.kept];
+  withdrawSelects(txn, plan.cancelled);
+  if (isAmended) amend(txn, draft, command);
+  else {
+    endTurn(txn, draft, command.hold ?? false);
+    if (isForced) takeOver(txn, draft);
+    else confirmPlaces(draft);
+    if (!command.hold) noteEnd(txn, draft, command);
+  }
   const reports = applyExtras(txn, draft, { extras: command, selects: plan.added });
   return finish(txn, draft, { command, reports, created: false });
 }
@@ -109,6 +115,7 @@ function planOf(txn: Txn, { now }: Draft, command: PutBack): Plan | Refusal {
     nowMs: txn.nowMs,
   };
   if (command.kind === "put") return planPut(command.selects, held);
+  if (command.amend) return planPatch(command.add ?? [], { ...held, delivered: [] });
   return command.force ? planForced(command.add ?? [], held) : planPatch(command.add ?? [], held);
 }
 
@@ -117,6 +124,18 @@ function takeOver(txn: Txn, draft: Draft): void {
   if (draft.now.paused) resume(txn, draft);
   draft.isForced = true;
   wake(txn, draft);
+}
+
+/** The holder would overwrite new data, so it loses its lease. The next one gets the same results, and its details. */
+function amend(txn: Txn, draft: Draft, { data, journal }: PutBack): void {
+  touch(draft, "state.changed");
+  if (draft.now.paused) resume(txn, draft);
+  else note(txn, draft, "changed");
+  if (data === undefined && journal === undefined) return;
+  if (draft.now.lock) confirmPlaces(draft);
+  abandonLease(txn, draft);
+  clearDelay(txn, draft);
+  takeOver(txn, draft);
 }
 
 /** PUT replaces everything but the traits. PATCH replaces what it names; `null` removes it. */
@@ -133,10 +152,8 @@ function store(txn: Txn, draft: Draft, command: PutBack): Refusal | undefined {
   return undefined;
 }
 
-function applyPlan(txn: Txn, draft: Draft, plan: Plan, hold: boolean): void {
+function endTurn(txn: Txn, draft: Draft, hold: boolean): void {
   const { now } = draft;
-  now.selects = [...plan.kept];
-  withdrawSelects(txn, plan.cancelled);
   touch(draft, hold ? "state.changed" : "state.put_back");
   note(txn, draft, hold ? "changed" : "put_back");
   if (hold && now.lock) return renewLease(txn, draft);

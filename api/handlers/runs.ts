@@ -10,7 +10,10 @@ import { fork } from "../../runs/fork.js";
 import { listRuns } from "../../runs/list.js";
 import { readRun } from "../../runs/read.js";
 import { reset } from "../../runs/reset.js";
-import { retry } from "../../runs/retry.js";
+import type { RepairOptions } from "../../runs/repair.js";
+import { resumeRun } from "../../runs/resume.js";
+import { settle } from "../../runs/settle.js";
+import { retryOrTryNow } from "../../runs/try-now.js";
 import type { Service } from "../../runs/service.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
 import { newRun, startRun } from "../../runs/start.js";
@@ -19,9 +22,20 @@ import { tell } from "../../runs/tell.js";
 import { readTimeline } from "../../runs/timeline.js";
 import { statusFilters, type AnsweredOut } from "../../protocol/runs.js";
 import { valueModes } from "../../protocol/timeline.js";
+import type { BodyOf } from "../bodies.js";
 import { bodyOf, idOf, json, neededBodyOf, waitMsOf, type Exchange, type Reply } from "../exchange.js";
 import { filterOf, flagOf, labelsOf, limitOf, oneOf, preconditionsOf } from "../wire/query.js";
-import { forkOf, letterOf, pointOf, selectionOf, startOf, textOf, valueOf } from "../wire/runs.js";
+import {
+  forkOf,
+  letterOf,
+  outcomeOf,
+  pointOf,
+  selectionOf,
+  startOf,
+  textOf,
+  valueOf,
+  versionOf,
+} from "../wire/runs.js";
 import { refuse } from "../wire/values.js";
 
 export type RunHandler = (exchange: Exchange, service: Service) => Promise<Reply | undefined>;
@@ -118,22 +132,44 @@ export const terminateRun: RunHandler = async (exchange, service) => {
   return answer(exchange, await readRun(service, id), { isChanged });
 };
 
-export const retryRun: RunHandler = async (exchange, service) => {
-  const { id, requestId } = changeOf(exchange);
+function repairOf(
+  exchange: Exchange,
+  { Reason, DryRun }: BodyOf<"ResumeRunBody">,
+): RepairOptions & { readonly id: string } {
   checkNoQuery(exchange);
-  const { From, DryRun: isDryRun } = await bodyOf(exchange, "RetryRunBody");
+  return { ...changeOf(exchange), isDryRun: DryRun, by: exchange.caller?.name, reason: textOf(Reason, "Reason") };
+}
+
+export const retryRun: RunHandler = async (exchange, service) => {
+  const body = await bodyOf(exchange, "RetryRunBody");
+  const { id, ...options } = repairOf(exchange, body);
   checkChange(service, id, "retry");
-  const retried = await retry(service, id, { from: pointOf(From), isDryRun, requestId });
-  return answer(exchange, retried, { isChanged: !isDryRun });
+  const retried = await retryOrTryNow(service, id, { ...options, from: pointOf(body.From), isNow: body.Now });
+  return answer(exchange, retried, { isChanged: !body.DryRun });
+};
+
+export const settleStep: RunHandler = async (exchange, service) => {
+  const body = await neededBodyOf(exchange, "SettleBody");
+  const { id, ...options } = repairOf(exchange, body);
+  const step =
+    textOf(body.Step?.toString(), "Step") ?? refuse("Give Step: the name of a step, or its Op in the timeline.");
+  checkChange(service, id, "settle");
+  const settled = await settle(service, id, { ...options, step, outcome: outcomeOf(body) });
+  return answer(exchange, settled, { isChanged: !body.DryRun });
 };
 
 export const resetRun: RunHandler = async (exchange, service) => {
-  const { id, requestId } = changeOf(exchange);
-  checkNoQuery(exchange);
-  const { From, DryRun: isDryRun } = await neededBodyOf(exchange, "ResetBody");
-  const from = pointOf(From) ?? refuse("A reset needs From: the name of a step, or an Op of the timeline.");
+  const body = await neededBodyOf(exchange, "ResetBody");
+  const { id, ...options } = repairOf(exchange, body);
+  const own = { from: pointOf(body.From), version: versionOf(body.CodeVersion), dropsSignals: body.DropSignals };
   checkChange(service, id, "reset");
-  return answer(exchange, await reset(service, id, { from, isDryRun, requestId }), { isChanged: !isDryRun });
+  return answer(exchange, await reset(service, id, { ...options, ...own }), { isChanged: !body.DryRun });
+};
+
+export const resumePausedRun: RunHandler = async (exchange, service) => {
+  const { id, ...options } = repairOf(exchange, await bodyOf(exchange, "ResumeRunBody"));
+  const resumed = await resumeRun(service, id, options);
+  return answer(exchange, resumed, { isChanged: !resumed.DryRun && resumed.Resumed === true });
 };
 
 export const forkRun: RunHandler = async (exchange, service) => {
@@ -146,10 +182,13 @@ export const forkRun: RunHandler = async (exchange, service) => {
 export function changeByFilter(action: Action): RunHandler {
   return async (exchange, service) => {
     checkNoQuery(exchange);
-    const body = await bodyOf(exchange, action === "retry" ? "RetryRunsBody" : "EndRunsBody");
+    const body =
+      action === "tell"
+        ? await neededBodyOf(exchange, "TellRunsBody")
+        : await bodyOf(exchange, action === "retry" ? "RetryRunsBody" : "EndRunsBody");
     const { requestId } = preconditionsOf(exchange.req);
     const selection = selectionOf(body, exchange.api.rules.limits.idBytesMax);
-    const page = await changeRuns(service, action, { ...selection, requestId });
+    const page = await changeRuns(service, action, { ...selection, requestId, by: exchange.caller?.name });
     return answer(exchange, page, { isChanged: !page.DryRun && page.Changed.length > 0 });
   };
 }

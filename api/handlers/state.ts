@@ -96,7 +96,14 @@ export async function getState(exchange: Exchange): Promise<Reply> {
   const wanted = wantedOf(exchange);
   const read = (until?: Until) => memory.records.run(() => stateReply(exchange, id, until));
   await freshen(exchange);
-  const question = ["state", id, query.get("until"), req.headers["if-none-match"], inner?.isParsed];
+  const question = [
+    "state",
+    id,
+    query.get("until"),
+    query.get("holder"),
+    req.headers["if-none-match"],
+    inner?.isParsed,
+  ];
   const early = await memory.shared(node, [...question, wanted?.until], () => read(wanted?.until));
   if (early || !wanted) return early as Reply;
   await node.watch(id, wanted.until, { waitMs: wanted.waitMs, signal: signalOf(exchange) });
@@ -114,7 +121,7 @@ async function stateReply(exchange: Exchange, id: string, until: Until | undefin
     return { status: 304, body: "", headers: { "Slct-Index": String(index), ...tag } };
   }
   const state = query.get("until") === "done" ? asDone(record.state) : record.state;
-  return chunks(200, stateChunks(lightened(exchange, state), record.data), index, tag);
+  return chunks(200, stateChunks(lightened(exchange, state), record.data, query.get("holder") === "true"), index, tag);
 }
 
 /** Clients that wait for `done` may compare it with the status, and would ask again at once. */

@@ -111,6 +111,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
+      Holder: {
+        description:
+          "Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat.",
+        type: "object",
+        properties: { Details: { description: "Any JSON." } },
+        required: ["Details"],
+      },
       Life: {
         description:
           "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
@@ -203,6 +210,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       LastErrorAt: { type: "integer" },
       NextCallAt: { description: "When a callback that failed is repeated.", type: "integer" },
       LastDetails: { description: "What the last holder sent with its heartbeats." },
+      Holder: {
+        description:
+          "Only with `?holder=true`, while somebody has the lock. `Details` are those of its last heartbeat.",
+        type: "object",
+        properties: { Details: { description: "Any JSON." } },
+        required: ["Details"],
+      },
       Life: {
         description:
           "Tells apart the states that have this ID one after the other. In cluster version 3, every new state has it.",
@@ -831,6 +845,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
               "owed",
             ],
           },
+          Ended: {
+            description: "Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused.",
+            const: true,
+          },
         },
         required: ["Kind", "Since", "Members"],
       },
@@ -1135,6 +1153,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "owed",
               ],
             },
+            Ended: {
+              description: "Of `failed`: the state has ended, so it waits for nobody. Absent if it is paused.",
+              const: true,
+            },
           },
           required: ["Kind", "Since", "Members"],
         },
@@ -1341,6 +1363,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             type: "string",
           },
           NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
+          Attempt: {
+            description:
+              "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
+            type: "integer",
+          },
+          AttemptsMax: { type: "integer" },
         },
         required: ["Code", "Message", "Since"],
       },
@@ -1446,12 +1474,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           "cancel",
           "undo",
           "retry",
+          "repair",
           "end",
         ],
       },
       Name: {
         description:
-          "The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select.",
+          "The step, the inbox, the workflow or `queue.activity` that is called, the channel, the cases of a select, or the repair.",
         type: "string",
       },
       Status: {
@@ -1505,6 +1534,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         type: "string",
       },
       SentAt: { type: "integer" },
+      By: {
+        description:
+          "Of a retry or a repair: the name of the token that has made it. Writers of the raw state can forge it.",
+        type: "string",
+      },
+      Reason: { type: "string" },
+      Step: {
+        description: "The step that a repair has settled, or to which it has sent the run back.",
+        type: "string",
+      },
+      CodeVersion: { description: "The version to which a reset has moved the run.", type: "string" },
       Output: {
         description: "Of `start`: the input. Of a step that runs: its last heartbeat. Otherwise what the code got.",
       },
@@ -1612,6 +1652,12 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                   type: "string",
                 },
                 NextAt: { description: "When the next attempt of the step is due.", type: "integer" },
+                Attempt: {
+                  description:
+                    "The number of the next or running attempt, and that of the last one. Both are absent if no limit is known.",
+                  type: "integer",
+                },
+                AttemptsMax: { type: "integer" },
               },
               required: ["Code", "Message", "Since"],
             },
@@ -1891,7 +1937,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     required: ["ID", "Name", "Data"],
   },
   Retried: {
-    description: "What a retry does, or would do.",
+    description: "What a retry or another repair does, or would do.",
     type: "object",
     properties: {
       ID: { type: "string" },
@@ -1926,12 +1972,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "cancel",
                 "undo",
                 "retry",
+                "repair",
                 "end",
               ],
             },
             Name: {
               description:
-                "The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select.",
+                "The step, the inbox, the workflow or `queue.activity` that is called, the channel, the cases of a select, or the repair.",
               type: "string",
             },
             Status: {
@@ -1990,12 +2037,13 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
                 "cancel",
                 "undo",
                 "retry",
+                "repair",
                 "end",
               ],
             },
             Name: {
               description:
-                "The step, the inbox, the workflow or `queue.activity` that is called, the channel, or the cases of a select.",
+                "The step, the inbox, the workflow or `queue.activity` that is called, the channel, the cases of a select, or the repair.",
               type: "string",
             },
             Status: {
@@ -2028,6 +2076,65 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
       Owed: {
         description:
           "Runs that have a failed compensation. The retry only finishes that, and they end with their first error again.",
+        type: "array",
+        items: { type: "string" },
+      },
+      Settled: {
+        description: "The step or the call that gets an outcome by hand, as it was before.",
+        type: "object",
+        properties: {
+          Op: {
+            description:
+              "Unique within the run. `3.2` is the second operation of the thread that `3` has started, and `4@17.1` the first one in iteration 17 of the loop `4`. Records that are no operations of the code have a word.",
+            type: "string",
+          },
+          Kind: {
+            type: "string",
+            enum: [
+              "start",
+              "step",
+              "sleep",
+              "select",
+              "message",
+              "call",
+              "spawn",
+              "close",
+              "loop",
+              "cancel",
+              "undo",
+              "retry",
+              "repair",
+              "end",
+            ],
+          },
+          Name: {
+            description:
+              "The step, the inbox, the workflow or `queue.activity` that is called, the channel, the cases of a select, or the repair.",
+            type: "string",
+          },
+          Status: {
+            type: "string",
+            enum: [
+              "running",
+              "retrying",
+              "waiting",
+              "unread",
+              "completed",
+              "failed",
+              "cancelled",
+              "terminated",
+              "refused",
+            ],
+          },
+          Child: { description: "The run that was started or awaited, or that a message was sent to.", type: "string" },
+        },
+        required: ["Op", "Kind", "Status"],
+      },
+      Cancelled: { description: "Of a reset: the children that it cancels.", type: "array", items: { type: "string" } },
+      Signals: { description: "Of a reset: how many signals the run gets again.", type: "integer" },
+      Resumed: { description: "Of a resume. False: the run was not paused.", type: "boolean" },
+      Warnings: {
+        description: "What the repair does not do, in sentences for people.",
         type: "array",
         items: { type: "string" },
       },

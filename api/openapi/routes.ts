@@ -31,7 +31,7 @@ const runMutation = ["runId", ...mutation] as const;
 function byFilter(verb: string, name: BodyName): RouteDoc {
   return {
     summary: `${verb} the runs that pass a filter, a page at a time. Repeat it with the cursor until that is null.`,
-    parameters: ["SlctMinIndex"],
+    parameters: ["RequestId", "SlctMinIndex"],
     body: name,
     bodyRequired: true,
     answers: { 200: "RunsChanged" },
@@ -109,19 +109,34 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_found", "ended", "busy", "not_ready"],
   },
   "POST /run/{id}/retry": {
-    summary: "Continue a failed run where it has failed, or say what that would run again.",
+    summary: "Continue a failed run where it has failed. With Now, steps in backoff try at once.",
     parameters: runMutation,
     body: "RetryRunBody",
     answers: { 200: "Retried" },
-    errors: [...body, "not_found", "not_failed", "encoded", "busy"],
+    errors: [...body, "not_found", "not_failed", "encoded", "busy", "not_ready"],
   },
   "POST /run/{id}/reset": {
-    summary: "Send an open run back to the step From, or say what that would run again. Nothing is undone.",
+    summary: "Send a run back to the step From, or say what that would run again. Nothing is undone.",
     parameters: runMutation,
     body: "ResetBody",
     bodyRequired: true,
     answers: { 200: "Retried" },
+    errors: [...body, "not_found", "encoded", "busy", "not_ready"],
+  },
+  "POST /run/{id}/settle": {
+    summary: "Give a running, retrying or failed step, or a called activity, its outcome by hand.",
+    parameters: runMutation,
+    body: "SettleBody",
+    bodyRequired: true,
+    answers: { 200: "Retried" },
     errors: [...body, "not_found", "ended", "encoded", "busy", "not_ready"],
+  },
+  "POST /run/{id}/resume": {
+    summary: "End the pause of a run.",
+    parameters: runMutation,
+    body: "ResumeRunBody",
+    answers: { 200: "Retried" },
+    errors: [...body, "not_found", "ended", "busy"],
   },
   "POST /run/{id}/fork": {
     summary: "Start a new run that has the results of this one before From. 200 if that fork exists.",
@@ -138,6 +153,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "POST /run/cancel": byFilter("Cancel", "EndRunsBody"),
   "POST /run/terminate": byFilter("Terminate", "EndRunsBody"),
   "POST /run/retry": byFilter("Retry", "RetryRunsBody"),
+  "POST /run/resume": byFilter("Resume", "EndRunsBody"),
+  "POST /run/tell": byFilter("Signal", "TellRunsBody"),
   "GET /definition/{type}": {
     summary: "List the declared versions of a workflow, or the declared activities of a queue.",
     parameters: ["definedType", ...read],
@@ -180,7 +197,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /state/{id}": {
     summary: "Read a state, or wait for a status or a newer version.",
-    parameters: ["id", "wait", "until", "after", "IfNoneMatch", ...read],
+    parameters: ["id", "wait", "until", "after", "holder", "IfNoneMatch", ...read],
     answers: { 200: "State" },
     tagged: true,
     errors: ["not_found"],

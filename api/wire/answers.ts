@@ -21,11 +21,12 @@ const opNumbers = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const sa
 // --------------------------------------------------------------------------------------------------------- states
 
 /** A state for `GET`. */
-export function stateChunks(state: State, data: Raw | undefined): Chunk[] {
+export function stateChunks(state: State, data: Raw | undefined, showsHolder = false): Chunk[] {
   const out = stateHead(state, data);
   out.push(stateTail(state));
   pushLast(out, state);
   pushEndTraits(out, state);
+  if (showsHolder && state.lock) out.push(`,"Holder":{"Details":`, state.lock.details ?? "null", "}");
   out.push("}");
   return out;
 }

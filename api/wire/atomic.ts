@@ -29,12 +29,13 @@ export function parseAtomicPut(
 export function parseAtomicPatch(
   body: PatchBody,
   lock: string | undefined,
-): Pick<PatchCommand, "if" | "force" | "nest"> {
-  const { If, Force, Nest, Hold, Cancel } = body;
+): Pick<PatchCommand, "if" | "force" | "amend" | "nest"> {
+  const { If, Force, Amend, Nest, Hold, Cancel } = body;
   if (Force && (lock !== undefined || Hold)) refuse("Force ends the lease, so it takes no Lock and no Hold.");
   if (Force && Cancel?.length) refuse("Force removes all selects, so it takes no Cancel.");
+  if (Amend && (lock !== undefined || Hold || Force)) refuse("Amend takes no Lock, no Hold and no Force.");
   const nest = Nest == null ? undefined : parseNest(Nest, body);
-  return present({ if: parseCondition(If), force: Force ? true : undefined, nest });
+  return present({ if: parseCondition(If), force: Force ? true : undefined, amend: Amend ? true : undefined, nest });
 }
 
 function parseCondition(body: IfBody | null | undefined): Condition | undefined {

@@ -4,7 +4,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { SlctError } from "../../protocol/errors.js";
-import type { Letter } from "../../protocol/run.js";
+import type { Completion, Letter } from "../../protocol/run.js";
 import { statusFilters } from "../../protocol/runs.js";
 import { headersLengthMax, headersOf } from "../../protocol/start.js";
 import type { Selection } from "../../runs/bulk.js";
@@ -38,7 +38,7 @@ export function startOf(body: BodyOf<"StartBody">): Start {
   };
 }
 
-export function letterOf({ Data, Headers }: BodyOf<"TellBody" | "AskBody">): Letter {
+export function letterOf({ Data, Headers }: Pick<BodyOf<"TellBody">, "Data" | "Headers">): Letter {
   const headers = headersOf(textsOf(Headers, "Headers") ?? {});
   if (headers === undefined) throw new SlctError("too_large", `Headers have at most ${headersLengthMax} characters.`);
   return { value: valueOf(Data, "Data") ?? null, raw: "outside", ...headers };
@@ -48,7 +48,19 @@ export function forkOf({ ID, From, CodeVersion }: BodyOf<"ForkBody">): ForkOptio
   return { id: textOf(ID, "ID"), from: pointOf(From), version: versionOf(CodeVersion) };
 }
 
-export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBody">>;
+export function outcomeOf(body: BodyOf<"SettleBody">): Completion {
+  const [value, error = null] = [valueOf(body.Value, "Value"), valueOf(body.Error, "Error")];
+  if (error === null && value !== undefined) return { value };
+  if (error === null || value != null)
+    refuse('Give either Value or Error. For a step without a result, send "Value": null.');
+  const given = (typeof error === "string" ? { Message: error } : error) as Readonly<Record<string, Json>>;
+  const { Message: message, Code: code = null, Details: details } = given;
+  if (typeof message !== "string" || (code !== null && typeof code !== "string"))
+    refuse('Error must be a string, or an object such as {"Message": "the card was declined", "Code": "declined"}.');
+  return { error: { message, ...(code !== null && { code }), ...(details !== undefined && { details }) } };
+}
+
+export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBody"> & BodyOf<"TellRunsBody">>;
 
 /** An empty filter is often a variable that was not set. Without it, the action would reach more runs than were meant. */
 export function selectionOf(body: SelectionBody, idBytesMax: number): Selection {
@@ -66,6 +78,8 @@ export function selectionOf(body: SelectionBody, idBytesMax: number): Selection 
     Limit: clamp(Limit ?? ranges.limit.default, ranges.limit),
     Reason: textOf(body.Reason, "Reason"),
     From: pointOf(body.From),
+    Now: body.Now,
+    signal: body.Inbox === undefined ? undefined : { inbox: textOf(body.Inbox, "Inbox") ?? "", letter: letterOf(body) },
   };
 }
 
@@ -78,7 +92,7 @@ export function pointOf(from: string | number | null | undefined): string | unde
   return textOf(from?.toString(), "From");
 }
 
-function versionOf(version: string | number | null | undefined): string | undefined {
+export function versionOf(version: string | number | null | undefined): string | undefined {
   return textOf(version?.toString(), "CodeVersion");
 }
 

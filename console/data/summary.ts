@@ -6,6 +6,7 @@ import type { FindingOut } from "../../protocol/inspection.js";
 import { scopesOf } from "../../protocol/names.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
 import { pace, readList, useLive, type Get } from "./live.js";
+import { looksLikeRun } from "./route.js";
 import { scopes, settings } from "./session.js";
 
 export const statuses = ["waiting", "pending", "running", "paused", "failed", "done"] as const;
@@ -83,7 +84,11 @@ export function useNewSummary() {
   const [pages, setPages] = useState(2);
   const source = { path: "/findings", member: "Findings", query: { older: settings["older"] }, limit: 1000 * pages };
   const findings = useLive((get) => readList<FindingOut>(get, source, pages), pace.slow, pages);
-  return { findings, things: fold(findings.data?.items ?? []), pages, lookFurther: () => setPages(4 * pages) };
+  // A declined card fails its run, and needs nobody.
+  const { stuck = [], failed = [] } = Object.groupBy(findings.data?.items ?? [], ({ Ended, Members }) =>
+    Ended && Members.every(looksLikeRun) ? "failed" : "stuck",
+  );
+  return { findings, things: fold(stuck), failures: fold(failed), pages, lookFurther: () => setPages(4 * pages) };
 }
 
 export const Summary = createContext<ReturnType<typeof useNewSummary> | undefined>(undefined);

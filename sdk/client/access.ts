@@ -1,13 +1,14 @@
 /**
  * What the calls about runs are built on.
  */
+import type { TokenOut } from "../../protocol/inspection.js";
 import type { JournalIndexes, Service } from "../../runs/service.js";
 import { decode, encode, type Codecs } from "../values/codec.js";
 import { SlctError } from "../values/errors.js";
 import type { ClientInterceptor } from "../values/intercept.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
-import type { ReadOptions, Requester } from "./request.js";
+import type { CallOptions, ReadOptions, Requester } from "./request.js";
 import type { StateCalls } from "./states.js";
 
 export interface Access {
@@ -17,6 +18,18 @@ export interface Access {
   readonly codecs: Codecs;
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
+  /** Undefined without a token, or if the service does not tell it. */
+  readonly tokenName: (options: CallOptions) => Promise<string | undefined>;
+}
+
+/** The name is asked for once, unless that fails. */
+export function tokenNameOf(requester: Requester, hasToken: boolean): Access["tokenName"] {
+  let name: Promise<string | undefined> | undefined = hasToken ? undefined : Promise.resolve(undefined);
+  return (options) =>
+    (name ??= requester.call<TokenOut>("GET", "/token", options).then(
+      ({ Name }) => Name ?? undefined,
+      () => (name = undefined),
+    ));
 }
 
 const indexesOf = new WeakMap<Requester, JournalIndexes>();

@@ -11,6 +11,8 @@ import { carriedBy, isRecord, problemsOf, shown, warningsAbout, type Kinds, type
 import type { CancelOptions, ResultOptions, StartOptions } from "./processes.js";
 import type { CallOptions, ReadOptions } from "./request.js";
 import type { LimitValues } from "./limits.js";
+import type { RepairOptions, ResetOptions } from "./repairs.js";
+import { actions } from "../../runs/bulk.js";
 import type { RetryRunOptions } from "./retries.js";
 import type {
   ChangeRunsOptions,
@@ -80,7 +82,9 @@ const poll: KindsOf<PollOptions> = { prefix: anyText, wait: duration, max: count
 const events: KindsOf<EventsOptions> = { after: atLeast(0), prefix: anyText, signal: record };
 const eventPage: KindsOf<ListEventsOptions> = { ...events, limit: count, ...result };
 const inspection = { ...page, older: duration };
-const retry: KindsOf<RetryRunOptions> = { from: text, ...call };
+const retry: KindsOf<RetryRunOptions> = { from: text, now: flag, reason: text, requestId: text, ...call };
+const repair: KindsOf<RepairOptions> = { reason: text, dryRun: flag, requestId: text, ...call };
+const reset: KindsOf<ResetOptions> = { version: either(text, whole), dropSignals: flag, ...repair };
 const cancel: KindsOf<CancelOptions & CallOptions> = { ahead: flag, ...call };
 const tell: KindsOf<TellOptions> = { headers: texts, requestId: text, ...call };
 const startAndTell: KindsOf<StartAndTellOptions> = {
@@ -100,7 +104,7 @@ const timeline: KindsOf<TimelineOptions> = {
 const runStatus = oneOf(...statusFilters);
 const runs: KindsOf<ListRunsOptions> = { ...filter, status: runStatus, chan: text, order, counts: flag, ...page };
 const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
-const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, reason: text, ...retry };
+const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, name: text, value: anything, headers: texts, ...retry };
 const deletion = { lock: anyText, force: flag, ifVersion: whole, idempotent: flag, requestId: text, ...call };
 
 interface Check {
@@ -128,7 +132,10 @@ const checks: Readonly<Record<string, Check>> = {
   getRun: { at: 1, kinds: getRun, first: idOf },
   getTimeline: { at: 1, kinds: timeline, first: idOf },
   terminate: { at: 2, kinds: { requestId: text, ...call }, first: idOf },
-  fork: { at: 1, kinds: fork, first: forkedOf },
+  fork: { at: 1, kinds: fork, first: strictly(fork) },
+  settle: { at: 3, kinds: repair, first: strictly(repair) },
+  reset: { at: 2, kinds: reset, first: strictly(reset) },
+  resumeRun: { at: 1, kinds: repair, first: strictly(repair) },
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
@@ -229,10 +236,12 @@ function runsOf(where: string, given: unknown, options: unknown): unknown {
   return own;
 }
 
-/** A misspelt `from` would run everything again. */
-function forkedOf(where: string, given: unknown, options: unknown): string {
-  refuseAny(where, problemsOf(options, fork));
-  return idOf(where, given);
+/** A misspelt `from` would run everything again, and a misspelt `dryRun` would make the change. */
+function strictly(kinds: Kinds): NonNullable<Check["first"]> {
+  return (where, given, options) => {
+    refuseAny(where, problemsOf(options, kinds));
+    return idOf(where, given);
+  };
 }
 
 function actionOf(where: string, action: unknown, options: unknown, which: unknown): unknown {
@@ -241,8 +250,9 @@ function actionOf(where: string, action: unknown, options: unknown, which: unkno
     { type: text, prefix: text, labels: someLabels, status: runStatus },
     which,
   );
-  const own = problemsOf({ action }, { action: required(oneOf("cancel", "terminate", "retry")) });
-  refuseAny(where, [...own, ...problemsOf(which, kinds), ...problemsOf(options, change)]);
+  const own = problemsOf({ action }, { action: required(oneOf(...actions)) });
+  const needed = action === "tell" ? { ...change, name: required(text) } : change;
+  refuseAny(where, [...own, ...problemsOf(which, kinds), ...problemsOf(options ?? {}, needed)]);
   return action;
 }
 

@@ -3,7 +3,6 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { askWaitMs } from "../../protocol/ask.js";
-import type { TokenOut } from "../../protocol/inspection.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
 import { ask } from "../../runs/ask.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
@@ -45,20 +44,13 @@ export interface StartAndTellOptions extends RunOptions, MutationOptions {
 /** A message does not wait longer for the name of its sender. */
 const nameMsMax = 1000;
 
-export function inboxCalls(access: Access, hasToken: boolean) {
-  let sender: Promise<string | undefined> | undefined;
-  /** The name of the token. It is asked for once, unless that fails. */
-  const senderOf = (options: CallOptions) =>
-    (sender ??= access.requester.call<TokenOut>("GET", "/token", { ...options, timeoutMs: nameMsMax }).then(
-      ({ Name }) => Name ?? undefined,
-      () => (sender = undefined),
-    ));
+export function inboxCalls(access: Access) {
   /** Checks a value with its schema. */
   async function messageOf<T>(name: Topic<T, unknown>, value: T, headers: ProcessHeaders, options: CallOptions) {
     const stored = store(value ?? null, "a message");
     await validateStored(name, stored);
     const letter = { ...stored, ...storedHeaders(headers) };
-    return { inbox: topicName(name), letter, from: hasToken ? await senderOf(options) : undefined };
+    return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
   }
   return {
     /**

@@ -65,7 +65,7 @@ export class Namespace {
     if (isPoll || lists.test(path)) return { ...request, query: limited(query, "prefix") };
     if (method === "POST" && path === "/state/resume") return { ...request, body: limited(body, "Prefix") };
     // The service refuses an action without a type and a prefix, so it gets none here. Its `From` is a step.
-    if (/^\/run\/(cancel|terminate|retry)$/.test(path)) {
+    if (/^\/run\/(cancel|terminate|retry|resume)$/.test(path)) {
       const { From, ...filter } = body as { readonly From?: string };
       return { ...request, body: { ...this.global(filter), From } };
     }

@@ -20,6 +20,7 @@ import { cancelChannel, heartbeatChannel, resultOwner } from "../../protocol/nam
 import { processId, type ProcessRef } from "../values/reference.js";
 import { bugReason } from "../../protocol/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
+import { repairCalls } from "./repairs.js";
 import { retryCalls } from "./retries.js";
 import { restart } from "../../runs/restart.js";
 import { streamCalls } from "./streams.js";
@@ -86,12 +87,13 @@ const lookupMs = 1000;
 
 export type ProcessCalls = ReturnType<typeof processCalls>;
 
-export function processCalls(access: Access, hasToken: boolean) {
+export function processCalls(access: Access) {
   const own = { ...starts(access), ...runs(access), ...promises(access) };
   return {
     ...own,
     ...retryCalls(access),
-    ...inboxCalls(access, hasToken),
+    ...repairCalls(access),
+    ...inboxCalls(access),
     ...streamCalls(access),
     ...collectCalls(access),
   };

@@ -4,22 +4,27 @@
 import { isDoneData } from "../../protocol/format.js";
 import { isHiddenFrom } from "../../protocol/internal.js";
 import { retriedRun } from "../../protocol/owed.js";
-import { retry as retryRun } from "../../runs/retry.js";
+import { retryOrTryNow } from "../../runs/try-now.js";
 import { checkChange } from "../../runs/states.js";
 import { decode } from "../values/codec.js";
-import { unless } from "../values/errors.js";
+import { SlctError, unless } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { serviceOf, type Access } from "./access.js";
-import type { CallOptions } from "./request.js";
+import { repairOf } from "./repairs.js";
+import type { MutationOptions } from "./request.js";
 import type { StateFilter } from "./states.js";
 
 /** Options of `client.retry`. */
-export interface RetryRunOptions extends CallOptions {
+export interface RetryRunOptions extends MutationOptions {
   /**
    * An `Op` of the timeline, or the name of a step, a called process or a queue. All from its first use on runs again, with new
    * idempotency keys.
    */
   readonly from?: string;
+  /** In an open run, the steps in backoff try at once. So do those of the runs and activities that it awaits. */
+  readonly now?: boolean;
+  /** The timeline shows it beside the name of the token. */
+  readonly reason?: string;
 }
 
 /** Which failed runs to retry. At least one member must be there, and none may be undefined or empty. */
@@ -29,17 +34,18 @@ export interface RetryFilter extends StateFilter {
 }
 
 export function retryCalls(access: Access) {
-  const one = (id: string, { from, ...options }: RetryRunOptions) =>
+  const one = (id: string, { from, now: isNow, ...options }: RetryRunOptions) =>
     intercept(access.interceptors, "client", { kind: "retry", id, input: from, headers: {} }, async () => {
       const service = serviceOf(access, options);
       checkChange(service, id, "retry");
-      return (await retryRun(service, id, { from }).catch(unless("not_failed"))) !== undefined;
+      const own = { ...(await repairOf(access, options)), from, isNow };
+      return (await retryOrTryNow(service, id, own).catch(unless("not_failed"))) !== undefined;
     });
 
   /**
    * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
    * If a compensation has failed, the retry only finishes that, also for a cancelled process.
-   * @returns false if the process has not failed
+   * @returns false if the run has not failed, and with `now` has no step in backoff either
    * @throws SlctError `not_found`; `bad_request` if it has kept no journal, if that does not have `from`, or if the retry would
    *   repeat nothing
    */
@@ -54,6 +60,11 @@ export function retryCalls(access: Access) {
     // checks.ts has replaced a handle by its ID, and has refused all that is no filter.
     const which = given as string | RetryFilter;
     if (typeof which === "string") return one(which, options);
+    if (options.now)
+      throw new SlctError(
+        "bad_request",
+        'client.retry: for `now` with a filter, use changeRuns("retry", filter, { now: true })',
+      );
     // A process that fails again can come again in the list.
     const retried = new Set<string>();
     for await (const state of access.calls.states({ ...options, ...which, status: "failed" })) {

@@ -13,18 +13,19 @@ import type {
   RunStatusFilter,
 } from "../../protocol/runs.js";
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
-import { changeRuns } from "../../runs/bulk.js";
+import { changeRuns, type Action } from "../../runs/bulk.js";
 import { fork } from "../../runs/fork.js";
 import { isReached, readRun } from "../../runs/read.js";
-import { retry } from "../../runs/retry.js";
+import { retryOrTryNow } from "../../runs/try-now.js";
 import type { Service } from "../../runs/service.js";
 import { checkChange } from "../../runs/states.js";
 import { readTimeline } from "../../runs/timeline.js";
 import type { Duration } from "../values/duration.js";
 import { unless } from "../values/errors.js";
 import { serviceOf, type Access } from "./access.js";
-import type { Started } from "../values/start.js";
-import { inLegs, pages, type CallOptions, type MutationOptions, type Page, type ReadOptions } from "./request.js";
+import { store } from "../values/json.js";
+import { storedHeaders, type Started } from "../values/start.js";
+import { inLegs, pages, type MutationOptions, type Page, type ReadOptions } from "./request.js";
 import { runPath, pageMax } from "../../protocol/paths.js";
 import type { RetryRunOptions } from "./retries.js";
 import { listQuery, type ListStatesOptions } from "./states.js";
@@ -81,8 +82,10 @@ export interface RunFilter {
 export interface ChangeRunsOptions extends RetryRunOptions {
   /** Only tells which runs would be changed. */
   readonly dryRun?: boolean;
-  /** Of a cancellation or a termination. */
-  readonly reason?: string;
+  /** For `tell`: the name of the signal, its value, and its headers. */
+  readonly name?: string;
+  readonly value?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Runs that one request of `changeRuns` changes. Each takes a write of its own. */
@@ -162,10 +165,10 @@ function changes(access: Access) {
     },
 
     /** Tells what `retry` would run again, and changes nothing. @throws SlctError `not_failed`, and as `retry` */
-    async previewRetry(run: RunRef, { from, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
+    async previewRetry(run: RunRef, { from, now: isNow, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "retry");
-      return retry(service, run as string, { from, isDryRun: true });
+      return retryOrTryNow(service, run as string, { from, isNow, isDryRun: true });
     },
 
     /**
@@ -187,29 +190,43 @@ function changes(access: Access) {
     },
 
     /**
-     * Cancels, terminates or retries all runs that pass the filter and existed when it began.
+     * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when it began. If it is
+     * interrupted, repeat it with the same `requestId`: it changes each run once.
      * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a member that is unknown, undefined or empty
      */
-    async changeRuns(
-      action: "cancel" | "terminate" | "retry",
-      { type: Type, prefix: Prefix, labels: Labels, status: Status }: RunFilter,
-      { dryRun: DryRun = false, reason: Reason, from: From, ...options }: ChangeRunsOptions & CallOptions = {},
-    ): Promise<RunsChangedOut> {
-      // A retry rewrites the journal, which a node cannot do if it is encoded.
-      const isLocal = action === "retry" && access.codecs.length > 0;
-      const ask = ({ cursor: Cursor }: Page) => {
-        const body = { Type, Prefix, Labels, Status, DryRun, Reason, From, Cursor, Limit: changedMax };
-        if (isLocal) return changeRuns(serviceOf(access, options), action, body);
-        return requester.call<RunsChangedOut>("POST", `/run/${encodeURIComponent(action)}`, options, { body });
-      };
-      const all: RunsChangedOut[] = [];
-      for await (const page of pages(ask, {})) all.push(page);
-      return {
-        DryRun,
-        Changed: all.flatMap(({ Changed }) => Changed),
-        Refused: all.flatMap(({ Refused }) => Refused),
-        Cursor: null,
-      };
-    },
+    changeRuns: (
+      action: "cancel" | "terminate" | "retry" | "resume" | "tell",
+      filter: RunFilter,
+      options: ChangeRunsOptions = {},
+    ): Promise<RunsChangedOut> => changeAll(access, action, filter, options),
+  };
+}
+
+async function changeAll(
+  access: Access,
+  action: Action,
+  filter: RunFilter,
+  given: ChangeRunsOptions,
+): Promise<RunsChangedOut> {
+  const { type: Type, prefix: Prefix, labels: Labels, status: Status } = filter;
+  const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, ...others } = given;
+  const { name: inbox = "", value = null, headers = {}, ...options } = others;
+  const signal = { inbox, letter: { ...store(value, "a signal"), ...storedHeaders(headers) } };
+  // A node cannot rewrite encoded data, and a signal by HTTP would lose its dates.
+  const isLocal = action === "tell" || ((action === "retry" || action === "resume") && access.codecs.length > 0);
+  const by = isLocal ? await access.tokenName(options) : undefined;
+  const requestId = options.requestId ?? access.newSeed();
+  const ask = ({ cursor: Cursor }: Page) => {
+    const body = { Type, Prefix, Labels, Status, DryRun, Reason, From, Now, Cursor, Limit: changedMax };
+    if (isLocal) return changeRuns(serviceOf(access, options), action, { ...body, signal, by, requestId });
+    return access.requester.call<RunsChangedOut>("POST", `/run/${action}`, options, { body });
+  };
+  const all: RunsChangedOut[] = [];
+  for await (const page of pages(ask, {})) all.push(page);
+  return {
+    DryRun,
+    Changed: all.flatMap(({ Changed }) => Changed),
+    Refused: all.flatMap(({ Refused }) => Refused),
+    Cursor: null,
   };
 }

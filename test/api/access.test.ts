@@ -83,6 +83,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/terminate": ["/run/NAME/terminate", writers],
   "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],
   "POST /run/:id/reset": ["/run/NAME/reset", writers, { From: "1", DryRun: true }],
+  "POST /run/:id/settle": ["/run/NAME/settle", writers, { Step: "1", Value: 1, DryRun: true }],
+  "POST /run/:id/resume": ["/run/NAME/resume", writers],
   "POST /run/:id/fork": ["/run/NAME/fork", writers],
   "GET /definition/:type": ["/definition/TYPE", readers],
   "PUT /definition/:type": ["/definition/TYPE", unlimited, { Version: 1 }],
@@ -94,6 +96,8 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /run/:id/release": ["/run/NAME/release", writers, { Lock: "a" }],
   "POST /run/cancel": ["/run/cancel", writers, { Prefix: "NAME", DryRun: true }],
   "POST /run/terminate": ["/run/terminate", writers, { Prefix: "NAME", DryRun: true }],
+  "POST /run/resume": ["/run/resume", writers, { Prefix: "NAME", DryRun: true }],
+  "POST /run/tell": ["/run/tell", writers, { Prefix: "NAME", Inbox: "a", DryRun: true }],
   "POST /run/retry": ["/run/retry", writers, { Prefix: "NAME", DryRun: true }],
   // batch.test.ts tries the requests in it.
   "POST /batch/lines": ["/batch/lines", everybody, { Requests: [{ Method: "GET", Path: "/state/x" }] }],

@@ -17,6 +17,7 @@ const bank = (p: ProcessContext, value: unknown = "bank") =>
     ran.push(value);
   });
 const wait: Code = (p) => p.sleep("1h");
+const backOff: Code = (p) => p.step("bank", () => Promise.reject(new Error("the bank is down")));
 const codeOf = ({ code }: Failure) => code;
 const pay = activity<string, null>("tasks", "pay");
 const activities = [implement(pay, (what) => (ran.push(what), null))];
@@ -62,6 +63,11 @@ describe("a change", () => {
     ["cancel", "paused", () => Promise.reject(new Error("a bug")), {}],
     ["retry", "failed", (p) => bank(p), {}],
     ["reset", "waiting", wait, { From: "1" }],
+    ["reset", "completed", () => Promise.resolve(), { From: "start" }],
+    ["retry", "waiting", backOff, { Now: true }],
+    ["settle", "waiting", backOff, { Step: "bank", Value: null }],
+    ["settle", "failed", (p) => bank(p), { Step: "bank", Error: { Message: "no", Code: "declined" } }],
+    ["resume", "paused", () => Promise.reject(new Error("a bug")), {}],
     ["tell", "waiting", wait, restart],
     ["tell", "failed", (p) => bank(p), restart],
   ])("%s of a %s run is one entry, and its repetition spares the next run", async ([verb, status, code, body]) => {
@@ -185,8 +191,7 @@ describe("a reset", () => {
   test.for<[string, Code, object, RegExp]>([
     ["no step", wait, {}, /needs From/],
     ["a misspelt step", (p) => step(p, "charge").then(() => wait(p)), { From: "chrage" }, /Did you mean/],
-    ["an ended run", (p) => step(p, "a"), { From: "a" }, /Retry or fork/],
-    ["a run that compensates", (p) => (p.defer(() => wait(p)), bank(p)), { From: "bank" }, /it is ending/],
+    ["a compensation", (p) => (p.defer(() => step(p, "a")), bank(p)), { From: "a" }, /Choose an earlier step/],
   ])("refuses %s", async ([, code, body, message]) => {
     await begin(code);
     expect(JSON.stringify(await post("reset", body))).toMatch(message);

@@ -45,6 +45,7 @@ const routes = {
   "POST /run/cancel": "changeRuns",
   "POST /run/terminate": "changeRuns",
   "POST /run/retry": "changeRuns",
+  "POST /run/resume": "changeRuns",
   "GET /workers": "listWorkers",
   "GET /queues": "listQueues",
   "GET /leases": "listLeases",
@@ -106,6 +107,7 @@ const calls: Record<Route, (client: Client) => Promise<unknown>> = {
   "GET /run": (client) => client.listRuns(),
   "POST /run/cancel": (client) => client.changeRuns("cancel", { type: "t" }),
   "POST /run/terminate": (client) => client.changeRuns("terminate", { type: "t" }),
+  "POST /run/resume": (client) => client.changeRuns("resume", { type: "t" }),
   "POST /run/retry": (client) => client.changeRuns("retry", { type: "t" }),
   "GET /workers": (client) => client.listWorkers(),
   "GET /queues": (client) => client.listQueues(),
@@ -160,8 +162,8 @@ test("every route of the running service is covered", async () => {
     [
       ...own,
       ...["GET", "PUT", "DELETE"].map((method) => `${method} /definition/{type}`),
-      // It has no method for this one.
-      "POST /run/{id}/reset",
+      ...["reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
+      "POST /run/tell",
       ...forOthers,
       "POST /batch",
       "POST /batch/lines",

@@ -1,0 +1,132 @@
+/**
+ * Gives a step or a called activity its outcome by hand, in one entry. protocol/settle.ts decides which one, and what is stored.
+ */
+import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../protocol/amend.js";
+import { errorOf } from "../protocol/format.js";
+import { cancelChannel, resultChannel, resultOwner } from "../protocol/names.js";
+import { stepNameIn } from "../protocol/operation.js";
+import { retriedRun } from "../protocol/owed.js";
+import { withRepair } from "../protocol/repair.js";
+import type { CloseItem } from "../protocol/requests.js";
+import type { Completion, DoneData, StoredData } from "../protocol/run.js";
+import type { AgainOut, RetryOut } from "../protocol/runs.js";
+import { chooseTarget, failedTargets, openTargets, settledOut, withOutcome, type Target } from "../protocol/settle.js";
+import { isOwing, type Seen } from "../protocol/summary.js";
+import { isAfter, isRepeated, requestIdFor } from "./change.js";
+import { readOutline } from "./outline.js";
+import {
+  amend,
+  checkCluster,
+  newRepair,
+  repairOut,
+  withRepairedRun,
+  type Effects,
+  type RepairOptions,
+} from "./repair.js";
+import { newLists, planFor, revive } from "./retry.js";
+import type { Service } from "./service.js";
+import { checkReadable, encode, hasEnded } from "./states.js";
+
+export interface SettleOptions extends RepairOptions {
+  /** An operation, or the name of a step or an activity. */
+  readonly step: string;
+  readonly outcome: Completion;
+}
+
+const mayHaveEffect = "An attempt that has begun may still have its effect. Settling does not undo it.";
+
+/** @throws `not_found`, `not_ready`, `ended`, `encoded`, `bad_request`, `too_large`, `busy` */
+export async function settle(service: Service, id: string, given: SettleOptions): Promise<RetryOut> {
+  await checkCluster(service, "A step can be settled");
+  const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
+  const effects = await withRepairedRun(service, id, options, async (seen) => {
+    const { run, done, status } = seen;
+    checkReadable(service, seen);
+    if (run && !hasEnded(seen)) return settleOpen(service, seen, run, options);
+    if (done && (done.failed ?? isOwing(seen))) return settleFailed(service, seen, done, options);
+    throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
+  });
+  return repairOut(id, options, effects);
+}
+
+async function settleOpen(service: Service, seen: Seen, run: StoredData, options: SettleOptions): Promise<Effects> {
+  const { state, space } = seen;
+  const { step, outcome, isDryRun, requestId } = options;
+  const target = await openTarget(service, seen, run, options);
+  if (target === undefined) return {};
+  const Settled = settledOut(seen, target);
+  const effects = { Settled, Again: interruptedBy(service, seen, run, target), Warnings: [mayHaveEffect] };
+  if (isDryRun) return effects;
+  const repair = { ...newRepair(service, "settle", options), step: Settled.Name ?? step };
+  const interrupted = state.Holder && { interrupted: `${repair.step} was settled by hand` };
+  const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
+  const { data, patch } = awakened(state, withRepair({ ...inNextTurn(state, run), ...interrupted }, repair), sleepers);
+  const task = target.child && space + target.child;
+  const amendment = task
+    ? { data, patch: { Close: [await resultOf(service, task, outcome), cancellationOf(task)] } }
+    : { data: withOutcome(data, target, outcome, repair.t), patch };
+  return isAfter(await amend(service, seen, amendment, requestId), state) ? effects : {};
+}
+
+/** Undefined for a repeated request. @throws `bad_request`; `lock_error`, which leads to another look */
+async function openTarget(
+  service: Service,
+  seen: Seen,
+  run: StoredData,
+  { step, requestId }: SettleOptions,
+): Promise<Target | undefined> {
+  const { state } = seen;
+  // Only a call needs the journal, and a busy run would change while that is read.
+  const hasCalls = state.Selects.some(({ Cases }) => Cases.some(({ Chan }) => resultOwner(Chan)));
+  const data = hasCalls || run.task ? await readOutline(service, state, run, {}) : { journal: [], ...run };
+  const target = chooseTarget(seen, openTargets(seen, data, step), step);
+  if (typeof target !== "string") return target;
+  if (!isUnreported(state, run)) throw service.error("bad_request", target);
+  if (await isRepeated(service, state, requestId)) return undefined;
+  throw service.error("lock_error", `The worker of ${state.ID} has not reported its steps yet.`);
+}
+
+/** The other steps that lose their attempt with the lease. @throws `busy` if one of them has no further attempt */
+function interruptedBy(service: Service, { state }: Seen, run: StoredData, target: Target): AgainOut[] {
+  if (state.Holder === undefined) return [];
+  const single = run.ended?.find((entry) => entry.op !== target.op && errorOf(entry)?.code === "worker_died");
+  if (single) {
+    const why = `Settling interrupts all running steps of ${state.ID}, and ${single.is} has only one attempt.`;
+    throw service.error("busy", `${why} Wait for its end, or stop its worker.`);
+  }
+  const others = begunSteps(state, run).filter(({ op }) => op !== target.op);
+  return others.map(({ op, is }) => {
+    return { ID: state.ID, Op: op, Kind: "step", Name: stepNameIn(is) ?? is, Status: "running", Keys: "same" };
+  });
+}
+
+/** It is a retry in which one failure gets the outcome, and does not run again. */
+async function settleFailed(service: Service, seen: Seen, done: DoneData, options: SettleOptions): Promise<Effects> {
+  const { state, space } = seen;
+  const { step, outcome } = options;
+  const plan = await planFor(service, seen, done);
+  if (!plan.isOwed && retriedRun(done)?.undone) {
+    const why = `${state.ID} has compensated its earlier steps, so it cannot continue behind ${JSON.stringify(step)}.`;
+    throw service.error("bad_request", `${why} Retry it to start again.`);
+  }
+  const target = chooseTarget(seen, failedTargets(plan.rollback), step);
+  if (typeof target === "string") throw service.error("bad_request", target);
+  const Settled = settledOut(seen, target);
+  const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
+  const { child } = target;
+  const settled = child === undefined ? undefined : { child, result: await resultOf(service, space + child, outcome) };
+  const data = settled ? plan.run.data : withOutcome(plan.run.data, target, outcome, repair.t);
+  const lists = newLists();
+  const revival = { ...options, repair, lists, settled };
+  if (!(await revive(service, seen, { ...plan, run: { ...plan.run, data } }, revival))) return {};
+  const Again = lists.Again.filter(({ ID, Op }) => ID !== state.ID || Op !== target.op);
+  return { ...lists, Again, Settled, Warnings: [mayHaveEffect] };
+}
+
+async function resultOf(service: Service, task: string, outcome: Completion): Promise<CloseItem> {
+  return { Chan: resultChannel(task), Value: await encode(service, outcome) };
+}
+
+function cancellationOf(task: string): CloseItem {
+  return { Chan: cancelChannel(task), Value: "its call was settled by hand", IfOpen: true };
+}

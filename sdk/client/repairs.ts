@@ -1,0 +1,87 @@
+/**
+ * Calls that repair a run under its own ID. They use runs/ in the client, because only a client has the codecs.
+ */
+import type { RetryOut } from "../../protocol/runs.js";
+import type { Completion } from "../../protocol/run.js";
+import type * as repair from "../../runs/repair.js";
+import { reset } from "../../runs/reset.js";
+import { resumeRun } from "../../runs/resume.js";
+import { settle } from "../../runs/settle.js";
+import { checkChange } from "../../runs/states.js";
+import { SlctError, writeError } from "../values/errors.js";
+import { store } from "../values/json.js";
+import { serviceOf, type Access } from "./access.js";
+import type { MutationOptions } from "./request.js";
+
+/** Options of `client.settle` and `client.resumeRun`. */
+export interface RepairOptions extends MutationOptions {
+  /** The timeline shows it beside the name of the token. */
+  readonly reason?: string;
+  /** Only tells what would happen. */
+  readonly dryRun?: boolean;
+}
+
+/** Options of `client.reset`. */
+export interface ResetOptions extends RepairOptions {
+  /** The version of the workflow with which the run continues. Default: its own. */
+  readonly version?: string | number;
+  /** Discards the signals that the run has read since the step. Default: it gets them again. */
+  readonly dropSignals?: boolean;
+}
+
+/** What a settled step returns, or throws as a Failure. */
+export type Settlement =
+  { readonly value: unknown; readonly error?: never } | { readonly error: string | Error; readonly value?: never };
+
+type Run = string | { readonly id: string };
+
+/** `run` is a string in these calls: checks.ts has replaced a handle by its ID. */
+export function repairCalls(access: Access) {
+  return {
+    /**
+     * Gives a running, retrying or failed step, or a called activity, its outcome. The run continues with that.
+     * @param step its name, or its `Op` in the timeline
+     * @throws SlctError `not_found`, `ended`, `busy`; `bad_request` if the run has no such step, or several
+     */
+    async settle(run: Run, step: string, outcome: Settlement, options: RepairOptions = {}): Promise<RetryOut> {
+      const service = serviceOf(access, options);
+      checkChange(service, run as string, "settle");
+      return settle(service, run as string, {
+        step,
+        outcome: completionOf(outcome),
+        ...(await repairOf(access, options)),
+      });
+    },
+
+    /**
+     * Sends a run of any status back to a step. Nothing is compensated, and the steps run again with new idempotency keys.
+     * @param step its name, its `Op`, or `start`. A run that has not begun needs none for another `version`
+     * @throws SlctError `not_found`, `busy`, `too_large`; `bad_request` if the run cannot go back there
+     */
+    async reset(run: Run, step: string | undefined, options: ResetOptions = {}): Promise<RetryOut> {
+      const service = serviceOf(access, options);
+      checkChange(service, run as string, "reset");
+      const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals };
+      return reset(service, run as string, { ...own, ...(await repairOf(access, options)) });
+    },
+
+    /** Ends the pause of a run. `Resumed` is false if it was not paused. @throws SlctError `not_found`, `ended` */
+    async resumeRun(run: Run, options: RepairOptions = {}): Promise<RetryOut> {
+      return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
+    },
+  };
+}
+
+export async function repairOf(access: Access, options: RepairOptions): Promise<repair.RepairOptions> {
+  const { dryRun: isDryRun, reason, requestId, ...others } = options;
+  return { isDryRun, reason, requestId, by: isDryRun ? undefined : await access.tokenName(others) };
+}
+
+function completionOf(outcome: Settlement): Completion {
+  const given = Object(outcome) as Settlement;
+  const { value, error } = given;
+  if (error === undefined && "value" in given) return store(value, "the value of a step");
+  if (error === undefined || value !== undefined)
+    throw new SlctError("bad_request", "client.settle: needs either `{ value }` or `{ error }`");
+  return { error: typeof error === "string" ? { message: error } : writeError(error) };
+}
