@@ -1,7 +1,7 @@
 /**
  * Explains what a run or a plain state does now, or why it does not go on, and what helps.
  *
- * The result is data. `slct why` and the console show it, and test/runs/explanation.test.ts tests both with one table.
+ * The result is data. `slct run why` and the console show it, and test/runs/explanation.test.ts tests both with one table.
  */
 import { actionsOf, hintOf, type Action } from "./advice.js";
 import type { StateOut } from "./answers.js";

@@ -3,6 +3,7 @@
  */
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
 import { caseOps } from "../../protocol/operation.js";
+import { see } from "../../protocol/summary.js";
 import { writeJson } from "./json.js";
 import { ageText, visible } from "./text.js";
 
@@ -34,6 +35,13 @@ export function resultText({ Op, Chan, Data, Ok }: ResultOut): string {
   return `${Ok ? "got" : "closed with"} ${short(Data)}`;
 }
 
+/** A run is `done` after three kinds of ends, so this adds the status that `slct run ls` shows. */
+export function statusText(state: StateOut): string {
+  const { Status } = state;
+  const ofRun = see(state)?.status ?? Status;
+  return ofRun === Status ? Status : `${Status} (${ofRun})`;
+}
+
 /** Why nobody works on the state, if there is a reason. */
 export function troubleOf({ Status, PausedReason, LastError }: StateOut): string {
   const reason = Status === "paused" ? (PausedReason ?? "") : "";
@@ -47,7 +55,7 @@ export function waitText(state: StateOut): string {
 }
 
 export function stateText(state: StateOut): string {
-  const { ID, Status, Version, UpdatedAt, Callback, Vars, Data, JournalLength, PausedReason, LastError } = state;
+  const { ID, Version, UpdatedAt, Callback, Vars, Data, JournalLength, PausedReason, LastError } = state;
   const selects = state.Selects.flatMap(({ ID: name, Cases, Result }) => [
     `select {  // ${name}`,
     ...Cases.map((one, at) => `${clauseOf(one)}:${Result?.Case === at ? `  // ${resultText(Result)}` : ""}`),
@@ -60,7 +68,7 @@ export function stateText(state: StateOut): string {
     journal: JournalLength && `${JournalLength} entries`,
   };
   const lines = [
-    `${ID}: ${Status} for ${since(UpdatedAt)}, version ${Version}`,
+    `${ID}: ${statusText(state)} for ${since(UpdatedAt)}, version ${Version}`,
     ...selects,
     ...Object.entries(fields).flatMap(([name, text]) => (text ? [`${name}: ${text}`] : [])),
     ...(Vars === undefined ? [] : [`vars: ${writeJson(Vars)}`]),

@@ -130,7 +130,7 @@ function adviceOf(error: unknown): readonly string[] {
   if (status === 403) return ["Make a token with this right: slct token new --help"];
   if (status === 404)
     return [
-      "See what exists: slct run ls, slct state ls, slct chan ls, slct limit ls, slct definition ls, or slct status",
+      "See what exists: slct run ls, slct schedule ls, slct state ls, slct chan ls, slct limit ls, slct definition ls, or slct status",
     ];
   return status === 401 ? ["Give a token: --token-file FILE, or the variable SLCT_TOKEN."] : [];
 }

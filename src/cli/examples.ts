@@ -41,13 +41,12 @@ slct limit set export --concurrency 0 --key acme
 slct limit set export --rate none
 slct limit reset export && slct limit reset export --key acme
 slct definition ls && slct definition rm export 2
-slct start order '{"total":30}' --id 17 && slct result order/17
-slct tell order/17 approve '{"yes":true}'
-slct terminate order/17
-slct cancel order/17 --reason 'out of stock'
-slct retry order/17 --from charge
-slct vars order/17 --watch
-slct why order/17 && slct history order/17
+slct schedule ls && slct schedule show nightly
+slct schedule trigger nightly
+slct schedule pause nightly && slct schedule resume nightly
+slct schedule rm nightly --yes
+slct run vars order/17 --watch
+slct run why order/17 && slct run history order/17
 slct findings --older 1h
 slct timers --prefix order/
 slct events --prefix order/ --follow

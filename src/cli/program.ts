@@ -1,62 +1,80 @@
 /**
  * The command `slct`: all commands, their common options, and the end with an exit code.
  */
-import { Command, CommanderError, Option } from "@commander-js/extra-typings";
+import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
 import { hideSecrets } from "../../sdk/values/errors.js";
-import { flagOf, options } from "../options.js";
 import { onSignal } from "../signals.js";
+import { addAliases } from "./commands/aliases.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
 import { addDefinitions } from "./commands/definitions.js";
 import { addLimits } from "./commands/limits.js";
-import { addNodes, addTokens } from "./commands/nodes.js";
-import { addRuns, addShortForms, addVars } from "./commands/runs.js";
+import { addDev, addNodes, addTokens } from "./commands/nodes.js";
+import { addRuns } from "./commands/runs.js";
+import { addSchedules } from "./commands/schedules.js";
 import { addChannels, addStates } from "./commands/states.js";
 import { addValues } from "./commands/values.js";
-import { addInspections, addWhy } from "./commands/why.js";
+import { addFindings, addTimers } from "./commands/why.js";
 import { addWorkers } from "./commands/workers.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
 import { addExamples } from "./examples.js";
 import { formats } from "./output.js";
 import { interrupt } from "./shell.js";
 
+const mainGroup = "Commands:";
 const groups = {
-  "See and steer runs of workflows:": [addRuns, addWhy, addWorkers, addLimits, addDefinitions, addVars],
-  "Short forms of slct run:": [addShortForms],
-  "Use channels:": [addValues],
-  "Inspect and repair:": [addStates, addChannels, addInspections, addEvents],
-  "Run nodes:": [addNodes, addTokens],
-  "Operate a cluster:": [addCluster],
-  "Set up your shell:": [addContexts],
+  [mainGroup]: [addDev, addRuns, addSchedules, addFindings, addWorkers, addLimits, addDefinitions],
+  "Channels:": [addValues, addChannels],
+  "States:": [addStates, addTimers, addEvents],
+  "Nodes:": [addNodes, addTokens],
+  "Cluster:": [addCluster],
+  "Your shell:": [addContexts],
 };
+
+const footer = `
+"slct COMMAND --help" shows options and examples. "slct serve --help" shows the
+flags of a node, such as --data-dir and --election-timeout-ms.`;
 
 /** After a signal, a command has this long to clean up. */
 const stopMs = 3000;
 
 export function buildProgram(): Command {
-  const program = new Command("slct")
-    .description("Durable concurrency with one primitive, select. To try it: slct dev")
+  const program: Command = new Command("slct")
+    .description("Durable workflows on one primitive, select. To try it: slct dev")
     .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
     .option("--context <name>", "a cluster of `slct context` (SLCT_CONTEXT)")
-    .option("--namespace <name>", "only states and channels of this application (SLCT_NAMESPACE)")
+    .option("--namespace <name>", "the namespace of an application (SLCT_NAMESPACE)")
     .option("--token-file <file>", "file with a token (SLCT_TOKEN has the token itself)")
-    .option("--codec <file>", "module whose default export is the codec of your runs, or a list of codecs")
-    .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name() })
+    .option("--codec <file>", "module that exports the codec of your runs as default")
+    .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name(), formatItemList })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))
-    .configureOutput({ outputError: (text, write) => write(hideSecrets(text)) })
+    .configureOutput({ outputError: (text, write) => write(hideSecrets(withHint(program, text))) })
     .showHelpAfterError("(--help shows all options)")
     .exitOverride();
   for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(program.commandsGroup(title));
   program.helpCommand("help [command]", "show the options of a command, with examples");
   addCompletion(program);
   addExamples(program);
-  const flags = [...Object.keys(options), "version"].map((name) => `--${flagOf(name)}`).join(" ");
-  return program.addHelpText(
-    "after",
-    `\nNode flags, also without "serve":\n${program.createHelp().boxWrap(flags, 80)}`,
-  );
+  addAliases(program);
+  return program.addHelpText("after", footer);
+}
+
+/** Only the main group of commands has descriptions. Each other one is a line of names. */
+function formatItemList(heading: string, items: string[], help: Help): string[] {
+  if (heading === mainGroup || !(heading in groups)) return new Help().formatItemList(heading, items, help);
+  const names = items.map((item) => item.trim().split(" ")[0]);
+  return items.length === 0 ? [] : [heading.padEnd(13) + names.join(", ")];
+}
+
+/** For `slct ls`, the library would suggest nothing, or a command that only looks alike. */
+function withHint(program: Command, error: string): string {
+  const [word] = program.args;
+  const verbs = program.commands.find((one) => one.name() === "run")?.commands ?? [];
+  const unknown = `error: unknown command '${word}'`;
+  const isVerb = error.startsWith(unknown) && verbs.some((one) => one.name() === word);
+  return isVerb ? `${unknown}\n(Did you mean slct run ${word}?)\n` : error;
 }
 
 /** Runs one command and sets the exit code of this process. */

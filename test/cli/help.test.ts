@@ -7,8 +7,17 @@ const manual = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8
 
 function commandsOf(parent: CommandUnknownOpts, path: string): [string, CommandUnknownOpts][] {
   if (parent.commands.length === 0) return [[path, parent]];
-  return parent.commands.flatMap((one) => (one.name() === "complete" ? [] : commandsOf(one, `${path} ${one.name()}`)));
+  return parent
+    .createHelp()
+    .visibleCommands(parent)
+    .flatMap((one) => (one.name() === "help" ? [] : commandsOf(one, `${path} ${one.name()}`)));
 }
+
+test("the help is short, and lists no old name", () => {
+  const help = buildProgram().helpInformation();
+  expect(help.split("\n").length).toBeLessThan(35);
+  expect(help).not.toMatch(/\b(why|vars|history|tell|result|cancel|terminate|retry)\b/);
+});
 
 test.each(commandsOf(buildProgram(), "slct"))("%s has an example, and is in the manual", (path, command) => {
   let help = "";

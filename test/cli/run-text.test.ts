@@ -93,11 +93,11 @@ test("the end of a long timeline keeps what is still open, and runs that await e
 });
 
 test.for([
-  [{}, "order/17", "slct why order/17"],
-  [{}, "-it's $5", "slct why -- '-it'\\''s $5'"],
-  [{}, "a\u202e'", "slct why $'a\\u202e\\''"],
-  [{ tokenFile: "my token", output: "table" }, "a", "slct why a --token-file 'my token'"],
-  [{ namespace: "shop" }, "-a", "slct why --namespace shop -- -a"],
+  [{}, "order/17", "slct run why order/17"],
+  [{}, "-it's $5", "slct run why -- '-it'\\''s $5'"],
+  [{}, "a\u202e'", "slct run why $'a\\u202e\\''"],
+  [{ tokenFile: "my token", output: "table" }, "a", "slct run why a --token-file 'my token'"],
+  [{ namespace: "shop" }, "-a", "slct run why --namespace shop -- -a"],
 ] as const)("with the flags %j, a suggestion for %j", ([flags, id, line]) => {
   expect(suggester(flags)("why", id)).toBe(line);
 });

@@ -1,5 +1,5 @@
 /**
- * One table of situations. Each row has the explanation, the last line of `slct why`, and what the console offers.
+ * One table of situations. Each row has the explanation, the last line of `slct run why`, and what the console offers.
  */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { adviceOf, controlsOf } from "../../console/run/controls.js";
@@ -129,7 +129,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: open("pending", problem("code_changed")),
     says: ["It has a problem."],
     actions: ["watch", "timeline"],
-    command: "deploy the code that this run began with, then slct why -w order/1",
+    command: "deploy the code that this run began with, then slct run why -w order/1",
     page: ["Deploy the code that this run began with, then watch order/1."],
   },
   "a bug": {
@@ -164,7 +164,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: open("pending", problem("given_back")),
     says: ["It has a problem."],
     actions: ["watch", "timeline"],
-    command: "remove the cause that the worker names, then slct why -w order/1",
+    command: "remove the cause that the worker names, then slct run why -w order/1",
     page: ["Remove the cause that the worker names, then watch order/1."],
   },
   "a failed compensation": {
@@ -199,7 +199,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: open("pending"),
     says: ["It is in its queue until a worker is free."],
     actions: ["watch", "timeline"],
-    command: "start a worker, then slct why -w order/1",
+    command: "start a worker, then slct run why -w order/1",
     page: ["Start a worker, then watch order/1."],
   },
   "a running step": {
@@ -231,7 +231,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: atLimit({ HeldUntil: nowMs + 1000 }),
     says: ["Waits for a limit."],
     actions: ["watch", "timeline", "listLimits"],
-    command: "wait until the hold ends, then slct why -w order/1",
+    command: "wait until the hold ends, then slct run why -w order/1",
     page: ["Wait until the hold ends, then watch order/1.", "[See the limits]"],
   },
   "a limit without a worker": {
@@ -245,14 +245,14 @@ const situations: Readonly<Record<string, Row>> = {
     facts: waitingAt([wait("recv", "paid"), wait("send", "audit"), wait("recv", `${inboxPrefix(id)}approve`)]),
     says: ["Waits for a value from paid, or a receiver on audit, or the signal approve."],
     actions: ["tell", "send", "receive", "timeline"],
-    command: "slct tell order/1 approve VALUE",
+    command: "slct run tell order/1 approve VALUE",
     page: ["[Tell approve…]", "[Send to paid…]", "[Receive from audit…]"],
   },
   "a child": {
     facts: atChild,
     says: ["Waits for the result of pay/1."],
     actions: ["explain", "timeline"],
-    command: "slct why pay/1",
+    command: "slct run why pay/1",
     page: ["[Open pay/1]"],
   },
   "a child with a bug": {
@@ -273,7 +273,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: waitingAt([wait("recv", childLink.Chan)]),
     says: ["Waits for the result of pay/1."],
     actions: ["cancel", "timeline"],
-    command: "start the run pay/1, or slct cancel order/1",
+    command: "start the run pay/1, or slct run cancel order/1",
     page: ["Start the run pay/1, or cancel order/1."],
   },
   "a deadlock": {
@@ -282,7 +282,7 @@ const situations: Readonly<Record<string, Row>> = {
     }),
     says: ["Waits in a circle of 2 runs. A timer may end it in 5 s."],
     actions: ["cancel", "explain", "timeline"],
-    command: "slct cancel order/1",
+    command: "slct run cancel order/1",
     page: ["[Open pay/1]"],
   },
   "a state at a channel": {
@@ -296,14 +296,14 @@ const situations: Readonly<Record<string, Row>> = {
     facts: state({}),
     says: ["Its selects have no cases, so nothing can wake it."],
     actions: ["history"],
-    command: "slct history order/1",
+    command: "slct run history order/1",
     page: [],
   },
   "a state whose callback fails": {
     facts: state({ Status: "pending", Callback: "http://shop/", DelayedUntil: nowMs + 3000 }),
     says: ["Attempt 2 can begin in 3 s.", "Its callback is http://shop/."],
     actions: ["watch", "history"],
-    command: "check the receiver, then slct why -w order/1",
+    command: "check the receiver, then slct run why -w order/1",
     page: ["Check the receiver, then watch order/1."],
   },
   "a state without attempts": {

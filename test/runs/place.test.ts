@@ -52,7 +52,7 @@ describe.for([2, 3])("in cluster version %i", (clusterVersion) => {
     expect(started.slice(2)).toEqual(line);
   });
 
-  test("`slct why` advises to change the limit at which the holders of a key wait", async () => {
+  test("`slct run why` advises to change the limit at which the holders of a key wait", async () => {
     const concurrency = [1, { limit: 1, key: (tenant: string) => tenant }];
     const job = process<string, unknown>("export", { version: 1, concurrency }, (p) => p.inbox("go"));
     serve({ processes: [job] });

@@ -1,4 +1,4 @@
-/** `slct why` speaks of what the code waits for, with the names that the user wrote. */
+/** `slct run why` speaks of what the code waits for, with the names that the user wrote. */
 import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/limits.js";
 import { limitOut } from "../../runs/limits.js";
@@ -84,7 +84,7 @@ test("a signal, with the name of its inbox as it was written", async () => {
   ]);
   await cluster.client.tell("main/1", "review/begun", null).then(() => pass(10));
   expect(await why("main/1")).toMatch(
-    /\nWaits for the signal review\/approved for T\n {2}none has come in the last T\n[^]*Next: slct tell main\/1 review\/approved VALUE\n$/,
+    /\nWaits for the signal review\/approved for T\n {2}none has come in the last T\n[^]*Next: slct run tell main\/1 review\/approved VALUE\n$/,
   );
   expect((await cluster.client.getRun("main/1")).Now).toMatchObject([
     { Name: "review/approved", Cases: [{ Inbox: "review/approved" }, {}] },

@@ -25,7 +25,7 @@ end
 complete -c slct -f -a '(__slct)'`,
 };
 
-/** Call it after all other commands are added. */
+/** Call it after all commands that it should complete are added. */
 export function addCompletion(program: Command): void {
   const library = tab(program as never, { completionCommandName: "completion" });
   const command = program.commands.find((one) => one.name() === "completion");

@@ -24,7 +24,12 @@ export function addDefinitions(program: Command): void {
           const advice = `${shell.suggest("definition ls")} lists them. For a namespace, add --namespace NAME`;
           throw new UsageError("give a workflow and its version, or queue:activity", advice);
         }
-        await write(shell, await shell.client.removeDefinition(type, which, { signal: shell.signal }));
+        const { client, out, signal } = shell;
+        const left = await client.removeDefinition(type, which, { signal });
+        const removed = activity === undefined ? `Version ${version} of ${name}` : `The activity ${name}`;
+        if (out.format === "table")
+          await out.write(`${out.plain(removed)} is removed.${left.length > 0 ? " These are left:" : ""}\n`);
+        await out.write(out.list(left, columns, ownerOf));
       }),
     );
 }

@@ -9,7 +9,7 @@ import { exits } from "../errors.js";
 import { outputOf } from "../shell.js";
 import { newToken } from "../token.js";
 
-export function addNodes(program: Command): void {
+export function addDev(program: Command): void {
   program
     .command("dev [node-flags...]")
     .description("start a cluster on this machine, to try slct")
@@ -19,6 +19,9 @@ export function addNodes(program: Command): void {
     .option("--demo", "run a small shop, and open one of its orders in the console")
     .allowUnknownOption()
     .action(async (flags, options) => (await import("../local/dev.js")).dev(flags, options));
+}
+
+export function addNodes(program: Command): void {
   program
     .command("init <machines...>")
     .description("write settings and secrets for each machine: HOST, ID=HOST or ID=HOST:PORT=URL")
@@ -67,7 +70,7 @@ export function addTokens(program: Command): void {
     .command("new <name>")
     .description("print a token, which is stored nowhere, and its line for the file of --tokens-file")
     .option("--read <prefixes>", "read states and channels whose names begin like this; '*' for all", prefixes)
-    .option("--write <prefixes>", "read and change them; a process named order needs order/", prefixes)
+    .option("--write <prefixes>", "read and change them; a workflow named order needs order/", prefixes)
     .option("--metrics", "read /metrics")
     .option("--admin", "everything, also the members and backups")
     .option("--rate <n>", "at most so many requests a second on each node", whole(1))

@@ -5,7 +5,7 @@ import { Option, type Command } from "@commander-js/extra-typings";
 import { countText } from "../../../protocol/phrase.js";
 import { statusFilters, type RunOut, type RunStatusFilter } from "../../../protocol/runs.js";
 import { key, pairs } from "../arguments.js";
-import { noteOf, UsageError } from "../errors.js";
+import { messageOf, noteOf, UsageError } from "../errors.js";
 import { confirm } from "../input.js";
 import { eachOf } from "../many.js";
 import { retryText } from "../runs/retry-text.js";
@@ -48,11 +48,15 @@ const actions = {
   },
 } as const;
 
-export function statusOption() {
+function statusOption() {
   return new Option("--status <status>", "only runs with this status").choices(statusFilters);
 }
 
-/** @param isTerse for IDs it prints each ID and nothing else, also that of a run that is unchanged or unknown */
+export function addChanges(run: Command): void {
+  for (const action of Object.keys(actions) as Action[]) addChange(run, action);
+}
+
+/** @param isTerse for IDs, the standard output has each ID and nothing else, even if the run is unchanged or unknown */
 export function addChange(parent: Command, action: Action, { isTerse = false } = {}): void {
   const { about, option } = actions[action];
   parent
@@ -95,7 +99,10 @@ function apply({ client, signal }: Shell, action: Action, id: string, { reason, 
 async function changeTersely(shell: Shell, action: Action, id: string, options: Options): Promise<number> {
   const isChanged = await apply(shell, action, id, options);
   await shell.out.done({ ID: id, [actions[action].field]: isChanged }, id);
-  return isChanged ? 0 : 1;
+  if (isChanged) return 0;
+  const run = shell.client.getRun(id, { signal: shell.signal });
+  process.stderr.write(await run.then((found) => unchangedNote(shell, action, found), messageOf));
+  return 1;
 }
 
 async function changeOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
@@ -114,13 +121,19 @@ async function previewOne(shell: Shell, action: Action, id: string, { from }: Op
   return out.format === "table" ? out.write(retryText(plan)) : out.done(plan, id);
 }
 
-async function reportUnchanged({ out, suggest }: Shell, action: Action, { ID, Status, EndedAt }: RunOut) {
-  if (out.format === "json") await out.json({ ID, [actions[action].field]: false });
-  const note = (...lines: readonly string[]) => process.stderr.write(noteOf(...lines));
-  if (action === "retry") note(`${ID} has not failed: it is ${Status}`);
-  else if (EndedAt !== undefined) note(`${ID} has ended: it is ${Status}`);
-  else note(`${ID} was cancelled before, and is still ${Status}`, `To end it at once: ${suggest("run terminate", ID)}`);
+async function reportUnchanged(shell: Shell, action: Action, run: RunOut): Promise<number> {
+  if (shell.out.format === "json") await shell.out.json({ ID: run.ID, [actions[action].field]: false });
+  process.stderr.write(unchangedNote(shell, action, run));
   return 1;
+}
+
+function unchangedNote({ suggest }: Shell, action: Action, { ID, Status, EndedAt }: RunOut): string {
+  if (action === "retry") return noteOf(`${ID} has not failed: it is ${Status}`);
+  if (EndedAt !== undefined) return noteOf(`${ID} has ended: it is ${Status}`);
+  return noteOf(
+    `${ID} was cancelled before, and is still ${Status}`,
+    `To end it at once: ${suggest("run terminate", ID)}`,
+  );
 }
 
 function report({ out }: Shell, action: Action, id: string, isDryRun: boolean): Promise<void> {

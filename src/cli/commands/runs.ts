@@ -1,44 +1,43 @@
 /**
- * `slct run`, its short forms such as `slct start`, and the commands that make a run or give it something.
- *
- * The short forms of `start`, `cancel` and `retry` are older than `slct run`, and scripts rely on their defaults and output.
+ * `slct run`: the list of its commands, and those that make a run or print its values.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { randomHex } from "../../../sdk/client/request.js";
 import { external } from "../../../sdk/values/start.js";
 import { key, pairs, time, whole } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { inputOf, writeJson } from "../json.js";
 import { repeatable } from "../repeatable.js";
-import { act, show } from "../shell.js";
+import { act, show, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
-import { addChange } from "./run-changes.js";
+import { addChanges } from "./run-changes.js";
+import { addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
 import { addList, addShow } from "./run-views.js";
+import { addHistory, addWhy } from "./why.js";
 
 const priorityMax = 999_999_999;
 
+const groups: Readonly<Record<string, readonly ((run: Command) => void)[]>> = {
+  "Start and use:": [addStart, addTell, addResult, addVars, addStream],
+  "Inspect:": [addList, addShow, addWhy, addHistory],
+  "Stop and repair:": [addChanges, addFork],
+};
+
 export function addRuns(program: Command): void {
-  const run = program
-    .command("run")
-    .description("start, list, show, follow, tell, cancel, terminate, retry and fork runs");
-  addStart(run);
-  for (const add of [addList, addShow, addResult, addStream, addTell]) add(run);
-  for (const action of ["cancel", "terminate", "retry"] as const) addChange(run, action);
-  addFork(run);
+  const run = program.command("run").description("start, inspect, stop and repair runs");
+  for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(run.commandsGroup(title));
+  run.commandsGroup("Help:").helpCommand("help [command]", "show the options of a command, with examples");
 }
 
-export function addShortForms(program: Command): void {
-  addStart(program, "1");
-  for (const add of [addResult, addTell]) add(program);
-  addChange(program, "cancel", { isTerse: true });
-  addChange(program, "terminate");
-  addChange(program, "retry", { isTerse: true });
+/** The version of a start without `--code-version`. */
+interface DefaultVersion {
+  readonly help: string;
+  readonly of: (shell: Shell, workflow: string) => Promise<string | undefined>;
 }
 
-/** @param version the default. Without it the first worker chooses its newest */
-function addStart(parent: Command, version?: string): void {
-  const versionHelp = `the version of its code (default: ${version ?? "the newest that the first worker has"})`;
+/** Without a version, the first worker chooses its newest. */
+export function addStart(parent: Command, byDefault?: DefaultVersion): void {
+  const versionHelp = `the version of its code (default: ${byDefault?.help ?? "the newest that the first worker has"})`;
   parent
     .command("start <name> [input]")
     .description("start a run of a workflow, and print its ID")
@@ -52,8 +51,9 @@ function addStart(parent: Command, version?: string): void {
     .option("--timeout <time>", "it fails if it has not ended after this time, such as 1d", time)
     .option("--priority <n>", "higher ones get a worker first (default: 0)", whole(-priorityMax, priorityMax))
     .action(
-      act(async ({ client, out, signal }, name, text, flags) => {
-        const { id = crypto.randomUUID(), at, codeVersion = version, activity, label, timeout, priority } = flags;
+      act(async (shell, name, text, flags) => {
+        const { client, out, signal } = shell;
+        const { id = crypto.randomUUID(), at, codeVersion, activity, label, timeout, priority } = flags;
         const input = text === undefined ? undefined : inputOf(text);
         const options = {
           id,
@@ -63,11 +63,12 @@ function addStart(parent: Command, version?: string): void {
           ...(at && { startAt: at }),
           ...(timeout && { timeout }),
         };
-        const definition = await definitionOf(name, { version: codeVersion, activity });
+        const version = codeVersion ?? (await byDefault?.of(shell, name));
+        const definition = await definitionOf(name, { version, activity });
         const started = await repeatable(option("id", id), () =>
           definition ? client.start(definition, input, options) : client.start(name, input, options),
         );
-        if (!started.created && version === undefined) process.stderr.write(noteOf(`${started.id} exists already`));
+        if (!started.created) process.stderr.write(noteOf(`${started.id} exists already`));
         await out.done(started, started.id);
       }),
     );
@@ -82,7 +83,7 @@ async function definitionOf(name: string, given: { version: string | undefined; 
   return { ...external(activity<never, unknown>(name, given.activity)), isByName: true };
 }
 
-function addResult(parent: Command): void {
+export function addResult(parent: Command): void {
   parent
     .command("result <id>")
     .description("wait for the end of a run, and print its result. The exit code is 1 if it has none")
@@ -91,23 +92,6 @@ function addResult(parent: Command): void {
       act(async ({ client, out, patient }, id, { wait = Infinity }) =>
         out.json((await client.result(id, { ...(await patient()), wait })) ?? null),
       ),
-    );
-}
-
-function addTell(parent: Command): void {
-  parent
-    .command("tell <id> <inbox> [value]")
-    .description("send a message to an inbox of a run. It is stored until the code reads it")
-    .option("--text", "the value is text, not JSON")
-    .option("--request-id <id>", "repeat the command with the same ID, and it takes effect once", key)
-    .action(
-      act(async ({ client, out, signal }, id, inbox, written, { text, requestId = randomHex(8) }) => {
-        const value = written === undefined ? null : text ? written : inputOf(written);
-        await repeatable(option("request-id", requestId), (onUnknown) =>
-          client.tell(id, inbox, value, { signal, requestId, onUnknown }),
-        );
-        await out.done({ ID: id, Inbox: inbox }, id, `${id} has the message in its inbox ${inbox}`);
-      }),
     );
 }
 
@@ -128,10 +112,10 @@ function addFork(run: Command): void {
     );
 }
 
-export function addVars(program: Command): void {
-  program
+export function addVars(parent: Command): void {
+  parent
     .command("vars <id>")
-    .description("print the queryable state of a run")
+    .description("print the variables of a run")
     .option("-w, --watch", "show changes")
     .action(
       act((shell, id, { watch }) => show(shell, watch, async () => `${writeJson(await shell.client.vars(id))}\n`)),

@@ -9,7 +9,7 @@ import { readJournal } from "../../../sdk/client/states.js";
 import { objectionToChange, type Change } from "../../../protocol/internal.js";
 import { statePath } from "../../../protocol/paths.js";
 import { instant, whole } from "../arguments.js";
-import { since, stateText, waitText } from "../describe.js";
+import { since, stateText, statusText, waitText } from "../describe.js";
 import { editState } from "../edit.js";
 import { importStates } from "../import.js";
 import { confirm, inputLines } from "../input.js";
@@ -20,7 +20,7 @@ import { act, show, type Request, type Shell } from "../shell.js";
 const idsHelp = "IDs, or - for those in the input";
 
 export function addStates(program: Command): void {
-  const state = program.command("state").description("look at states, and repair them");
+  const state = program.command("state").description("look at stored states, and repair them. For runs, use slct run");
   addList(state);
   state
     .command("get <id>")
@@ -67,8 +67,11 @@ function addList(state: Command): void {
     .command("ls")
     .description("list or count them")
     .option("--prefix <text>", "only IDs that begin like this")
-    .option("--type <name>", "only processes of this name")
-    .option("--status <status>", "only waiting, pending, running, done, failed or paused ones")
+    .option("--type <name>", "only runs of this workflow")
+    .option(
+      "--status <status>",
+      "waiting, pending, running, paused, failed, or done: completed, cancelled or terminated",
+    )
     .option("-l, --label <name=value...>", "only those with all of these labels")
     .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
     .option("--before <time>", "only those last changed before then", instant)
@@ -84,7 +87,7 @@ function addList(state: Command): void {
         if (options.counts) return show(shell, options.watch, () => readCounts(shell, query));
         const columns = {
           ID: ({ ID }: StateOut) => ID,
-          STATUS: ({ Status }: StateOut) => Status,
+          STATUS: statusText,
           FOR: ({ UpdatedAt }: StateOut) => since(UpdatedAt),
           "WAITS FOR": waitText,
         };

@@ -1,8 +1,10 @@
 /**
- * `slct why`, `history`, `findings` and `timers`: what waits, for whom, and what helps.
+ * `slct run why`, `run history`, `findings` and `timers`: what waits, for whom, and what helps.
  */
 import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../../sdk/client/request.js";
+import { unless } from "../../../sdk/values/errors.js";
+import { messageName, scheduleName, splitId, typeOf } from "../../../protocol/names.js";
 import { statePath } from "../../../protocol/paths.js";
 import type * as out from "../../../protocol/inspection.js";
 import { seconds, whole } from "../arguments.js";
@@ -20,21 +22,27 @@ const listing = (program: Command, name: "findings" | "timers", text: string) =>
     .option("--prefix <text>", "only such names")
     .option("--limit <n>", "at most so many", whole(1), 100);
 
-export function addWhy(program: Command): void {
-  watchable(program, "why <id>", "tell why a run or a state does not go on, and what helps").action(
+export function addWhy(run: Command): void {
+  watchable(run, "why <id>", "tell why a run or a state does not go on, and what helps").action(
     act((shell, id, { watch }) => show(shell, watch, () => readWhy(shell, id))),
   );
-  listing(program, "findings", "list runs that are stuck or have failed, circles, and full buffers")
-    .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
-    .action(act((shell, given) => table(shell, "/findings", given, findings, (one) => one.Members[0] ?? one.Chan)));
 }
 
-export function addInspections(program: Command): void {
-  watchable(program, "history <id>", "list the last 100 changes of a state, the newest first").action(
-    act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes, ({ Kind }) => Kind)),
+export function addHistory(run: Command): void {
+  watchable(run, "history <id>", "list the last 100 changes of a run or a state, the newest first").action(
+    act((shell, id, options) => table(shell, `${statePath(id)}/history`, options, changes)),
   );
+}
+
+export function addFindings(program: Command): void {
+  listing(program, "findings", "list what is stuck, then the runs that have failed")
+    .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
+    .action(act((shell, options) => table(shell, "/findings", options, findings)));
+}
+
+export function addTimers(program: Command): void {
   listing(program, "timers", "list the next timers").action(
-    act((shell, options) => table(shell, "/timers", options, timers, ({ ID }) => ID)),
+    act((shell, options) => table(shell, "/timers", options, timers)),
   );
 }
 
@@ -48,7 +56,14 @@ async function readWhy({ client, out, signal, suggest }: Shell, id: string): Pro
 type Listed = { readonly Cursor: string | null; readonly Complete?: boolean };
 type Options = { readonly watch?: true; readonly limit?: number };
 
-function table<T>(shell: Shell, path: string, given: Options, columns: Columns<T>, nameOf: (row: T) => unknown) {
+interface View<T> {
+  readonly columns: Columns<T>;
+  readonly nameOf: (row: T) => unknown;
+  /** Changes the rows of a table. Programs get those of the node. */
+  readonly forPeople?: (rows: readonly T[], shell: Shell) => T[] | Promise<T[]>;
+}
+
+function table<T>(shell: Shell, path: string, given: Options, { columns, nameOf, forPeople }: View<T>): Promise<void> {
   const { watch, limit = 100, ...query } = given;
   const ask = ({ cursor }: Page) =>
     shell.requester.call<Listed>("GET", path, shell, { query: { ...query, limit, cursor } });
@@ -60,25 +75,49 @@ function table<T>(shell: Shell, path: string, given: Options, columns: Columns<T
       if (page.Complete === false || rows.length > limit || (isEnough && page.Cursor)) note = `${incomplete}\n`;
       if (isEnough) break;
     }
-    const text = shell.out.list(rows.slice(0, limit), columns, (row) => String(nameOf(row)));
+    const first = rows.slice(0, limit);
+    const shown = shell.out.format === "table" && forPeople ? await forPeople(first, shell) : first;
+    const text = shell.out.list(shown, columns, (row) => String(nameOf(row)));
     if (shell.out.format === "table") return (text || "None.\n") + note;
     process.stderr.write(note);
     return text;
   });
 }
 
-const changes: Columns<out.ChangeOut> = {
-  AT: ({ At }) => timeText(At),
-  CHANGE: ({ Kind }) => Kind.replace("_", " "),
-  CHAN: ({ Chan = "" }) => Chan,
-  WITH: ({ Other, Worker, Reason }) => (Other ? partyText(Other) : (Worker ?? Reason ?? "")),
+const changes: View<out.ChangeOut> = {
+  nameOf: ({ Kind }) => Kind,
+  columns: {
+    AT: ({ At }) => timeText(At),
+    CHANGE: ({ Kind }) => Kind.replace("_", " "),
+    CHAN: ({ Chan = "" }) => Chan,
+    WITH: ({ Other, Worker, Reason }) => (Other ? partyText(Other) : (Worker ?? Reason ?? "")),
+  },
 };
-const findings: Columns<out.FindingOut> = {
-  FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `${Kind}: ${Problem}`),
-  FOR: ({ Since }) => since(Since),
-  PROCESSES: ({ Kind, Members }) =>
-    // Any of the runs that lack a worker tells the same as the others.
-    Kind.startsWith("no_") && Members.length > 1 ? `${Members[0]} and others` : Members.join(", "),
-  ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
+
+const findings: View<out.FindingOut> = {
+  nameOf: ({ Members, Chan }) => Members[0] ?? Chan,
+  columns: {
+    FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `${Kind}: ${Problem}`),
+    FOR: ({ Since }) => since(Since),
+    RUNS: ({ Kind, Members }) =>
+      // Any of the runs that lack a worker tells the same as the others.
+      Kind.startsWith("no_") && Members.length > 1 ? `${Members[0]} and others` : Members.join(", "),
+    ABOUT: ({ Chan, Error, Links = [] }) => Chan ?? Error?.split("\n")[0] ?? Links.map((one) => one.Chan).join(", "),
+  },
 };
-const timers: Columns<out.TimerOut> = { AT: ({ At }) => timeText(At), ID: ({ ID }) => ID, KIND: ({ Kind }) => Kind };
+
+const timers: View<out.TimerOut> = {
+  nameOf: ({ ID }) => ID,
+  columns: { AT: ({ At }) => timeText(At), ID: ({ ID }) => ID, KIND: ({ Kind }) => Kind },
+  forPeople: async (rows, shell) => {
+    const named: out.TimerOut[] = [];
+    for (const timer of rows) named.push({ ...timer, ID: (await scheduleOf(shell, timer.ID)) ?? timer.ID });
+    return named;
+  },
+};
+
+/** The timer of a schedule is in a child that has a random key. @returns the ID of the schedule */
+async function scheduleOf({ client, signal }: Shell, id: string): Promise<string | undefined> {
+  if (typeOf(splitId(id).id) !== messageName(scheduleName)) return undefined;
+  return (await client.getRun(id, { signal }).catch(unless("not_found")))?.Parent;
+}

@@ -18,10 +18,10 @@ export function addWorkers(program: Command): void {
       .description(text)
       .option("--prefix <text>", "only workflows and queues whose names begin like this")
       .option("-w, --watch", "show changes");
-  add("workers", "list the workers of the last five minutes, and what they serve").action(
+  add("workers", "list recent workers, and what they serve").action(
     act((shell, { prefix = "", watch }) => show(shell, watch, () => readWorkers(shell, prefix))),
   );
-  add("queues", "list how many runs of each type wait for a worker, or have one").action(
+  add("queues", "count the runs that wait for a worker, or have one").action(
     act((shell, { prefix = "", watch }) => show(shell, watch, () => readQueues(shell, prefix))),
   );
 }

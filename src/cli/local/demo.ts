@@ -14,8 +14,8 @@ export async function demo(endpoints: readonly string[], slct: string, ended: Pr
 Or in another terminal:
 
   ${slct} run show ${largeOrder}
-  ${slct} tell ${largeOrder} approve true
-  ${slct} result ${largeOrder}
+  ${slct} run tell ${largeOrder} approve true
+  ${slct} run result ${largeOrder}
 `);
     openBrowser(page);
     await ended;

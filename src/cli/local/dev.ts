@@ -1,5 +1,5 @@
 /**
- * `slct dev`: a local cluster, and three lines to try it.
+ * `slct dev`: a local cluster, and some commands to try it.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -38,7 +38,13 @@ Data: ${data ?? `${dir}, deleted at the end (--data DIR keeps it)`}. Stop: Ctrl-
       const ended = Promise.race([stopped, Promise.all(nodes.map((node) => node.ended))]);
       if (demo) await (await import("./demo.js")).demo(apis, slct, ended);
       else
-        process.stdout.write(`Try it in another terminal:
+        process.stdout.write(`Start a run in another terminal. It waits until a worker has its workflow:
+
+  ${slct} run start hello '"world"' --id 1
+  ${slct} run ls
+  ${slct} run why hello/1
+
+For a shop with workers and runs, start again with --demo. Channels need no worker:
 
   ${slct} chan make jobs 10
   ${slct} send jobs '{"n":1}'

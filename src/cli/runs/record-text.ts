@@ -51,7 +51,13 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
   const short = shortName(record, name);
   const json = Cut === undefined || typeof Output !== "string" ? writeJson(Output) : Output;
   return {
-    cells: [/^\d/.test(Op) ? Op : "", Kind, short ?? name, statusOf(record), durationOf(record, setting)],
+    cells: [
+      /^\d/.test(Op) ? Op : "",
+      Kind === "message" ? "signal" : Kind,
+      short ?? name,
+      statusOf(record),
+      durationOf(record, setting),
+    ],
     notes: notes.filter((note) => note !== undefined && note !== false),
     value: Output === undefined ? undefined : json,
     lines: [
@@ -98,7 +104,7 @@ function shortName({ Kind, Cases = [], Case }: RecordOut, name: string): string 
 function caseText({ Op, Chan, Inbox }: RecordCaseOut, id: string): string {
   if (Op === "time" || Op === "default") return Op === "time" ? "timer" : Op;
   if (Op === "recv" && requestNameIn(Chan)) return `request ${requestNameIn(Chan)}`;
-  if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `message ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
+  if (Op === "recv" && Chan && isInboxOf(id, Chan)) return `signal ${Inbox ?? Chan.slice(inboxPrefix(id).length)}`;
   const awaited = Op === "recv" ? resultOwner(Chan) : undefined;
   return awaited === undefined ? `${Op} ${Chan ?? "nil"}` : `result of ${awaited}`;
 }

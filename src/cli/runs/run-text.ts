@@ -119,7 +119,7 @@ function hintsOf({ ID, Codec, Status }: RunOut, { root, children }: Tree, layout
     !Complete && `This is the end of the timeline. All of it: ${suggest("run show --all", ID)}`,
     !layout.children && children.size > 0 && `With its children: ${suggest("run show --children", ID)}`,
     layout.children && unread.length > 0 && `Not unfolded: ${unread.length} of its children. Show each by its ID.`,
-    isStill && `Next: ${suggest("why", ID)}`,
+    isStill && `Next: ${suggest("run why", ID)}`,
   ];
   return hints.filter((hint) => typeof hint === "string");
 }

@@ -24,7 +24,7 @@ function commandOf(action: Action, suggest: Suggest): string {
     case "setLimit":
       return `change the limit with ${suggest(setLimit(action.id, action.limit), action.limit.Name)}`;
     case "tell":
-      return suggest("tell", action.id, action.inbox, "VALUE");
+      return suggest("run tell", action.id, action.inbox, "VALUE");
     case "send":
       return suggest("send", action.chan, "VALUE");
     case "receive":
@@ -32,13 +32,13 @@ function commandOf(action: Action, suggest: Suggest): string {
     case "resolve":
       return suggest("close", action.chan, '{"value":VALUE}');
     case "explain":
-      return suggest("why", action.id);
+      return suggest("run why", action.id);
     case "watch":
-      return suggest("why -w", action.id);
+      return suggest("run why -w", action.id);
     case "timeline":
       return suggest("run show", action.id);
     case "history":
-      return suggest("history", action.id);
+      return suggest("run history", action.id);
     case "data":
       return suggest("state get", action.id);
     case "previewRetry":
@@ -48,7 +48,7 @@ function commandOf(action: Action, suggest: Suggest): string {
     case "retry":
       return suggest("run retry", action.id);
     case "cancel":
-      return suggest("cancel", action.id);
+      return suggest("run cancel", action.id);
     case "terminate":
       return suggest("run terminate", action.id);
   }

@@ -1,5 +1,5 @@
 /**
- * Reads what `slct why` tells: the node's answer, and what the run, its type and its channels add to it.
+ * Reads what `slct run why` tells: the node's answer, and what the run, its type and its channels add to it.
  *
  * Only the first is needed. The rest is left out if the token, a codec or an older node hides it.
  */

@@ -1,5 +1,5 @@
 /**
- * The text of `slct why`: the explanation, with a list of the waits and of the wait-for graph.
+ * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
 import { explain } from "../../../protocol/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";

@@ -1,5 +1,5 @@
 /**
- * Each command that `slct why` can suggest: a shell executes it, and it has the promised effect.
+ * Each command that `slct run why` can suggest: a shell executes it, and it has the promised effect.
  */
 import { on } from "node:events";
 import { describe, expect, test } from "vitest";
@@ -147,7 +147,7 @@ describe.concurrent("a run that waits gets the value", () => {
     await shop.start(claim, null, { id: "1" });
     await until("shop:claim/1", isWaiting);
     const next = /^Next: (.*)$/m.exec((await slct("why claim/1 --namespace shop")).out)?.[1];
-    expect(await advice("shop:claim/1")).toBe("slct tell shop:claim/1 approve 7");
+    expect(await advice("shop:claim/1")).toBe("slct run tell shop:claim/1 approve 7");
     await printed(shell(next?.replace("VALUE", "7") ?? ""));
     expect(await shop.result("claim/1")).toBe(7);
   });

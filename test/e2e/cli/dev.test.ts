@@ -29,14 +29,16 @@ async function interrupt(started: Started): Promise<number | null> {
 
 const prints = ({ printed }: Started, text: string) => waitFor(text, () => (printed.out + printed.err).includes(text));
 
-test.runIf(needs("bash"))("the three lines of `slct dev` work, and nothing stays behind", async () => {
+test.runIf(needs("bash"))("the lines of `slct dev` work, and nothing stays behind", async () => {
   const dev = slct("dev", "--nodes", "3", "--port", `${port}`);
   await prints(dev, "after 10s");
   const lines = dev.printed.out.match(/(?<=^ {2})slct .*/gm) ?? [];
-  expect((await runAll(lines, dir, env))[2]).toContain('"Data":{"n":1}');
+  const outputs = await runAll(lines, dir, env);
+  expect(outputs[2]).toContain("start a worker");
+  expect(outputs[5]).toContain('"Data":{"n":1}');
   expect((await slct("status", "-o", "name")).out).toBe("n1\nn2\nn3\n");
   expect((await slct("bench", "--duration", "200ms", "--pairs", "4")).out).toMatch(/^[1-9]\d* values, \d+ a second/);
-  expect((await slct("chan", "ls", "-o", "name")).out).toBe("jobs\n");
+  expect((await slct("chan", "ls", "-o", "name")).out).not.toContain("bench");
   const second = await slct("dev", "--port", `${port}`);
   expect([second.code, second.err]).toEqual([64, expect.stringMatching(/in use\n.*slct dev --port/)]);
 

@@ -42,6 +42,8 @@ test.each([
   ["send jobs ", 64, "not JSON"],
   ["start order --at=", 64, "must not be empty"],
   ["run start order --label acme", 64, "name=value"],
+  ["ls", 64, "Did you mean slct run ls?"],
+  ["schedule pause none", 66, "no schedule none"],
   ["run ls --status done", 64, "completed"],
   ["run ls --codec DIR/none.mjs", 64, "cannot be loaded"],
   ["run show order/none", 66, "slct run ls"],

@@ -121,7 +121,7 @@ test.concurrent("did my message arrive?", async () => {
   expect(text).toMatch(/\n1 message approve received T from boss\/1.* → true\n2 message pay waiting T\n/);
   expect(text).toContain("\n message pya unread T → 30\n");
   expect(await outputOf("why claim/1")).toContain(
-    "Its inbox pya has 1 unread signal.\nNext: slct tell claim/1 pay VALUE\n",
+    "Its inbox pya has 1 unread signal.\nNext: slct run tell claim/1 pay VALUE\n",
   );
 });
 

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import type { RecordOut } from "../../../protocol/runs.js";
+import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { encrypted, Failure, process as durable } from "../../../sdk/sdk.js";
 import { program } from "./command.js";
 import { isWaiting, printed, useStage } from "./stage.js";
@@ -14,7 +15,7 @@ const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));
 const statusOf = async (id: string) => (await client().getRun(id)).Status;
 
-test.concurrent("start takes the newest version, and the short form version 1", async () => {
+test.concurrent("start takes the newest version, and its old name version 1 if a worker has it", async () => {
   const greet = (version: number) => durable("greet", { version }, async (p) => [version, await p.inbox("name")]);
   deploy({ processes: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
@@ -29,6 +30,36 @@ test.concurrent("start takes the newest version, and the short form version 1", 
   });
   expect(await client().getRun("greet/old")).toMatchObject({ CodeVersion: "1" });
   expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
+});
+
+test.concurrent("the old name of start does not wait for a version 1 that no worker has", async () => {
+  deploy({ processes: [durable("two", { version: 2 }, (p) => p.inbox("go"))] });
+  await until((await client().start("two", null, { id: "a" })).id, isWaiting);
+  await outputOf("start two --id b");
+  expect(await until("two/b", isWaiting)).toMatchObject({ CodeVersion: "2" });
+});
+
+test.concurrent("the status open lists all runs that have not ended, the newest first", async () => {
+  for (const id of "abc") await client().start("unserved", null, { id });
+  await client().pauseState("unserved/a");
+  await client().terminate("unserved/c");
+  await client().start("unserved", null, { id: "d" });
+  expect(await outputOf("run ls --type unserved --status open -o name")).toBe("unserved/d\nunserved/a\nunserved/b\n");
+});
+
+test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
+  const report = durable("report", { version: 1 }, (p) => p.inbox("go"));
+  deploy({ processes: [report, ...scheduler.processes] });
+  await schedules(client()).set("yearly", report, null, { cron: "0 2 29 2 *" });
+  const id = (await outputOf("schedule trigger yearly")).trim();
+  expect(await slct("schedule trigger yearly")).toMatchObject({ code: 1, out: "" });
+  expect(await outputOf("timers --prefix slct.")).toContain(" slct.schedule/yearly ");
+  await outputOf("schedule pause yearly");
+  expect(await outputOf("schedule ls")).toContain(`\nyearly report 0 2 29 2 * (UTC) paused ${id}\n`);
+  await outputOf("schedule resume yearly");
+  expect(await outputOf("schedule show yearly")).toMatch(/Next \d+-02-29T02[^]*Skipped 1,/);
+  expect(await outputOf("schedule rm yearly")).toBe("yearly is removed\n");
+  expect((await schedules(client()).list().next()).done).toBe(true);
 });
 
 test.concurrent("a filter lists, counts and changes the same runs", async () => {
@@ -54,7 +85,12 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
     err: "slct: nap/a1 has ended: it is cancelled\n",
   });
   expect(await slct("run cancel nap/none")).toMatchObject({ code: 66, out: "" });
-  expect(await slct("cancel nap/none")).toEqual({ code: 1, out: "nap/none\n", err: "" });
+  expect(await slct("cancel nap/none")).toEqual({
+    code: 1,
+    out: "nap/none\n",
+    err: expect.stringContaining("nap/none") as string,
+  });
+  expect(await outputOf("state ls --prefix nap/b")).toContain("nap/b1 done (terminated)");
 });
 
 test.concurrent("stream prints text, and tells what is void and which streams there are", async () => {

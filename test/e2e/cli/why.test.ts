@@ -1,5 +1,5 @@
 /**
- * `slct why`, `history`, `findings` and `timers` against a node, also after `kill -9`.
+ * `slct run why`, `history`, `findings` and `timers` against a node, also after `kill -9`.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";

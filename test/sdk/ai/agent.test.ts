@@ -294,7 +294,7 @@ test("an agent that 0.3.0 has stored without notes has the same timeline, and th
   expect(JSON.stringify(notes)).not.toContain("One");
 });
 
-test("`slct why` tells which call waits, and `slct run show` the tokens, also of finished turns and long answers", async () => {
+test("`slct run why` tells which call waits, and `slct run show` the tokens, also of finished turns and long answers", async () => {
   const model = scripted([...say("x".repeat(2000)), call("c", "refund", { n: 30 })], say("ok"));
   const tools = { refund: doing(() => "paid") };
   const { client, cluster, id } = await started((p) =>
@@ -305,7 +305,7 @@ test("`slct why` tells which call waits, and `slct run show` the tokens, also of
   await client.tell(id, "approve-c", true);
   await cluster.advance("1s");
   expect(whyText(await readFacts(client, id))).toMatch(
-    /run the tool refund with {"n":30}.*Next: slct tell agent.1 approve-c-/s,
+    /run the tool refund with {"n":30}.*Next: slct run tell agent.1 approve-c-/s,
   );
   const timeline = await client.getTimeline(id);
   expect([timeline.Totals?.map(({ Name }) => Name), tokensOf(timeline)]).toEqual([

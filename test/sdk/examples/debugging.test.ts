@@ -1,5 +1,5 @@
 /**
- * docs/sdk/debugging.md: what `slct why` says of a run, and the trace of a saved run.
+ * docs/sdk/debugging.md: what `slct run why` says of a run, and the trace of a saved run.
  */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ import { whyText } from "../../../src/cli/why/text.js";
 import { trace } from "../../../examples/debugging.js";
 import { order } from "../../../examples/order.js";
 
-test("`slct why` prints what the page shows", async () => {
+test("`slct run why` prints what the page shows", async () => {
   const cluster = createTestCluster();
   cluster.worker({ processes: [order] });
   await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });
@@ -21,7 +21,7 @@ test("`slct why` prints what the page shows", async () => {
   vi.setSystemTime(cluster.time.now());
   onTestFinished(() => void vi.useRealTimers());
   const page = await readFile(new URL("../../../docs/sdk/debugging.md", import.meta.url), "utf8");
-  expect(/\$ slct why order\/17\n([^`]*)/.exec(page)?.[1]).toBe(whyText(facts));
+  expect(/\$ slct run why order\/17\n([^`]*)/.exec(page)?.[1]).toBe(whyText(facts));
 });
 
 test("a saved run shows what it waits for", async () => {

@@ -1,0 +1,35 @@
+/**
+ * The old names of commands of `slct run`, such as `slct start`. No help lists them.
+ *
+ * They call the same functions. Scripts rely on the default version of `start`, and on the output of `cancel` and `retry`.
+ */
+import { Command } from "@commander-js/extra-typings";
+import { prefixOf } from "../../../protocol/names.js";
+import { isServed } from "../../../protocol/serves.js";
+import { unless } from "../../../sdk/values/errors.js";
+import type { Shell } from "../shell.js";
+import { addChange } from "./run-changes.js";
+import { addTell } from "./run-signals.js";
+import { addResult, addStart, addVars } from "./runs.js";
+import { addHistory, addWhy } from "./why.js";
+
+export function addAliases(program: Command): void {
+  const old = new Command().copyInheritedSettings(program);
+  addStart(old, { help: "1, unless the workers have only other versions", of: firstVersion });
+  for (const add of [addResult, addTell, addVars, addWhy, addHistory]) add(old);
+  addChange(old, "cancel", { isTerse: true });
+  addChange(old, "terminate");
+  addChange(old, "retry", { isTerse: true });
+  for (const command of old.commands) {
+    command.addHelpText("after", `\nThis is an old name of: slct run ${command.name()}`);
+    program.addCommand(command, { hidden: true });
+  }
+}
+
+/** Undefined if a run of version 1 would wait while workers poll for its workflow. */
+async function firstVersion({ client, signal }: Shell, name: string): Promise<string | undefined> {
+  const known = await client.listWorkers({ prefix: prefixOf(name), signal }).catch(unless("forbidden", "bad_request"));
+  const offers = known?.Workers.flatMap(({ Active, Types }) => (Active ? Types : [])) ?? [];
+  const isLacking = offers.length > 0 && offers.every(({ Serves }) => Serves && !isServed(Serves, "1"));
+  return isLacking ? undefined : "1";
+}

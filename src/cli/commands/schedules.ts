@@ -1,0 +1,127 @@
+/**
+ * `slct schedule`: lists schedules, starts their runs by hand, and pauses or removes them. Programs create them.
+ */
+import type { Command } from "@commander-js/extra-typings";
+import { nearest } from "../../../protocol/near.js";
+import { SlctError } from "../../../sdk/client.js";
+import type { Schedules, ScheduleView } from "../../../sdk/schedules.js";
+import { noteOf } from "../errors.js";
+import { confirm } from "../input.js";
+import type { Columns } from "../output.js";
+import { act, show, type Shell } from "../shell.js";
+import { aligned } from "../text.js";
+
+const changes = {
+  pause: { done: "paused", field: "Paused" },
+  resume: { done: "resumed", field: "Resumed" },
+  remove: { done: "removed", field: "Removed" },
+} as const;
+
+export function addSchedules(program: Command): void {
+  const schedule = program.command("schedule").description("list, trigger, pause and resume schedules");
+  schedule
+    .command("ls")
+    .description("list schedules, with their next time and their last run")
+    .option("-w, --watch", "show changes")
+    .action(act((shell, { watch }) => show(shell, watch, () => readList(shell))));
+  schedule
+    .command("show <name>")
+    .description("show one, with its options and its skipped and missed runs")
+    .option("-w, --watch", "show changes")
+    .action(act((shell, name, { watch }) => show(shell, watch, () => readOne(shell, name))));
+  schedule
+    .command("trigger <name>")
+    .description("start a run now, and print its ID. The exit code is 1 if the rule for overlaps skips it")
+    .action(act(trigger));
+  schedule
+    .command("pause <name>")
+    .description("start no more runs until it is resumed")
+    .action(act((shell, name) => change(shell, name, "pause")));
+  schedule
+    .command("resume <name>")
+    .description("continue with the next time from now")
+    .action(act((shell, name) => change(shell, name, "resume")));
+  schedule
+    .command("rm <name>")
+    .description("remove it. Runs that have started continue")
+    .option("-y, --yes", "do not ask")
+    .action(
+      act(async (shell, name, { yes }) => {
+        if (!yes && !(await confirm(`Remove the schedule ${name}?`, shell.signal))) return 1;
+        return change(shell, name, "remove");
+      }),
+    );
+}
+
+/** To load the code of workflows would slow down the start of every command. */
+async function schedulesOf({ client }: Shell): Promise<Schedules> {
+  return (await import("../../../sdk/schedules.js")).schedules(client);
+}
+
+async function readAll(shell: Shell): Promise<ScheduleView[]> {
+  const all: ScheduleView[] = [];
+  for await (const one of (await schedulesOf(shell)).list()) all.push(one);
+  return all;
+}
+
+/** It needs no worker, so a wrong name fails at once. @throws SlctError `not_found` */
+async function find(shell: Shell, name: string): Promise<ScheduleView> {
+  const all = await readAll(shell);
+  const found = all.find((one) => one.name === name);
+  if (found) return found;
+  const meant = nearest(name, all.map(nameOf));
+  const advice = meant === undefined ? "" : ` Did you mean ${meant}?`;
+  throw new SlctError("not_found", `There is no schedule ${name}.${advice}`, { status: 404 });
+}
+
+async function trigger(shell: Shell, name: string): Promise<number | void> {
+  const { overlap = "skip" } = await find(shell, name);
+  const id = await (await schedulesOf(shell)).trigger(name);
+  if (id !== undefined) return shell.out.done({ Name: name, ID: id }, id);
+  if (shell.out.format === "json") await shell.out.json({ Name: name, Skipped: true });
+  const why = `${name} has skipped this run, because an earlier one has not ended (overlap: ${overlap})`;
+  process.stderr.write(noteOf(why, `See its last run: ${shell.suggest("schedule show", name)}`));
+  return 1;
+}
+
+async function change(shell: Shell, name: string, verb: keyof typeof changes): Promise<void> {
+  const { done, field } = changes[verb];
+  await find(shell, name);
+  await (await schedulesOf(shell))[verb](name);
+  await shell.out.done({ Name: name, [field]: true }, name, `${name} is ${done}`);
+}
+
+const nameOf = ({ name }: ScheduleView): string => name;
+
+const columns = {
+  NAME: nameOf,
+  WORKFLOW: ({ process: workflow }) => workflow,
+  WHEN: ({ cron, timeZone, every }) =>
+    cron === undefined ? `every ${every}${typeof every === "number" ? "ms" : ""}` : `${cron} (${timeZone || "UTC"})`,
+  NEXT: ({ paused, next = "never" }) => (paused ? "paused" : next),
+  "LAST RUN": ({ last = "" }) => last,
+} satisfies Columns<ScheduleView>;
+
+async function readList(shell: Shell): Promise<string> {
+  return shell.out.list(await readAll(shell), columns, nameOf) || (shell.out.format === "table" ? "None.\n" : "");
+}
+
+async function readOne(shell: Shell, name: string): Promise<string> {
+  const view = await find(shell, name);
+  if (shell.out.format !== "table") return shell.out.list([view], columns, nameOf);
+  const { overlap = "skip", missed = "one", labels = {} } = view;
+  const pairs = Object.entries(labels).map((pair) => pair.join("="));
+  const fields = {
+    Schedule: name,
+    Workflow: view.process,
+    When: columns.WHEN(view),
+    Options: `overlap: ${overlap}, missed: ${missed}`,
+    Labels: pairs.join(", "),
+    Next: columns.NEXT(view),
+    "Last run": view.last,
+    Skipped: view.skippedRuns && `${view.skippedRuns}, last at ${view.lastSkipped}`,
+    Missed: view.missedRuns && `${view.missedRuns}, last at ${view.lastMissed}`,
+  };
+  const rows = Object.entries(fields).flatMap(([title, text]) => (text ? [[title, text]] : []));
+  return `${aligned(rows).join("\n")}\n`;
+}
