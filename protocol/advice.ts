@@ -28,7 +28,7 @@ type Change =
 const waitsMax = 4;
 
 const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
-  retrying: "The run continues by itself once the cause of the error is gone.",
+  retrying: "If its last attempt fails too, the step fails, and the run may undo its work.",
   no_worker: "If no worker will come, terminate the run.",
   no_version: "To continue with another version, fork the run and terminate this one.",
   code_changed: "To continue with the new code, fork the run from before the changed operation.",

@@ -70,9 +70,11 @@ export function afterAttempt(
     const hasDoneNothing = isRefusal && !isInterrupted && attemptsMade(before) === 0;
     return { kind: "failed", error: hasDoneNothing ? error : { ...error, maybeDone: true } };
   }
+  const { attempts: attemptsMax = defaults.attempts } = step.backoff;
   const retry: StepRetry = {
     is: step.is,
     attempts: failures,
+    ...(attemptsMax < Number.MAX_SAFE_INTEGER && { attemptsMax }),
     error,
     ...(before?.lost !== undefined && { lost: before.lost }),
     ...(details !== undefined && { details }),

@@ -88,10 +88,12 @@ function statementsOf(situation: Situation): Statement[] {
 
 // ------------------------------------------------------------------------------------------------------------- problems
 
-/** The message of the problem, and when the next attempt is due. */
-export function problemPhrase({ Message, NextAt }: RunProblemOut): Phrase {
-  if (NextAt === undefined) return [Message];
-  return [`${Message.replace(/[.\s]*$/, "")}. Next attempt in `, countdown(NextAt), "."];
+/** The message of the problem, when the next attempt is due, and how many are left. */
+export function problemPhrase({ Message, NextAt, Attempt, AttemptsMax }: RunProblemOut): Phrase {
+  const sentence = Message.replace(/[.\s]*$/, "");
+  const count = AttemptsMax === undefined ? "" : `attempt ${Attempt} of ${AttemptsMax}`;
+  if (NextAt === undefined) return [count ? `${sentence}. It is at ${count}.` : Message];
+  return [`${sentence}. Next attempt in `, countdown(NextAt), count ? ` (${count}).` : "."];
 }
 
 function othersPhrase({ run, others }: Situation): Phrase | undefined {

@@ -1,5 +1,5 @@
 /**
- * `slct/schedules`: starts processes at the times of a cron expression, or at equal distances.
+ * `slct/schedules`: starts workflows at the times of a cron expression, or at equal distances.
  *
  * This is the client's half. The worker's half is in schedules/scheduler.ts.
  */
@@ -10,7 +10,7 @@ import type { Client } from "./client.js";
 import { codeOf, isSlctError, SlctError, unless } from "./values/errors.js";
 import { processId, type ProcessRef } from "./values/reference.js";
 import { planOf, type ScheduleOptions } from "./library/schedules/plan.js";
-import { messages, runKey, type Plan } from "./library/schedules/scheduler.js";
+import { messages, runKey, timeInKey, type Plan } from "./library/schedules/scheduler.js";
 import type { Timetable } from "./library/schedules/timetable.js";
 
 export { scheduler } from "./library/schedules/scheduler.js";
@@ -38,6 +38,7 @@ export interface ScheduleView extends Timetable {
 export interface Schedules {
   /**
    * Makes or changes a schedule. Call it at each start of your program: without a change it has no effect.
+   * If no worker polls for schedules, it returns with a warning, and takes effect when one starts.
    * @throws TypeError or RangeError for a wrong option
    */
   set<Input>(name: string, process: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
@@ -52,7 +53,9 @@ export interface Schedules {
 }
 
 /** How long a call waits for a worker. */
-const answerWait = "30s";
+const answerSeconds = 30;
+/** How often `set` checks meanwhile that there is one. */
+const checkSeconds = 2;
 const prefix = `${scheduleName}/`;
 
 /**
@@ -85,6 +88,14 @@ export function schedules(client: Client): Schedules {
   };
 }
 
+/**
+ * The time for which a schedule has started this run, in unix ms, however late the run begins. For a triggered run it is the
+ * time of the trigger. It comes from the key of the run, and is undefined for a key without such a time.
+ */
+export function scheduledAt(p: { readonly info: { readonly key: string } }): number | undefined {
+  return timeInKey(p.info.key);
+}
+
 type Verb = Exclude<keyof Schedules, "list">;
 
 /** Earlier releases could cancel or terminate a schedule. Its object then refuses all messages, until it is deleted. */
@@ -108,14 +119,30 @@ async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | nul
   const message: ProcessRef<never, unknown> = messages.of(name)[verb];
   const { id } = await client.start(message, plan as never, { headers: plan?.headers ?? {} });
   try {
-    return await client.result<T>(id, { wait: answerWait });
+    if (verb === "set") return (await awaitSet(client, { name, id })) as T;
+    return await client.result<T>(id, { wait: `${answerSeconds}s` });
   } catch (error) {
     // The message has created the object.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;
-    const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerWait}, and stays in its queue`;
+    const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerSeconds}s, and stays in its queue`;
     const advice = "Does a worker have `...scheduler.processes`?";
     throw new SlctError("not_ready", `${what}. ${advice} (${error.message})`, { details: error.details, cause: error });
+  }
+}
+
+/** The message is stored, so a program that starts before its workers need not wait for them. */
+async function awaitSet(client: Client, { name, id }: { name: string; id: string }): Promise<unknown> {
+  for (let seconds = checkSeconds; ; seconds += checkSeconds) {
+    try {
+      return await client.result(id, { wait: `${checkSeconds}s` });
+    } catch (error) {
+      if (!isSlctError(error, "not_ready") || seconds >= answerSeconds) throw error;
+    }
+    const { Workers } = await client.listWorkers({ prefix });
+    if (Workers.some(({ Active }) => Active)) continue;
+    console.warn(`slct: schedule ${name} is stored, and takes effect when a worker has \`...scheduler.processes\`.`);
+    return undefined;
   }
 }
 

@@ -17,10 +17,11 @@ import { FirstSteps } from "./doors.js";
 import { timerColumns, useTimers } from "./timers.js";
 
 const thingsMax = 20;
+const failuresMax = 5;
 const namesMax = 3;
 
 export function Overview() {
-  const { findings, things } = useSummary();
+  const { findings, things, failures } = useSummary();
   const counts = useLive((get) => readCounts(get), pace.steady);
   const runs = useLive((get) => readRunCounts(get), pace.steady);
   const nodes = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data?.Nodes;
@@ -55,6 +56,11 @@ export function Overview() {
         {things.length > thingsMax && <p class="finding">The command slct findings lists the others.</p>}
       </div>
       <Coverage />
+      {failures.length > 0 && (
+        <Section title="Failed runs" more={<Link text="All failed runs" to={runsUrl({ status: "failed" })} />}>
+          <div class="box">{failures.slice(-failuresMax).reverse().map(finding)}</div>
+        </Section>
+      )}
       {wasNew && <FirstSteps />}
       <Section title="Runs" more={<Link text="All runs" to="#/runs" />}>
         {runs.error?.status ? <Progress of={runs} /> : <Strip of={runFilters} counts={runs.data} urlOf={runsUrl} />}

@@ -15,7 +15,19 @@ import { machineKinds } from "../process/options.js";
 /** The part of `p` that transitions may use. It has nothing that waits. */
 export type TransitionContext = Pick<
   ProcessContext,
-  "now" | "random" | "uuid" | "vars" | "info" | "log" | "spawn" | "cancel" | "make" | "close" | "resolve" | "reject"
+  | "since"
+  | "now"
+  | "random"
+  | "uuid"
+  | "vars"
+  | "info"
+  | "log"
+  | "spawn"
+  | "cancel"
+  | "make"
+  | "close"
+  | "resolve"
+  | "reject"
 >;
 
 /** A transition to a state. Made by {@link goto}. */

@@ -90,8 +90,11 @@ function workingFolder(): string | undefined {
   }
 }
 
+/** The workflows of `slct dev --demo` are in the installed package, but stand for the user's code. */
+const demoFile = /[\\/]slct[\\/](dist[\\/])?src[\\/]cli[\\/]local[\\/]shop\.[jt]s$/;
+
 function isLibrary(file: string): boolean {
-  return /[\\/]node_modules[\\/]/.test(file);
+  return /[\\/]node_modules[\\/]/.test(file) && !demoFile.test(file);
 }
 
 const ownStack = new Error().stack ?? "";

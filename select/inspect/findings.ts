@@ -33,7 +33,13 @@ export function* findInState(reader: Reader, state: State, survey: Survey): Step
   if (own) return own;
   if (status === "failed" || problem || gaveUp(paused?.reason)) {
     const about = { ...(lastError && { Error: lastError }), ...(problem && { Problem: problem.Code }) };
-    return { Kind: "failed", Since: sinceOf(reader, state), Members: [id], ...about };
+    return {
+      Kind: "failed",
+      Since: sinceOf(reader, state),
+      Members: [id],
+      ...about,
+      ...(status === "failed" && { Ended: true }),
+    };
   }
   if (status !== "waiting") return undefined;
   const circle = circleOf(reader, yield* reachOf(reader, state, false), id);

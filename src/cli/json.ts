@@ -19,7 +19,7 @@ export function readJson(text: string): Json {
 export function inputOf(text: string): Json {
   return parse(writeJson(valueOf(text)), undefined, (number) => {
     if (isSafeNumber(number, { approx: true })) return Number(number);
-    throw new UsageError(`a process cannot read ${number} exactly`, "Put the number in quotes.");
+    throw new UsageError(`a workflow cannot read ${number} exactly`, "Put the number in quotes.");
   }) as Json;
 }
 

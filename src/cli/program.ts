@@ -34,6 +34,7 @@ const groups = {
 };
 
 const footer = `
+
 "slct COMMAND --help" shows options and examples. "slct serve --help" shows the
 flags of a node, such as --data-dir and --election-timeout-ms.`;
 

@@ -64,6 +64,8 @@ test("docs/sdk/debugging.md shows what the command prints", () => {
     Message: "Step charge has failed 2 times: bank is busy",
     Since: 0,
     NextAt: at(760),
+    Attempt: 3,
+    AttemptsMax: 10,
   } as const;
   const run = { CodeVersion: "3", Parent: "checkout/9", Input: { total: 30 }, Labels: { tenant: "acme" }, Problem };
   const page = readFileSync(new URL("../../docs/sdk/debugging.md", import.meta.url), "utf8");
@@ -99,7 +101,7 @@ test.for([
   [{ tokenFile: "my token", output: "table" }, "a", "slct run why a --token-file 'my token'"],
   [{ namespace: "shop" }, "-a", "slct run why --namespace shop -- -a"],
 ] as const)("with the flags %j, a suggestion for %j", ([flags, id, line]) => {
-  expect(suggester(flags)("why", id)).toBe(line);
+  expect(suggester(flags)("run why", id)).toBe(line);
 });
 
 test("the frames of an error are shown once, and those of a bug below the problem", () => {

@@ -1,7 +1,7 @@
 /** Schedules in virtual time, which begins on 1 January 2030. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { process } from "../../sdk/sdk.js";
-import { schedules, scheduler, type Schedules, type Timetable } from "../../sdk/schedules.js";
+import { scheduledAt, schedules, scheduler, type Schedules, type Timetable } from "../../sdk/schedules.js";
 import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
 
 let begun: string[] = [];
@@ -116,4 +116,16 @@ test("wrong rules and names that are too long for their runs are refused", async
   for (const wrong of [{ tz: "Asia/Tokyo" }, { overlap: "buffer" }, { missed: "some" }])
     await expect(plans.set("s", report, "0s", { every: "1h", ...wrong } as Timetable)).rejects.toThrow(TypeError);
   await expect(plans.set("s".repeat(160), report, "0s", { every: "1h" })).rejects.toMatchObject({ code: "bad_id" });
+});
+
+test("a run knows its time, even if it begins late", async () => {
+  const stamp = process("stamp", { version: 1 }, (p) => Promise.resolve(scheduledAt(p) ?? "none"));
+  const resultOf = (id = "") => cluster.complete(cluster.client.result(id));
+  cluster.worker({ processes });
+  await cluster.complete(plans.set("s", stamp, null, { every: "1h" }));
+  await cluster.advance("90 min");
+  cluster.worker({ processes: [stamp] });
+  expect(await resultOf("stamp/s-2030-01-01T01:00:00.000Z")).toBe(Date.parse("2030-01-01T01:00Z"));
+  expect(await resultOf(await cluster.complete(plans.trigger("s")))).toBeCloseTo(Date.parse("2030-01-01T01:30Z"), -4);
+  expect(await resultOf((await cluster.client.start(stamp, null)).id)).toBe("none");
 });

@@ -45,7 +45,7 @@ export function planOf<Input>(
   options: ScheduleOptions,
   warn: Warn,
 ): Plan {
-  if (!isRecord(options)) throw new TypeError("`set` takes a name, a process, its input, and `cron` or `every`.");
+  if (!isRecord(options)) throw new TypeError("`set` takes a name, a workflow, its input, and `cron` or `every`.");
   for (const name of Object.keys(options)) checkChoice("A schedule has no option", name, optionNames);
   const { labels, headers, ...given } = options;
   checkTimes(given, warn);
@@ -102,10 +102,10 @@ function checkCron(times: Timetable): void {
 }
 
 function targetOf(process: MessageRef, warn: Warn): Target {
-  if (!process) throw new TypeError(`The process of a schedule is ${shown(process)}.`);
+  if (!process) throw new TypeError(`The workflow of a schedule is ${shown(process)}.`);
   const { name, version, task, within, timeout, priority, isExternal, to } = process;
-  if (to) throw new TypeError("A schedule starts processes, not messages.");
-  if (version === undefined) warn("No worker can run its process. Give `set` the definition that `process` returns.");
+  if (to) throw new TypeError("A schedule starts workflows, not messages.");
+  if (version === undefined) warn("No worker can run its workflow. Give `set` the definition that `workflow` returns.");
   const hasPriority = Number.isSafeInteger(priority);
   if (!hasPriority && priority) warn(`\`priority\` of ${name} is no whole number, and is ignored: ${priority}.`);
   let hasTimeout = isLimit(timeout);

@@ -130,6 +130,12 @@ export function runKey(name: string, at: number, trigger?: string): string {
   return `${name}-${new Date(at).toISOString()}${trigger === undefined ? "" : `-${trigger.slice(0, 8)}`}`;
 }
 
+/** The time that {@link runKey} has written. */
+export function timeInKey(key: string): number | undefined {
+  const [, time = ""] = /-(\d{4}-\d\d-\d\dT[\d:.]{12}Z)(?:-[\da-f]{8})?$/.exec(key) ?? [];
+  return Date.parse(time) || undefined;
+}
+
 function planOf(o: Schedule): Plan {
   if (o.state.plan === undefined) throw new Failure(`there is no schedule ${o.key}`, { code: "not_found" });
   return o.state.plan;

@@ -48,7 +48,7 @@ const actions = {
   },
 } as const;
 
-function statusOption() {
+export function statusOption() {
   return new Option("--status <status>", "only runs with this status").choices(statusFilters);
 }
 

@@ -2,18 +2,18 @@
  * `slct run ls` and `slct run show`: find runs, and see what one has done.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { statusFilters, type RunStatusFilter, type RunSummaryOut } from "../../../protocol/runs.js";
+import type { RunSummaryOut } from "../../../protocol/runs.js";
 import type { Client } from "../../../sdk/client.js";
 import { instant, key, pairs, whole } from "../arguments.js";
 import { since } from "../describe.js";
 import { writeJson } from "../json.js";
 import { firstOf, list, type Ask } from "../many.js";
-import { askForOpen, openStatuses } from "../runs/open.js";
 import { errorText } from "../runs/record-text.js";
 import { runText } from "../runs/run-text.js";
 import { endOf, readTree } from "../runs/tree.js";
 import { act, show, type Shell } from "../shell.js";
 import { cut, spanText } from "../text.js";
+import { statusOption } from "./run-changes.js";
 
 type Filter = NonNullable<Parameters<Client["listRuns"]>[0]>;
 
@@ -30,12 +30,7 @@ export function addList(run: Command): void {
     .description("list runs, the one that changed last first")
     .option("--type <name>", "only runs of this workflow", key)
     .option("--prefix <text>", "only IDs that begin like this")
-    .addOption(
-      new Option("--status <status>", "only runs with this status; open: all that have not ended").choices([
-        "open",
-        ...statusFilters,
-      ] as const),
-    )
+    .addOption(statusOption())
     .option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs)
     .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
     .option("--before <time>", "only those last changed before then", instant)
@@ -43,10 +38,13 @@ export function addList(run: Command): void {
     .option("--limit <n>", `at most so many (default: ${rowsMax} in a table, else all)`, whole(1))
     .option("-w, --watch", "show changes")
     .action(
-      act((shell, { label, status, counts, limit, watch, ...given }) => {
+      act((shell, { label, counts, limit, watch, ...given }) => {
         const filter = { ...given, ...(label && { labels: label }), signal: shell.signal };
-        if (counts) return show(shell, watch, () => readCounts(shell, filter, status));
-        const ask = status === "open" ? askForOpen((one) => askFor(shell, filter, one)) : askFor(shell, filter, status);
+        if (counts) return show(shell, watch, () => readCounts(shell, filter));
+        const ask: Ask<RunSummaryOut> = async (page) => {
+          const { Runs, Cursor } = await shell.client.listRuns({ ...filter, ...page, order: "newest" });
+          return { items: Runs, Cursor };
+        };
         if (shell.out.format === "table") return show(shell, watch, () => readTable(shell, ask, limit));
         return list(shell, { ...(limit && { limit }), ...(watch && { watch }) }, { ask, columns: {}, nameOf: idOf });
       }),
@@ -55,23 +53,10 @@ export function addList(run: Command): void {
 
 const idOf = ({ ID }: RunSummaryOut) => ID;
 
-function askFor({ client }: Shell, filter: Filter, status: RunStatusFilter | undefined): Ask<RunSummaryOut> {
-  return async (page) => {
-    const { Runs, Cursor } = await client.listRuns({ ...filter, ...(status && { status }), ...page, order: "newest" });
-    return { items: Runs, Cursor };
-  };
-}
-
-async function readCounts({ client, out }: Shell, filter: Filter, wanted?: RunStatusFilter | "open"): Promise<string> {
-  const shown: readonly string[] | undefined = wanted === "open" ? openStatuses : wanted && [wanted];
-  const { Counts, Complete } = await client.listRuns({
-    ...filter,
-    ...(wanted && wanted !== "open" && { status: wanted }),
-    counts: true,
-    limit: 1,
-  });
+async function readCounts({ client, out }: Shell, filter: Filter): Promise<string> {
+  const { Counts, Complete } = await client.listRuns({ ...filter, counts: true, limit: 1 });
   if (out.format === "json") return `${writeJson({ Counts, Complete })}\n`;
-  const rows = Object.entries(Counts ?? {}).filter(([status]) => shown?.includes(status) ?? true);
+  const rows = Object.entries(Counts ?? {}).filter(([status]) => status === (filter.status ?? status));
   const COUNT = ([, count]: [string, number]) => `${count}${Complete === false ? " or more" : ""}`;
   return out.list(rows, { STATUS: ([status]) => status, COUNT }, COUNT);
 }

@@ -96,8 +96,10 @@ const changes: View<out.ChangeOut> = {
 
 const findings: View<out.FindingOut> = {
   nameOf: ({ Members, Chan }) => Members[0] ?? Chan,
+  // Each page has its own failures at its end.
+  forPeople: (rows) => [...rows.filter(({ Ended }) => !Ended), ...rows.filter(({ Ended }) => Ended)],
   columns: {
-    FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `${Kind}: ${Problem}`),
+    FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `paused: ${Problem}`),
     FOR: ({ Since }) => since(Since),
     RUNS: ({ Kind, Members }) =>
       // Any of the runs that lack a worker tells the same as the others.

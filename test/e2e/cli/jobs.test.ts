@@ -16,7 +16,7 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
     await until((await client().start(pay, null, { id })).id, (run) => has("retrying")(run) && isWaiting(run));
   await running.stop();
   expect((await outputOf("why pay/1")).replace(/\d+ min/, "1 h").replace(/:\d+:\d+/, "")).toBe(`pay/1: waiting for T
-Step charge has failed once: bank is busy. Next attempt in 1 h.
+Step charge has failed once: bank is busy. Next attempt in 1 h (attempt 2 of 10).
  at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
 The run continues by itself once the cause of the error is gone.
@@ -118,7 +118,7 @@ test.concurrent("did my message arrive?", async () => {
   expect(await outputOf("run tell claim/1 pya 30")).toBe("claim/1 has the message in its inbox pya\n");
   await until("claim/1", ({ Now }) => Now.some(({ Name }) => Name === "pay"));
   const text = await outputOf("run show claim/1");
-  expect(text).toMatch(/\n1 message approve received T from boss\/1.* → true\n2 message pay waiting T\n/);
+  expect(text).toMatch(/\n1 signal approve received T from boss\/1.* → true\n2 signal pay waiting T\n/);
   expect(text).toContain("\n message pya unread T → 30\n");
   expect(await outputOf("why claim/1")).toContain(
     "Its inbox pya has 1 unread signal.\nNext: slct run tell claim/1 pay VALUE\n",
@@ -147,7 +147,7 @@ test.concurrent("why did this case win?", async () => {
   await client().result("order/1");
   const text = await outputOf("run show order/1");
   expect(text).toMatch(/\n1 select recv paid won T from bank\/1; lost: recv withdrawn;?\s+the timer had 23 h left/);
-  expect(text).toMatch(/\n2 select timer won T lost: message rate/);
+  expect(text).toMatch(/\n2 select timer won T lost: signal rate/);
 });
 
 test.concurrent("who waits for whom?", async () => {

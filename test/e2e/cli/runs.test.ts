@@ -39,14 +39,6 @@ test.concurrent("the old name of start does not wait for a version 1 that no wor
   expect(await until("two/b", isWaiting)).toMatchObject({ CodeVersion: "2" });
 });
 
-test.concurrent("the status open lists all runs that have not ended, the newest first", async () => {
-  for (const id of "abc") await client().start("unserved", null, { id });
-  await client().pauseState("unserved/a");
-  await client().terminate("unserved/c");
-  await client().start("unserved", null, { id: "d" });
-  expect(await outputOf("run ls --type unserved --status open -o name")).toBe("unserved/d\nunserved/a\nunserved/b\n");
-});
-
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
   const report = durable("report", { version: 1 }, (p) => p.inbox("go"));
   deploy({ processes: [report, ...scheduler.processes] });
