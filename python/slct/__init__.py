@@ -1,6 +1,6 @@
 """Client and activity worker for slct, a service for durable workflows."""
 
-from ._answers import Attempt, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
+from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
 from ._errors import Failure, SlctError
@@ -15,6 +15,7 @@ __all__ = [
     "AsyncRun",
     "Attempt",
     "Case",
+    "ChangedRuns",
     "ChannelInfo",
     "Client",
     "Failure",

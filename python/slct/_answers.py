@@ -6,12 +6,13 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, TypeAlias, TypeVar
 
-from ._errors import Failure, read_error
+from ._errors import Failure, SlctError, read_error
 from ._request import Namespace
 
 T = TypeVar("T")
 
 Status: TypeAlias = Literal["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"]
+StatusFilter: TypeAlias = Status | Literal["open", "retrying", "owed"]
 
 
 @dataclass(frozen=True)
@@ -23,6 +24,8 @@ class Problem:
     since: datetime
     op: str | None = None
     next_at: datetime | None = None
+    attempt: int | None = None
+    attempts_max: int | None = None
 
 
 @dataclass(frozen=True)
@@ -38,7 +41,7 @@ class Attempt:
 
 @dataclass(frozen=True)
 class Record:
-    """One thing that a run has done, or does now. `op` names it for a retry or a fork."""
+    """One thing that a run has done, or does now. `op` names it for a repair or a fork."""
 
     op: str
     kind: str
@@ -55,6 +58,10 @@ class Record:
     from_: str | None = None
     output: Any = None
     error: Failure | None = None
+    by: str | None = None
+    reason: str | None = None
+    step: str | None = None
+    code_version: str | None = None
 
 
 @dataclass(frozen=True)
@@ -101,9 +108,10 @@ class Repeated:
 
 @dataclass(frozen=True)
 class RetryPlan:
-    """What a retry runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut.
+    """What a repair runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut.
 
-    `owed` has the runs with a failed compensation. The retry only finishes that.
+    `owed` has the runs with a failed compensation. The retry only finishes that. A reset cancels the children
+    in `cancelled`, and returns a number of `signals` to the run. `warnings` are sentences for people.
     """
 
     id: str
@@ -112,6 +120,20 @@ class RetryPlan:
     maybe_again: Sequence[Repeated]
     complete: bool
     owed: Sequence[str] = ()
+    settled: Record | None = None
+    cancelled: Sequence[str] = ()
+    signals: int = 0
+    resumed: bool = False
+    warnings: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class ChangedRuns:
+    """The IDs of the runs that `change_runs` has changed or would change, and the errors of those that refused."""
+
+    dry_run: bool
+    changed: Sequence[str]
+    refused: Mapping[str, SlctError]
 
 
 @dataclass(frozen=True)
@@ -142,13 +164,15 @@ def read(kind: type[T], wire: Mapping[str, Any], namespace: Namespace) -> T:
 def _member(name: str, value: Any, namespace: Namespace) -> Any:
     if name in _NAMES:
         return namespace.local(value)
-    if name == "owed":
+    if name in ("owed", "cancelled"):
         return [namespace.local(item) for item in value]
     if name in _LISTS:
         return [read(_LISTS[name], item, namespace) for item in value]
     if name == "since" or name.endswith("_at"):
         latest = datetime.max.replace(tzinfo=timezone.utc) - _EPOCH
         return _EPOCH + timedelta(milliseconds=min(value, latest // timedelta(milliseconds=1)))
+    if name == "settled":
+        return read(Record, value, namespace)
     if name == "problem":
         return read(Problem, value, namespace)
     return read_error(value) if name == "error" else value

@@ -1,17 +1,17 @@
-"""`Client` and `AsyncClient`, and their handles of runs. They only drive the calls of `_runs` and `_channels`."""
+"""`Client` and `AsyncClient`, and their handles of runs. They only drive the calls of the other modules."""
 
 import asyncio
 import functools
 import inspect
 import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Concatenate, ParamSpec, TypeVar, overload
 
-from . import _background, _channels, _runs, _takes
+from . import _background, _changes, _channels, _runs, _takes
 from ._errors import SlctError
 from ._request import Answer, Call, Duration, Namespace, Request, seconds
-from ._runs import Started
+from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
 from ._transport import Transport
@@ -107,6 +107,7 @@ class Client(BaseClient):
     start_and_tell = _blocking_start(_runs.start_and_tell)
     add_event = _blocking(_runs.add_event)
     list = _blocking(_runs.list_runs)
+    change_runs = _blocking(_changes.change_runs)
     select = _blocking(_channels.select)
     send = _blocking(_channels.send)
     recv = _blocking(_channels.recv)
@@ -163,7 +164,62 @@ class Run:
     timeline = _blocking_of_run(_runs.timeline)
     cancel = _blocking_of_run(_runs.cancel)
     terminate = _blocking_of_run(_runs.terminate)
-    retry = _blocking_of_run(_runs.retry)
+    resume = _blocking_of_run(_changes.resume)
+    retry = _blocking_of_run(_changes.retry)
+    reset = _blocking_of_run(_changes.reset)
+    settle = _blocking_of_run(_changes.settle)
+
+    @overload
+    def ask(
+        self,
+        name: str,
+        data: object,
+        returns: type[T],
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> T: ...
+    @overload
+    def ask(
+        self,
+        name: str,
+        data: object = None,
+        returns: Any = Any,
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> Any: ...
+    def ask(
+        self,
+        name: str,
+        data: object = None,
+        returns: Any = Any,
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> Any:
+        """Sends a request to `p.request(name)`, and converts its answer to the type `returns`.
+
+        Raises Failure if the code refuses it. After `not_ready` the request has no effect. After `timeout` the run
+        may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and `ended`.
+        """
+        space = self.client._namespace
+        call = _runs.ask(space, self.id, name, data, returns, timeout=timeout, headers=headers, request_id=request_id)
+        return self.client._drive(call)
+
+    @overload
+    def vars(self, returns: type[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
+    @overload
+    def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any: ...
+    def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any:
+        """Reads `p.vars`, as the type `returns`. It first waits for `until`: the name of a variable, or a condition.
+
+        Raises `not_ready` after `timeout`, and `ended` if the run ends before.
+        """
+        return self.client._drive(_runs.variables(self.client._namespace, self.id, returns, until, timeout))
 
     @overload
     def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
@@ -229,6 +285,7 @@ class AsyncClient(BaseClient):
     start_and_tell = _async_start(_runs.start_and_tell)
     add_event = _async(_runs.add_event)
     list = _async(_runs.list_runs)
+    change_runs = _async(_changes.change_runs)
     select = _async(_channels.select)
     send = _async(_channels.send)
     recv = _async(_channels.recv)
@@ -281,7 +338,55 @@ class AsyncRun:
     timeline = _async_of_run(_runs.timeline)
     cancel = _async_of_run(_runs.cancel)
     terminate = _async_of_run(_runs.terminate)
-    retry = _async_of_run(_runs.retry)
+    resume = _async_of_run(_changes.resume)
+    retry = _async_of_run(_changes.retry)
+    reset = _async_of_run(_changes.reset)
+    settle = _async_of_run(_changes.settle)
+
+    @overload
+    async def ask(
+        self,
+        name: str,
+        data: object,
+        returns: type[T],
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> T: ...
+    @overload
+    async def ask(
+        self,
+        name: str,
+        data: object = None,
+        returns: Any = Any,
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> Any: ...
+    async def ask(
+        self,
+        name: str,
+        data: object = None,
+        returns: Any = Any,
+        *,
+        timeout: Duration | None = ASK_SECONDS,
+        headers: Mapping[str, str] | None = None,
+        request_id: str | None = None,
+    ) -> Any:
+        """As `Run.ask`."""
+        space = self.client._namespace
+        call = _runs.ask(space, self.id, name, data, returns, timeout=timeout, headers=headers, request_id=request_id)
+        return await self.client._drive(call)
+
+    @overload
+    async def vars(self, returns: type[T], *, until: Until = None, timeout: Duration | None = None) -> T: ...
+    @overload
+    async def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any: ...
+    async def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any:
+        """As `Run.vars`."""
+        return await self.client._drive(_runs.variables(self.client._namespace, self.id, returns, until, timeout))
 
     @overload
     async def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...

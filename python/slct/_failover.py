@@ -116,7 +116,7 @@ class Failover:
         if not isinstance(read, SlctError):
             warning = outcome.headers.get("slct-warning")
             return Answer(outcome.status, read, warning, now - self._began, self._is_repeated)
-        if read.code != "not_ready" or now >= self._began + self._request.wait:
+        if not _is_end_of_wait(read) or now >= self._began + self._request.wait:
             raise read
         # A node that is about to stop ends its waits early.
         pause = PAUSE_FIRST if now < self._leg_end else 0
@@ -148,6 +148,11 @@ class Failover:
         return Pause(pause, failed.error)
 
 
+def _is_end_of_wait(error: SlctError) -> bool:
+    """Nothing was ready, or a run has taken a request and has not answered. No other node would know more."""
+    return error.code == "not_ready" or (error.code == "timeout" and error.details.get("reason") == "taken")
+
+
 def _is_too_old(response: Response) -> bool:
     """Every node sends Slct-Index, and a supported one also its cluster version. An answer of a proxy has neither."""
     return "slct-index" in response.headers and "slct-cluster-version" not in response.headers
@@ -177,7 +182,7 @@ def _read(endpoint: str, response: Response) -> Any:
         if status == 400 and "instance" not in body:
             # The node has not read as far as the path, so the request was damaged on its way.
             return Failed(SlctError("unreachable", f"{endpoint} could not read the request: {error.message}", status))
-    return Failed(error, _retry_after(headers)) if status in _RETRIED else error
+    return Failed(error, _retry_after(headers)) if status in _RETRIED and not _is_end_of_wait(error) else error
 
 
 def _retry_after(headers: Mapping[str, str]) -> float:

@@ -1,18 +1,22 @@
 """The calls about runs, without their I/O. They are the methods of both clients."""
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal
+from typing import Any, Literal, TypeAlias
 
-from ._answers import Record, RetryPlan, RunInfo, Status, read
+from ._answers import Record, RunInfo, StatusFilter, read
 from ._decode import decode
 from ._encode import encode
 from ._errors import Failure, SlctError
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 
 PAGE_MAX = 1000
+ASK_SECONDS = 10
+
+Until: TypeAlias = str | Callable[[Mapping[str, Any]], object] | None
+"""The name of a variable that must be set, or a condition on all variables."""
 
 _ENDED = frozenset({"completed", "failed", "cancelled", "terminated"})
 
@@ -65,10 +69,10 @@ def start_and_tell(
     priority: int | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Call[Started]:
-    """Stores a message for the run `workflow/id`. If there is none, it is started with the message in one write.
+    """Stores a signal for the run `workflow/id`. If there is none, it is started with the signal in one write.
 
     A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. Calls with the same `request_id`
-    store one message.
+    store one signal.
     """
     check_type(workflow, "workflow")
     if id is None:
@@ -161,9 +165,52 @@ def tell(
     headers: Mapping[str, str] | None = None,
     request_id: str | None = None,
 ) -> Call[None]:
-    """Stores a message for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
+    """Stores a signal for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
     body = _tell_body(inbox, data, headers)
     yield Request("POST", namespace.path("run", id, "tell"), body=body, headers=once(request_id))
+
+
+def ask(
+    namespace: Namespace,
+    id: str,
+    name: str,
+    data: object,
+    returns: Any,
+    *,
+    timeout: Duration | None,
+    headers: Mapping[str, str] | None,
+    request_id: str | None,
+) -> Call[Any]:
+    if isinstance(returns, int | float):
+        raise TypeError(f"ask takes the type of the answer after the value. For a time limit, write timeout={returns}")
+    path = namespace.path("run", id, "ask")
+    body = {"Name": name, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
+    try:
+        # An attempt that has no time left must say so, because this route waits by default.
+        answer = yield Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
+    except SlctError as error:
+        if error.code == "refused":
+            raise Failure(error.message, error.details.get("reason") or error.code) from None
+        raise
+    return decode(answer.body["Data"], returns, "answer")
+
+
+def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout: Duration | None) -> Call[Any]:
+    if isinstance(returns, str):
+        raise TypeError(f"vars takes the type of the variables first. To wait for one, write until={returns!r}")
+    path, left = namespace.path("run", id), seconds(timeout)
+    request = Request("GET", path)
+    while True:
+        answer = yield request
+        run = read(RunInfo, answer.body, namespace)
+        left -= answer.elapsed
+        if until is None or (until in run.vars if isinstance(until, str) else until(run.vars)):
+            return decode(run.vars, returns, "vars")
+        if run.status in _ENDED or left <= 0:
+            lack = f"has no variable {until}" if isinstance(until, str) else "its variables do not meet the condition"
+            code = "ended" if run.status in _ENDED else "not_ready"
+            raise SlctError(code, f"Run {id} is {run.status}, and {lack}", details={"Status": run.status})
+        request = Request("GET", path, {"after": run.version}, wait=left)
 
 
 def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:
@@ -182,12 +229,6 @@ def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[
     yield Request("POST", namespace.path("run", id, "terminate"), body=given(Reason=reason))
 
 
-def retry(namespace: Namespace, id: str, *, from_: str | None = None, dry_run: bool = False) -> Call[RetryPlan]:
-    """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`."""
-    answer = yield Request("POST", namespace.path("run", id, "retry"), body=given(From=from_, DryRun=dry_run))
-    return read(RetryPlan, answer.body, namespace)
-
-
 def fork(namespace: Namespace, id: str, key: str | None, from_: str | None, version: str | int | None) -> Call[Started]:
     body = given(
         ID=None if key is None else namespace.whole(f"{id.partition('/')[0]}/{key}"),
@@ -203,7 +244,8 @@ def list_runs(
     *,
     type: str | None = None,
     prefix: str = "",
-    status: Status | Literal["retrying", "owed"] | None = None,
+    status: StatusFilter | None = None,
+    version: str | int | None = None,
     labels: Mapping[str, str] | None = None,
     since: datetime | None = None,
     before: datetime | None = None,
@@ -215,6 +257,7 @@ def list_runs(
         type=None if type is None else namespace.whole(type),
         prefix=namespace.whole(prefix) if prefix else namespace.prefix or None,
         status=status,
+        codeVersion=version,
         label=[f"{name}={value}" for name, value in encode(labels or {}, "labels").items()],
         since=instant(since),
         before=instant(before),

@@ -2,7 +2,7 @@
  * The TypeScript side of the tests in python/tests: a worker in the namespace `test`. Its arguments are the endpoints.
  */
 import { activityTool, runAgent } from "slct/ai";
-import { activity, Failure, process as durable, worker, type ActivityOptions, type Json } from "slct/sdk";
+import { activity, Failure, process as durable, worker, workflow, type ActivityOptions, type Json } from "slct/sdk";
 import { z } from "zod";
 import { call, say, scripted } from "../../sdk/ai/script.js";
 
@@ -15,7 +15,29 @@ interface Call {
 
 const once = { retry: { attempts: 1 } };
 
+const counter = workflow(
+  "counter",
+  {
+    version: 1,
+    signals: { approve: z.null() },
+    requests: { add: { input: z.number(), output: z.object({ total: z.number() }) } },
+  },
+  (p) =>
+    p.loop(0, async (total, p) => {
+      p.vars["total"] = total;
+      const asked = await p.select({ add: p.request("add") });
+      if (asked.value >= 100) await p.inbox("approve");
+      if (asked.value < 0) asked.refuse("it only grows");
+      else asked.reply({ total: total + asked.value });
+      return total + Math.max(0, asked.value);
+    }),
+);
+
 const processes = [
+  counter,
+  workflow("stuck", { version: 1 }, (p) =>
+    p.step("charge", () => Promise.reject(new Error("busy")), { retry: { first: "1h", max: "1h" } }),
+  ),
   durable("call", { version: 1 }, (p, { queue, name, input, options }: Call) =>
     p.call(activity<Json, Json>(queue, name, options), input),
   ),

@@ -1,0 +1,145 @@
+"""The calls that repair one run, or change all that pass a filter, without their I/O."""
+
+import uuid
+from collections.abc import Mapping
+from typing import Any, Literal
+
+from ._answers import ChangedRuns, RetryPlan, StatusFilter, read
+from ._encode import encode
+from ._errors import Failure, SlctError, describe
+from ._request import Call, Namespace, Request, given, once
+
+# Runs that one request changes. Each takes a write of its own.
+CHANGED_MAX = 100
+
+
+def retry(
+    namespace: Namespace,
+    id: str,
+    *,
+    from_: str | None = None,
+    now: bool = False,
+    reason: str | None = None,
+    dry_run: bool = False,
+    request_id: str | None = None,
+) -> Call[RetryPlan]:
+    """Continues a failed run at its failure, or at `from_`: an `op` or the name of a step. Raises `not_failed`.
+
+    With `now`, the steps of an open run that wait for their next attempt try at once, also in awaited children.
+    """
+    body = given(From=from_, Now=now or None, Reason=reason, DryRun=dry_run)
+    return (yield from _repair(namespace, id, "retry", body, request_id))
+
+
+def resume(
+    namespace: Namespace, id: str, *, reason: str | None = None, dry_run: bool = False, request_id: str | None = None
+) -> Call[RetryPlan]:
+    """Continues a paused run. `resumed` is false if it was not paused. Raises `ended`."""
+    return (yield from _repair(namespace, id, "resume", given(Reason=reason, DryRun=dry_run), request_id))
+
+
+def settle(
+    namespace: Namespace,
+    id: str,
+    step: str,
+    *,
+    value: object = ...,
+    error: str | Exception | None = None,
+    reason: str | None = None,
+    dry_run: bool = False,
+    request_id: str | None = None,
+) -> Call[RetryPlan]:
+    """Lets a running, retrying or failed step return `value`, or throw `error`. `step` is its name or its `op`."""
+    if (value is ...) == (error is None):
+        raise TypeError("settle takes either value or error")
+    outcome = {"Value": encode(value, "value")} if error is None else {"Error": _error_body(error)}
+    body = outcome | given(Step=step, Reason=reason, DryRun=dry_run)
+    return (yield from _repair(namespace, id, "settle", body, request_id))
+
+
+def _error_body(error: str | Exception) -> object:
+    if isinstance(error, str):
+        return error
+    code, message = describe(error)
+    details = encode(error.details, "details") if isinstance(error, Failure) else None
+    return given(Message=message, Code=code, Details=details)
+
+
+def reset(
+    namespace: Namespace,
+    id: str,
+    from_: str | None = None,
+    *,
+    version: str | int | None = None,
+    drop_signals: bool = False,
+    reason: str | None = None,
+    dry_run: bool = False,
+    request_id: str | None = None,
+) -> Call[RetryPlan]:
+    """Sends a run of any status back to `from_`: the name of a step, an `op`, or `start`.
+
+    Nothing is compensated, and the steps get new idempotency keys. A run that has not begun needs only `version`.
+    """
+    code_version = None if version is None else str(version)
+    body = given(From=from_, CodeVersion=code_version, DropSignals=drop_signals, Reason=reason, DryRun=dry_run)
+    return (yield from _repair(namespace, id, "reset", body, request_id))
+
+
+def _repair(
+    namespace: Namespace, id: str, verb: str, body: Mapping[str, Any], request_id: str | None
+) -> Call[RetryPlan]:
+    answer = yield Request("POST", namespace.path("run", id, verb), body=body, headers=once(request_id))
+    return read(RetryPlan, answer.body, namespace)
+
+
+def change_runs(
+    namespace: Namespace,
+    verb: Literal["cancel", "terminate", "retry", "resume", "tell"],
+    *,
+    type: str | None = None,
+    prefix: str | None = None,
+    status: StatusFilter | None = None,
+    labels: Mapping[str, str] | None = None,
+    inbox: str | None = None,
+    data: object = None,
+    headers: Mapping[str, str] | None = None,
+    from_: str | None = None,
+    now: bool = False,
+    reason: str | None = None,
+    dry_run: bool = False,
+    request_id: str | None = None,
+) -> Call[ChangedRuns]:
+    """Applies a verb to all runs that pass the filter, which needs `type` or `prefix`. It is not atomic.
+
+    `inbox`, `data` and `headers` are for `tell`; `from_` and `now` for `retry`. If the call is interrupted, repeat it
+    with the same `request_id`: it changes each run once.
+    """
+    if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
+        raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
+    if labels is not None and not labels:
+        raise SlctError("bad_request", "labels is empty, so it would match every run. Leave it out if you mean that")
+    body = given(
+        Type=None if type is None else namespace.whole(type),
+        Prefix=None if prefix is None else namespace.whole(prefix),
+        Status=status,
+        Labels=encode(labels, "labels"),
+        Inbox=inbox,
+        Data=encode(data, "data"),
+        Headers=encode(headers, "headers"),
+        From=from_,
+        Now=now or None,
+        Reason=reason,
+        DryRun=dry_run,
+        Limit=CHANGED_MAX,
+    )
+    same_id = once(uuid.uuid4().hex if request_id is None else request_id)
+    changed: list[str] = []
+    refused: dict[str, SlctError] = {}
+    cursor = None
+    while True:
+        answer = yield Request("POST", f"/run/{verb}", body=body | given(Cursor=cursor), headers=same_id)
+        changed += map(namespace.local, answer.body["Changed"])
+        for one in answer.body["Refused"]:
+            refused[namespace.local(one["ID"])] = SlctError(one["Error"]["Code"], one["Error"]["Message"])
+        if not (cursor := answer.body["Cursor"]):
+            return ChangedRuns(dry_run, changed, refused)

@@ -1,0 +1,92 @@
+"""Requests, variables, repairs and changes by filter, on real nodes."""
+
+import asyncio
+from dataclasses import dataclass
+
+import pytest
+
+import slct
+from programs import PATIENCE, wait_for
+from test_client import raises
+
+
+@dataclass
+class Total:
+    total: int
+
+
+def test_a_request_is_answered_once_or_refused(client):
+    run = client.start("counter")
+    assert [run.ask("add", 2, Total, request_id="1", timeout=PATIENCE) for _ in "ab"] == [Total(2), Total(2)]
+    assert run.vars(until="total") == {"total": 2}
+    with raises(slct.Failure, "refused", "only grows"):
+        run.ask("add", -1)
+    with raises(slct.SlctError, "invalid_value"):
+        run.ask("add", "two")
+    with raises(slct.SlctError, "not_ready"):
+        run.ask("unknown", timeout=0)
+    with raises(slct.SlctError, "not_ready"):
+        run.vars(until=lambda vars: vars["total"] > 2, timeout=0.05)
+    run.terminate()
+    with raises(slct.SlctError, "ended"):
+        run.vars(until="unknown")
+
+
+def test_a_late_answer_is_fetched_with_the_request_id(cluster):
+    async def main():
+        async with slct.AsyncClient(cluster.endpoints, namespace="test", retry_for=3600) as client:
+            run = await client.start("counter")
+            await run.vars(until="total", timeout=PATIENCE)
+            with raises(slct.SlctError, "timeout") as caught:
+                await run.ask("add", 100, timeout=0.1)
+            await run.tell("approve")
+            answer = await run.ask("add", 100, request_id=caught.value.details["RequestID"], timeout=PATIENCE)
+            return answer, await run.vars(Total)
+
+    assert asyncio.run(asyncio.wait_for(main(), PATIENCE)) == ({"total": 100}, Total(100))
+
+
+def test_a_step_is_tried_now_settled_and_reset(client):
+    def wait_for_backoff(attempt):
+        wait_for(
+            lambda: (one := run.get().problem) and one.next_at and (one.attempt, one.attempts_max) == (attempt, 10)
+        )
+
+    run = client.start("stuck")
+    wait_for_backoff(2)
+    assert [one.name for one in run.retry(now=True).again] == ["charge"]
+    wait_for_backoff(3)
+    with pytest.raises(TypeError):
+        run.settle("charge")
+    assert run.settle("charge", value=None, reason="by phone").settled.name == "charge"
+    assert run.result(timeout=PATIENCE) is None
+    assert "compensat" in run.reset("charge", dry_run=True).warnings[0]
+    run.reset("charge", version=1)
+    wait_for_backoff(2)
+    run.settle("charge", error=slct.Failure("no money", "declined", {"n": 1}))
+    with raises(slct.Failure, "declined") as caught:
+        run.result(timeout=PATIENCE)
+    assert caught.value.details == {"n": 1}
+    repairs = [(one.name, one.reason) for one in run.timeline() if one.kind == "repair"]
+    assert repairs == [("now", None), ("settle", "by phone"), ("reset", None), ("settle", None)]
+
+
+def test_a_paused_run_is_resumed(client):
+    run = client.start("bug")
+    wait_for(lambda: run.get().status == "paused")
+    assert client.change_runs("resume", prefix=run.id, dry_run=True).changed == [run.id]
+    assert run.resume(reason="deployed").resumed
+
+
+def test_a_filter_tells_each_run_once_over_several_pages(client, name, monkeypatch):
+    monkeypatch.setattr("slct._changes.CHANGED_MAX", 2)
+    runs = [client.start(name, id=f"{n}", version=1 + n // 3, labels={"team": team}) for n, team in enumerate("aaab")]
+    for _ in range(2):
+        told = client.change_runs("tell", type=name, labels={"team": "a"}, inbox="stop", request_id=name)
+    assert (told.changed, told.refused) == ([run.id for run in runs[:3]], {})
+    assert [sum(one.status == "unread" for one in run.timeline()) for run in runs] == [1, 1, 1, 0]
+    assert [one.id for one in client.list(type=name, status="open", version=2)] == [runs[3].id]
+    for wrong in ({}, {"type": name, "labels": {}}):
+        with raises(slct.SlctError, "bad_request"):
+            client.change_runs("terminate", **wrong)
+    assert len(client.change_runs("terminate", type=name).changed) == 4
