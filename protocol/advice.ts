@@ -3,7 +3,8 @@
  * or a link.
  */
 import type { LinkOut, WaitOut, WhyOut } from "./inspection.js";
-import { inboxName, isInboxOf, isPromiseOf, ownerOf, resultOwner } from "./names.js";
+import { objectionToChange } from "./internal.js";
+import { inboxName, isInboxOf, isPromiseOf, ownerOf, requestNameIn, resultOwner } from "./names.js";
 import type { LimitWaitOut, RunOut, RunProblemOut } from "./runs.js";
 import { subjectOf, type Situation } from "./situation.js";
 import { inboxesOf, inboxNamesIn, isOfLimit } from "./waiting.js";
@@ -19,10 +20,17 @@ type Look =
   | { readonly kind: "listWorkers" | "listLimits" };
 
 type Change =
-  | { readonly kind: "resume" | "retry" | "cancel" | "terminate"; readonly id: string }
+  | { readonly kind: "resume"; readonly id: string; readonly isState?: true }
+  | { readonly kind: "ask"; readonly id: string; readonly name: string }
+  | { readonly kind: "retry" | "cancel" | "terminate"; readonly id: string }
   | { readonly kind: "tell"; readonly id: string; readonly inbox: string; readonly chan: string }
   | { readonly kind: "send" | "receive" | "resolve"; readonly chan: string }
   | { readonly kind: "setLimit"; readonly id: string; readonly limit: LimitWaitOut };
+
+/** A change by hand, for a person who does not want to wait or to deploy. */
+export type RepairAdvice = { readonly id: string } & (
+  { readonly kind: "tryNow" | "changeVersion" } | { readonly kind: "settle" | "reset"; readonly step: string }
+);
 
 /** So many inboxes get an action, and so many other waits. */
 const waitsMax = 4;
@@ -30,8 +38,8 @@ const waitsMax = 4;
 const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
   retrying: "If its last attempt fails too, the step fails, and the run may undo its work.",
   no_worker: "If no worker will come, terminate the run.",
-  no_version: "To continue with another version, fork the run and terminate this one.",
-  code_changed: "To continue with the new code, fork the run from before the changed operation.",
+  no_version: "To continue with another version, reset the run to a step, or deploy that version with migrate.",
+  code_changed: "To continue with the new code, reset the run to the changed operation.",
   bug: "A resumed run repeats no finished step.",
   too_large: "If neither the code nor the limit can change, terminate the run.",
   given_back: "The run continues by itself once the cause is gone.",
@@ -42,6 +50,27 @@ const hints: Readonly<Record<RunProblemOut["Code"], string>> = {
 
 export function hintOf({ run }: Situation): string | undefined {
   return run?.Problem && hints[run.Problem.Code];
+}
+
+/** For the problem of the run, or else for that of the first run that blocks it. */
+export function repairsOf(situation: Situation): RepairAdvice[] {
+  const run = situation.run?.Problem ? situation.run : situation.blockers?.[0]?.run;
+  if (run?.Problem === undefined || objectionToChange(run.ID, "reset") !== undefined) return [];
+  const {
+    ID: id,
+    Problem: { Code, Op, NextAt },
+  } = run;
+  if (Code === "no_version" && !run.Activity && run.CodeVersion) return [{ kind: "changeVersion", id }];
+  if (Code === "code_changed" && Op !== undefined) return [{ kind: "reset", id, step: Op }];
+  if (Code !== "retrying" || Op === undefined) return [];
+  const settle: RepairAdvice = { kind: "settle", id, step: stepAt(run, Op) };
+  return NextAt === undefined ? [settle] : [{ kind: "tryNow", id }, settle];
+}
+
+/** Its name, unless another open step has the same. */
+function stepAt({ Now }: RunOut, op: string): string {
+  const name = Now.find(({ Op }) => Op === op)?.Name;
+  return name && Now.filter(({ Name }) => Name === name).length === 1 ? name : op;
 }
 
 /** The most useful one is first. None is repeated. */
@@ -118,7 +147,7 @@ function forStatus(situation: Situation): Action[] {
   const { ID: id, Status } = subjectOf(situation);
   switch (Status) {
     case "paused":
-      return [{ kind: "resume", id }];
+      return [{ kind: "resume", id, ...(!run && { isState: true }) }];
     case "pending":
       return [{ kind: "watch", id, preface: why?.Callback ? "check the receiver, then" : "start a worker, then" }];
     case "running":
@@ -183,7 +212,9 @@ function forWait(id: string, wait: ChannelWait): Action {
 
 /** The action that completes this case of the state `id`. */
 function serve(id: string, { Op, Chan: chan }: Pick<ChannelWait, "Op" | "Chan">, names: Situation["names"]): Action {
-  const owner = ownerOf(chan);
+  const [owner, request] = [ownerOf(chan), requestNameIn(chan)];
+  if (owner !== undefined && request !== undefined)
+    return Op === "recv" ? { kind: "ask", id: owner, name: request } : { kind: "explain", id: owner };
   if (Op === "recv" && isInboxOf(id, chan)) return { kind: "tell", id, inbox: inboxName(id, chan, names), chan };
   if (owner !== undefined && isPromiseOf(owner, chan)) return { kind: "resolve", chan };
   if (Op !== "recv") return { kind: "receive", chan };

@@ -22,17 +22,25 @@ slct run start order '{"total":30}' --id 17 && slct run result order/17
 slct run start order '{"total":30}' --label tenant=acme --timeout 1d --priority 5
 slct run start ocr '{"page":1}' --activity scan
 slct run ls --type order --status retrying
+slct run ls --type order --status open --code-version 1
 slct run ls --label tenant=acme --since 1h
 slct run show order/17 --watch
 slct run show order/17 --children --full
 slct run stream answer/1 words
 slct run tell order/17 approve '{"yes":true}'
+slct run tell --type order --label customer=7 blocked true --request-id block-7
+slct run ask subscription/4 changePlan '"pro"' --wait 30s
 slct run cancel order/17 --reason 'out of stock'
 slct run cancel --type order --label tenant=acme --dry-run
 slct run terminate order/17 --reason 'wrong version'
 slct run ls --type order --status paused -o name | slct run terminate -
 slct run retry order/17 --dry-run
 slct run retry --type order --from charge
+slct run retry order/17 --now
+slct run resume --type order --reason 'deployed the fix'
+slct run settle order/17 charge --value '{"receipt":"R-9"}' --reason 'paid by phone'
+slct run settle order/17 charge --error 'the card is blocked'
+slct run reset order/17 --from ship --code-version 2 --dry-run
 slct run fork order/17 --from charge --id 17b
 slct workers --prefix order && slct queues --watch
 slct limit ls --watch

@@ -1,8 +1,16 @@
 /**
  * Commands that take effect once if the user repeats them with the same ID.
  */
-import { isSlctError } from "../../sdk/client.js";
+import { Option } from "@commander-js/extra-typings";
+import { Failure, isSlctError } from "../../sdk/client.js";
+import { key } from "./arguments.js";
 import { Unfinished, UsageError } from "./errors.js";
+
+export function requestIdOption() {
+  return new Option("--request-id <id>", "repeat the command with the same ID, and it takes effect once").argParser(
+    key,
+  );
+}
 
 /** To be called when a request has taken effect, or may have. */
 export type OnEffect = () => void;
@@ -22,6 +30,6 @@ export async function repeatable<T>(flag: string, run: (onEffect: OnEffect) => P
 }
 
 function isRefusal(error: unknown): boolean {
-  if (!isSlctError(error)) return error instanceof UsageError;
+  if (!isSlctError(error)) return error instanceof UsageError || error instanceof Failure;
   return error.status === undefined ? !isSlctError(error, "unreachable", "timeout") : error.status < 500;
 }

@@ -1,56 +1,33 @@
 /**
- * `slct run cancel`, `terminate` and `retry`: for runs that are named, that come in the input, or that pass a filter.
+ * `slct run cancel`, `terminate`, `resume` and `retry`: for runs that are named, that come in the input, or that pass a filter.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { countText } from "../../../protocol/phrase.js";
-import { statusFilters, type RunOut, type RunStatusFilter } from "../../../protocol/runs.js";
-import { key, pairs } from "../arguments.js";
+import type { RunOut } from "../../../protocol/runs.js";
+import type { RetryRunOptions } from "../../../sdk/client/retries.js";
+import { unless } from "../../../sdk/values/errors.js";
 import { messageOf, noteOf, UsageError } from "../errors.js";
-import { confirm } from "../input.js";
 import { eachOf } from "../many.js";
-import { retryText } from "../runs/retry-text.js";
+import { retryText } from "../runs/repair-text.js";
 import { act, type Shell } from "../shell.js";
+import { addFilterOptions, changeAll, hasFilter, report, verbs, type FilterOptions } from "./run-filter.js";
 
-export type Action = "cancel" | "terminate" | "retry";
-
-interface Filter {
-  readonly type?: string;
-  readonly prefix?: string;
-  readonly status?: RunStatusFilter;
-  readonly label?: Readonly<Record<string, string>>;
-}
-
-interface Options extends Filter {
-  readonly dryRun?: true;
-  readonly yes?: true;
+interface Options extends FilterOptions {
   readonly reason?: string;
   readonly from?: string;
+  readonly now?: true;
 }
 
 const actions = {
-  cancel: {
-    about: "ask runs to stop. Their code may undo its work",
-    option: ["--reason <text>", "given to the code of the run"],
-    done: "cancelled",
-    field: "Cancelled",
-  },
+  cancel: { about: "ask runs to stop. Their code may undo its work", reason: "given to the code of the run" },
   terminate: {
     about: "end runs at once, without a worker and without undoing",
-    option: ["--reason <text>", "stored in the error of the run"],
-    done: "terminated",
-    field: "Terminated",
+    reason: "stored in the error of the run",
   },
-  retry: {
-    about: "continue failed runs",
-    option: ["--from <step>", "run everything again from this step (default: the one that failed)"],
-    done: "retried",
-    field: "Retried",
-  },
+  resume: { about: "continue paused runs", reason: "shown in the timeline" },
+  retry: { about: "continue failed runs, or try a retrying step now", reason: "shown in the timeline" },
 } as const;
 
-export function statusOption() {
-  return new Option("--status <status>", "only runs with this status").choices(statusFilters);
-}
+type Action = keyof typeof actions;
 
 export function addChanges(run: Command): void {
   for (const action of Object.keys(actions) as Action[]) addChange(run, action);
@@ -58,114 +35,100 @@ export function addChanges(run: Command): void {
 
 /** @param isTerse for IDs, the standard output has each ID and nothing else, even if the run is unchanged or unknown */
 export function addChange(parent: Command, action: Action, { isTerse = false } = {}): void {
-  const { about, option } = actions[action];
-  parent
+  const command = parent
     .command(action)
-    .description(about)
+    .description(actions[action].about)
     .argument("[ids...]", "IDs, or - for those in the input. The exit code is 1 if a run stays unchanged")
-    .addOption(new Option(option[0], option[1]) as Option<"--reason <text>">)
-    .option("--type <name>", "in place of IDs: the runs of this workflow", key)
-    .option("--prefix <text>", "in place of IDs: the runs whose IDs begin like this", key)
-    .addOption(statusOption())
-    .option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs)
-    .option("--dry-run", "change nothing, and print what would happen")
-    .option("-y, --yes", "do not ask before a filter is applied")
-    .action(
-      act((shell, ids, options: Options) => {
-        const { type, prefix, status, label } = options;
-        const example = shell.suggest(`run ${action} --type order --dry-run`);
-        if (ids.length === 0 && (type ?? prefix) === undefined)
-          throw new UsageError("name the runs: by their IDs, by --type or by --prefix", `For example: ${example}`);
-        if (ids.length === 0) return changeAll(shell, action, options);
-        if ((type ?? prefix ?? status ?? label) !== undefined) throw new UsageError("give IDs or a filter, not both");
-        const change = options.dryRun ? previewOne : isTerse ? changeTersely : changeOne;
-        return eachOf(shell, ids, (id) => change(shell, action, id, options));
-      }),
-    );
+    .option("--reason <text>", actions[action].reason);
+  if (action === "retry")
+    command
+      .option("--from <step>", "run everything again from this step (default: the one that failed)")
+      .addOption(new Option("--now", "steps in backoff try at once, also in awaited children").conflicts("from"));
+  addFilterOptions(command);
+  command.action(
+    act((shell, ids, options: Options) => {
+      const example = shell.suggest(`run ${action} --type order --dry-run`);
+      if (ids.length === 0 && (options.type ?? options.prefix) === undefined)
+        throw new UsageError("name the runs: by their IDs, by --type or by --prefix", `For example: ${example}`);
+      if (ids.length === 0) return changeAll(shell, action, options, detailsOf(shell, options));
+      if (hasFilter(options)) throw new UsageError("give IDs or a filter, not both");
+      const change = options.dryRun ? previewOne : isTerse ? changeTersely : changeOne;
+      return eachOf(shell, ids, (id) => change(shell, action, id, options));
+    }),
+  );
+}
+
+function detailsOf({ signal }: Shell, { reason, from, now }: Options): RetryRunOptions {
+  return { signal, ...(reason !== undefined && { reason }), ...(from !== undefined && { from }), ...(now && { now }) };
 }
 
 /** @returns false if the run has the wrong status for the action */
-function apply({ client, signal }: Shell, action: Action, id: string, { reason, from }: Options): Promise<boolean> {
+async function apply(shell: Shell, action: Action, id: string, options: Options): Promise<boolean> {
+  const { client, signal } = shell;
   switch (action) {
     case "cancel":
-      return client.cancel(id, reason, { signal });
+      return client.cancel(id, options.reason, { signal });
     case "terminate":
-      return client.terminate(id, reason, { signal });
+      return client.terminate(id, options.reason, { signal });
     case "retry":
-      return client.retry(id, { signal, ...(from !== undefined && { from }) });
+      return client.retry(id, detailsOf(shell, options));
+    case "resume": {
+      const done = await client.resumeRun(id, detailsOf(shell, options)).catch(unless("ended"));
+      for (const warning of done?.Warnings ?? []) process.stderr.write(noteOf(warning));
+      return done?.Resumed === true;
+    }
   }
 }
 
 async function changeTersely(shell: Shell, action: Action, id: string, options: Options): Promise<number> {
   const isChanged = await apply(shell, action, id, options);
-  await shell.out.done({ ID: id, [actions[action].field]: isChanged }, id);
+  await shell.out.done({ ID: id, [verbs[action].field]: isChanged }, id);
   if (isChanged) return 0;
   const run = shell.client.getRun(id, { signal: shell.signal });
-  process.stderr.write(await run.then((found) => unchangedNote(shell, action, found), messageOf));
+  process.stderr.write(await run.then((found) => unchangedNote(shell, action, found, options), messageOf));
   return 1;
 }
 
 async function changeOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
   if (await apply(shell, action, id, options)) return report(shell, action, id, false);
-  return reportUnchanged(shell, action, await shell.client.getRun(id, { signal: shell.signal }));
+  return reportUnchanged(shell, action, await shell.client.getRun(id, { signal: shell.signal }), options);
 }
 
-async function previewOne(shell: Shell, action: Action, id: string, { from }: Options): Promise<number | void> {
+async function previewOne(shell: Shell, action: Action, id: string, options: Options): Promise<number | void> {
   const { client, out, signal } = shell;
   const run = await client.getRun(id, { signal });
-  const applies =
-    action === "retry" ? run.Status === "failed" || run.Problem?.Code === "owed" : run.EndedAt === undefined;
-  if (!applies) return reportUnchanged(shell, action, run);
+  if (!mayApply(action, run, options)) return reportUnchanged(shell, action, run, options);
   if (action !== "retry") return report(shell, action, id, true);
-  const plan = await client.previewRetry(id, { signal, ...(from !== undefined && { from }) });
+  const plan = await client.previewRetry(id, detailsOf(shell, options)).catch(unless("not_failed"));
+  if (plan === undefined) return reportUnchanged(shell, action, run, options);
   return out.format === "table" ? out.write(retryText(plan)) : out.done(plan, id);
 }
 
-async function reportUnchanged(shell: Shell, action: Action, run: RunOut): Promise<number> {
-  if (shell.out.format === "json") await shell.out.json({ ID: run.ID, [actions[action].field]: false });
-  process.stderr.write(unchangedNote(shell, action, run));
+function mayApply(action: Action, { Status, Problem, EndedAt }: RunOut, { now }: Options): boolean {
+  if (action === "retry") return now ?? (Status === "failed" || Problem?.Code === "owed");
+  return action === "resume" ? Status === "paused" : EndedAt === undefined;
+}
+
+async function reportUnchanged(shell: Shell, action: Action, run: RunOut, options: Options): Promise<number> {
+  if (shell.out.format === "json") await shell.out.json({ ID: run.ID, [verbs[action].field]: false });
+  process.stderr.write(unchangedNote(shell, action, run, options));
   return 1;
 }
 
-function unchangedNote({ suggest }: Shell, action: Action, { ID, Status, EndedAt }: RunOut): string {
-  if (action === "retry") return noteOf(`${ID} has not failed: it is ${Status}`);
+function unchangedNote(shell: Shell, action: Action, run: RunOut, { now }: Options): string {
+  const { ID, Status, EndedAt } = run;
+  if (now) return noteOf(`${ID} has no step that waits for its next attempt: it is ${Status}`, ...instead(shell, run));
+  if (action === "retry") return noteOf(`${ID} has not failed: it is ${Status}`, ...instead(shell, run));
+  if (action === "resume" && Status !== "paused")
+    return noteOf(`${ID} is not paused: it is ${Status}`, ...instead(shell, run));
   if (EndedAt !== undefined) return noteOf(`${ID} has ended: it is ${Status}`);
-  return noteOf(
-    `${ID} was cancelled before, and is still ${Status}`,
-    `To end it at once: ${suggest("run terminate", ID)}`,
-  );
+  const before = `${ID} was ${action === "resume" ? "terminated" : "cancelled"} before, and is still ${Status}`;
+  return noteOf(before, `To end it at once: ${shell.suggest("run terminate", ID)}`);
 }
 
-function report({ out }: Shell, action: Action, id: string, isDryRun: boolean): Promise<void> {
-  const { done, field } = actions[action];
-  if (isDryRun) return out.done({ ID: id, DryRun: true }, id, `${id} would be ${done}`);
-  return out.done({ ID: id, [field]: true }, id, `${id} is ${action === "cancel" ? "being " : ""}${done}`);
-}
-
-async function changeAll(shell: Shell, action: Action, options: Options): Promise<number> {
-  const { client, out, signal } = shell;
-  const { type, prefix, status, label: labels, dryRun = false, yes, reason, from } = options;
-  const filter = {
-    ...(type && { type }),
-    ...(prefix && { prefix }),
-    ...(status && { status }),
-    ...(labels && { labels }),
-  };
-  // A page of changes can take longer than other requests.
-  const details = {
-    ...(await shell.patient()),
-    ...(reason !== undefined && { reason }),
-    ...(from !== undefined && { from }),
-  };
-  const { done } = actions[action];
-  if (!dryRun && !yes && process.stdin.isTTY) {
-    const { length } = (await client.changeRuns(action, filter, { ...details, dryRun: true })).Changed;
-    if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, signal))) return 1;
-  }
-  const { Changed, Refused } = await client.changeRuns(action, filter, { ...details, dryRun });
-  for (const id of Changed) await report(shell, action, id, dryRun);
-  for (const { ID, Error } of Refused) process.stderr.write(noteOf(`${ID}: ${Error.Message}`));
-  if (out.format === "table")
-    await out.write(`${countText(Changed.length, "run")} ${dryRun ? "would be " : ""}${done}.\n`);
-  return Refused.length > 0 ? 1 : 0;
+/** The command that continues a run with this status. */
+function instead({ suggest }: Shell, { ID, Status, Problem }: RunOut): string[] {
+  if (Status === "paused") return [`To continue it: ${suggest("run resume", ID)}`];
+  if (Status === "failed") return [`To continue it: ${suggest("run retry", ID)}`];
+  return Problem?.NextAt === undefined ? [] : [`To try its step at once: ${suggest("run retry --now", ID)}`];
 }

@@ -1,27 +1,86 @@
 /**
- * `slct run tell`: sends a signal to a run.
+ * `slct run tell` and `slct run ask`: a signal to one run or to many, and a request with its answer.
  */
 import type { Command } from "@commander-js/extra-typings";
+import { SlctError, type Json } from "../../../sdk/client.js";
 import { randomHex } from "../../../sdk/client/request.js";
-import { key } from "../arguments.js";
+import { time } from "../arguments.js";
+import { UsageError } from "../errors.js";
 import { inputOf } from "../json.js";
-import { repeatable } from "../repeatable.js";
-import { act } from "../shell.js";
+import { repeatable, requestIdOption } from "../repeatable.js";
+import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
+import { addFilterOptions, changeAll, hasFilter, report, type FilterOptions } from "./run-filter.js";
+
+interface TellOptions extends FilterOptions {
+  readonly text?: true;
+  readonly requestId?: string;
+}
+
+type Words = readonly [string, string | undefined, string | undefined];
 
 export function addTell(parent: Command): void {
-  parent
-    .command("tell <id> <inbox> [value]")
-    .description("send a signal to a run. It is stored until the code reads it")
+  const command = parent
+    .command("tell <id> [signal] [value]")
+    .usage("[options] (<id> | --type <name> | --prefix <text>) <signal> [value]")
+    .description("send a signal to a run, or to all that pass a filter")
     .option("--text", "the value is text, not JSON")
-    .option("--request-id <id>", "repeat the command with the same ID, and it takes effect once", key)
+    .addOption(requestIdOption());
+  addFilterOptions(command);
+  command.action(
+    act((shell, first, second, third, options: TellOptions) =>
+      (hasFilter(options) ? tellAll : tellOne)(shell, [first, second, third], options),
+    ),
+  );
+}
+
+async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOptions): Promise<void> {
+  const { client, out, signal, suggest } = shell;
+  const { text, dryRun, requestId = randomHex(8) } = options;
+  if (name === undefined)
+    throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
+  const value = valueOf(written, text);
+  if (dryRun) {
+    const { EndedAt, Status } = await client.getRun(id, { signal });
+    if (EndedAt !== undefined) throw new SlctError("ended", `${id} has ended: it is ${Status}`, { status: 409 });
+    return report(shell, "tell", id, true);
+  }
+  await repeatable(option("request-id", requestId), (onUnknown) =>
+    client.tell(id, name, value, { signal, requestId, onUnknown }),
+  );
+  await out.done({ ID: id, Inbox: name }, id, `${id} has the signal in its inbox ${name}`);
+}
+
+async function tellAll(shell: Shell, [name, written, extra]: Words, options: TellOptions): Promise<number> {
+  const { type, prefix, text, requestId = randomHex(8) } = options;
+  const example = `For example: ${shell.suggest("run tell --type order --label customer=7 blocked true --dry-run")}`;
+  if ((type ?? prefix) === undefined) throw new UsageError("a filter needs --type or --prefix", example);
+  if (extra !== undefined) throw new UsageError("give an ID or a filter, not both", example);
+  const flag = option("request-id", requestId);
+  const afterRefusals = `To tell only the runs that lack the signal, repeat the command with ${flag}`;
+  const change = { name, value: valueOf(written, text), requestId, afterRefusals };
+  return repeatable(flag, (onEffect) => changeAll(shell, "tell", options, { ...change, onEffect }));
+}
+
+export function addAsk(run: Command): void {
+  run
+    .command("ask <id> <request> [value]")
+    .description("send a request to a run, and print its answer. The exit code is 1 if its code refuses")
+    .option("--wait <time>", "how long the run has to take the request and to answer (default: 10s)", time)
+    .option("--text", "the value is text, not JSON")
+    .addOption(requestIdOption())
     .action(
-      act(async ({ client, out, signal }, id, inbox, written, { text, requestId = randomHex(8) }) => {
-        const value = written === undefined ? null : text ? written : inputOf(written);
-        await repeatable(option("request-id", requestId), (onUnknown) =>
-          client.tell(id, inbox, value, { signal, requestId, onUnknown }),
+      act(async ({ client, out, signal }, id, name, written, { wait, text, requestId = randomHex(8) }) => {
+        const value = valueOf(written, text);
+        const answer = await repeatable(option("request-id", requestId), () =>
+          client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
         );
-        await out.done({ ID: id, Inbox: inbox }, id, `${id} has the signal in its inbox ${inbox}`);
+        await out.json(answer ?? null);
       }),
     );
+}
+
+function valueOf(written: string | undefined, isText = false): Json {
+  if (written === undefined) return null;
+  return isText ? written : inputOf(written);
 }

@@ -2,7 +2,8 @@
  * `slct run ls` and `slct run show`: find runs, and see what one has done.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import type { RunSummaryOut } from "../../../protocol/runs.js";
+import { runStatuses, type RunSummaryOut } from "../../../protocol/runs.js";
+import { isEnd } from "../../../protocol/summary.js";
 import type { Client } from "../../../sdk/client.js";
 import { instant, key, pairs, whole } from "../arguments.js";
 import { since } from "../describe.js";
@@ -13,7 +14,7 @@ import { runText } from "../runs/run-text.js";
 import { endOf, readTree } from "../runs/tree.js";
 import { act, show, type Shell } from "../shell.js";
 import { cut, spanText } from "../text.js";
-import { statusOption } from "./run-changes.js";
+import { statusOption } from "./run-filter.js";
 
 type Filter = NonNullable<Parameters<Client["listRuns"]>[0]>;
 
@@ -31,6 +32,7 @@ export function addList(run: Command): void {
     .option("--type <name>", "only runs of this workflow", key)
     .option("--prefix <text>", "only IDs that begin like this")
     .addOption(statusOption())
+    .option("--code-version <version>", "only runs with this version of their code", key)
     .option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs)
     .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
     .option("--before <time>", "only those last changed before then", instant)
@@ -56,7 +58,9 @@ const idOf = ({ ID }: RunSummaryOut) => ID;
 async function readCounts({ client, out }: Shell, filter: Filter): Promise<string> {
   const { Counts, Complete } = await client.listRuns({ ...filter, counts: true, limit: 1 });
   if (out.format === "json") return `${writeJson({ Counts, Complete })}\n`;
-  const rows = Object.entries(Counts ?? {}).filter(([status]) => status === (filter.status ?? status));
+  const shown: readonly string[] | undefined =
+    filter.status === "open" ? runStatuses.filter((one) => !isEnd(one)) : filter.status && [filter.status];
+  const rows = Object.entries(Counts ?? {}).filter(([status]) => shown?.includes(status) ?? true);
   const COUNT = ([, count]: [string, number]) => `${count}${Complete === false ? " or more" : ""}`;
   return out.list(rows, { STATUS: ([status]) => status, COUNT }, COUNT);
 }
@@ -70,6 +74,7 @@ async function readTable({ out }: Shell, ask: Ask<RunSummaryOut>, limit: number 
     STATUS: ({ Status }: RunSummaryOut) => Status,
     AGE: ({ CreatedAt }: RunSummaryOut) => since(CreatedAt),
     TOOK: ({ CreatedAt, EndedAt }: RunSummaryOut) => (EndedAt === undefined ? "" : spanText(EndedAt - CreatedAt)),
+    VERSION: ({ CodeVersion = "" }: RunSummaryOut) => CodeVersion,
   };
   const noteAt = out.list(runs, { ...columns, NOTE: () => "" }, idOf).indexOf("NOTE");
   const NOTE = ({ Problem, Error, Limit, PausedReason = Limit?.Message ?? "" }: RunSummaryOut) =>

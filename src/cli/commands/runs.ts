@@ -10,7 +10,8 @@ import { repeatable } from "../repeatable.js";
 import { act, show, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 import { addChanges } from "./run-changes.js";
-import { addTell } from "./run-signals.js";
+import { addReset, addSettle } from "./run-repairs.js";
+import { addAsk, addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
 import { addList, addShow } from "./run-views.js";
 import { addHistory, addWhy } from "./why.js";
@@ -18,9 +19,9 @@ import { addHistory, addWhy } from "./why.js";
 const priorityMax = 999_999_999;
 
 const groups: Readonly<Record<string, readonly ((run: Command) => void)[]>> = {
-  "Start and use:": [addStart, addTell, addResult, addVars, addStream],
+  "Start and use:": [addStart, addTell, addAsk, addResult, addVars, addStream],
   "Inspect:": [addList, addShow, addWhy, addHistory],
-  "Stop and repair:": [addChanges, addFork],
+  "Stop and repair:": [addChanges, addSettle, addReset, addFork],
 };
 
 export function addRuns(program: Command): void {
@@ -117,7 +118,14 @@ export function addVars(parent: Command): void {
     .command("vars <id>")
     .description("print the variables of a run")
     .option("-w, --watch", "show changes")
+    .option("--until <name>", "wait until this variable is set", key)
+    .option("--wait <time>", "give up waiting for it after this time, such as 10s (default: never)", time)
     .action(
-      act((shell, id, { watch }) => show(shell, watch, async () => `${writeJson(await shell.client.vars(id))}\n`)),
+      act(async (shell, id, { watch, until, wait = Infinity }) => {
+        const run = shell.client.run(id);
+        const read = async () =>
+          until === undefined ? run.vars() : run.vars({ ...(await shell.patient()), until, wait });
+        return show(shell, watch, async () => `${writeJson(await read())}\n`);
+      }),
     );
 }

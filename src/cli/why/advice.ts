@@ -1,9 +1,9 @@
 /**
- * Writes an action of an explanation as one command, in which only `VALUE` is left to fill in.
+ * Writes an action of an explanation as one command, in which only words in capitals are left to fill in.
  *
- * test/e2e/cli/advice.test.ts executes these commands.
+ * test/e2e/cli/advice.test.ts and verbs.test.ts execute these commands.
  */
-import type { Action } from "../../../protocol/advice.js";
+import type { Action, RepairAdvice } from "../../../protocol/advice.js";
 import { splitId } from "../../../protocol/names.js";
 import type { LimitWaitOut } from "../../../protocol/runs.js";
 import { option, type Suggest } from "../suggestions.js";
@@ -11,6 +11,20 @@ import { option, type Suggest } from "../suggestions.js";
 export function actionText(action: Action, suggest: Suggest): string {
   const command = commandOf(action, suggest);
   return action.preface === undefined ? command : `${action.preface} ${command}`;
+}
+
+export function repairAdviceText(repair: RepairAdvice, suggest: Suggest): string {
+  const { id } = repair;
+  switch (repair.kind) {
+    case "tryNow":
+      return `To try at once: ${suggest("run retry --now", id)}`;
+    case "settle":
+      return `If you have done its work by hand: ${suggest("run settle --value VALUE", id, repair.step)}`;
+    case "reset":
+      return `To see what a reset repeats: ${suggest(`run reset --dry-run ${option("from", repair.step)}`, id)}`;
+    case "changeVersion":
+      return `To see what a reset repeats: ${suggest("run reset --dry-run --from start --code-version VERSION", id)}`;
+  }
 }
 
 function commandOf(action: Action, suggest: Suggest): string {
@@ -25,6 +39,8 @@ function commandOf(action: Action, suggest: Suggest): string {
       return `change the limit with ${suggest(setLimit(action.id, action.limit), action.limit.Name)}`;
     case "tell":
       return suggest("run tell", action.id, action.inbox, "VALUE");
+    case "ask":
+      return suggest("run ask", action.id, action.name, "VALUE");
     case "send":
       return suggest("send", action.chan, "VALUE");
     case "receive":
@@ -44,7 +60,7 @@ function commandOf(action: Action, suggest: Suggest): string {
     case "previewRetry":
       return suggest("run retry --dry-run", action.id);
     case "resume":
-      return suggest("state resume", action.id);
+      return suggest(action.isState ? "state resume" : "run resume", action.id);
     case "retry":
       return suggest("run retry", action.id);
     case "cancel":

@@ -1,16 +1,17 @@
 /**
  * The text of `slct run why`: the explanation, with a list of the waits and of the wait-for graph.
  */
+import { repairsOf } from "../../../protocol/advice.js";
 import { explain } from "../../../protocol/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
-import { inboxChannel, inboxName, isInboxOf, resultOwner } from "../../../protocol/names.js";
+import { inboxChannel, inboxName, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
 import { countText } from "../../../protocol/phrase.js";
 import { awaitedText, gateAt, isOfLimit, isUnserved } from "../../../protocol/waiting.js";
 import { since } from "../describe.js";
 import { phraseText } from "../runs/phrase-text.js";
 import { suggester } from "../suggestions.js";
 import { ageText, timeText, visible } from "../text.js";
-import { actionText } from "./advice.js";
+import { actionText, repairAdviceText } from "./advice.js";
 import type { Facts } from "./facts.js";
 
 export const partyText = ({ Kind, ID }: PartyOut): string =>
@@ -54,6 +55,7 @@ export function whyText(facts: Facts, suggest = suggester()): string {
     ...graphLines(facts),
     !why.Complete && incomplete,
     hint,
+    ...repairsOf(facts).map((repair) => repairAdviceText(repair, suggest)),
     `Next: ${actionText(actions[0], suggest)}`,
   ];
   return lines.map((line) => (line ? `${visible(line)}\n` : "")).join("");
@@ -132,7 +134,7 @@ function senderLines({ Op, Chan, Partners, Routine }: WaitOut, { ID, KnownSince 
   if (!isInboxOf(ID, Chan ?? "")) return [holders && `  it is up to ${holders}`];
   return [
     earlier ? `  the last ones came from ${earlier}` : `  none has come in the last ${since(KnownSince)}`,
-    usual && `  other runs got such signals from ${usual}`,
+    usual && `  other runs got such ${requestNameIn(Chan) ? "requests" : "signals"} from ${usual}`,
   ];
 }
 

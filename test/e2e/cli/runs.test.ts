@@ -61,7 +61,7 @@ test.concurrent("a filter lists, counts and changes the same runs", async () => 
     await until((await client().start(nap, null, { id, labels: { team: id.slice(0, 1) } })).id, isWaiting);
   const filter = "--type nap --label team=a --status waiting";
   expect(await outputOf(`run ls ${filter} --since 1h`)).toBe(
-    "ID STATUS AGE TOOK NOTE\nnap/a2 waiting T\nnap/a1 waiting T\n",
+    "ID STATUS AGE TOOK VERSION NOTE\nnap/a2 waiting T 1\nnap/a1 waiting T 1\n",
   );
   expect(await outputOf(`run ls ${filter} --counts -o name`)).toBe("2\n");
   expect(await outputOf(`run terminate ${filter} --dry-run`)).toBe(

@@ -1,0 +1,91 @@
+/**
+ * What the commands share that change many runs: the options of a filter, the question before it is applied, and the report.
+ */
+import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
+import { countText } from "../../../protocol/phrase.js";
+import { statusFilters, type RunStatusFilter } from "../../../protocol/runs.js";
+import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
+import { key, pairs } from "../arguments.js";
+import { noteOf } from "../errors.js";
+import { confirm } from "../input.js";
+import type { OnEffect } from "../repeatable.js";
+import type { Shell } from "../shell.js";
+
+export interface FilterOptions {
+  readonly type?: string;
+  readonly prefix?: string;
+  readonly status?: RunStatusFilter;
+  readonly label?: Readonly<Record<string, string>>;
+  readonly dryRun?: true;
+  readonly yes?: true;
+}
+
+/** For each verb, its word in sentences and its field in JSON. */
+export const verbs = {
+  cancel: { done: "cancelled", field: "Cancelled" },
+  terminate: { done: "terminated", field: "Terminated" },
+  retry: { done: "retried", field: "Retried" },
+  resume: { done: "resumed", field: "Resumed" },
+  tell: { done: "told", field: "Told" },
+} as const;
+
+export type Verb = keyof typeof verbs;
+
+export function statusOption() {
+  return new Option("--status <status>", "only runs with this status").choices(statusFilters);
+}
+
+export function addFilterOptions<Args extends unknown[], Options extends OptionValues>(
+  command: Command<Args, Options>,
+): void {
+  command.option("--type <name>", "in place of IDs: the runs of this workflow", key);
+  command.option("--prefix <text>", "in place of IDs: the runs whose IDs begin like this", key);
+  command.addOption(statusOption());
+  command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
+  command.option("--dry-run", "change nothing, and print what would happen");
+  command.option("-y, --yes", "do not ask before a filter is applied");
+}
+
+export function hasFilter({ type, prefix, status, label }: FilterOptions): boolean {
+  return (type ?? prefix ?? status ?? label) !== undefined;
+}
+
+export function report({ out }: Shell, verb: Verb, id: string, isDryRun: boolean): Promise<void> {
+  const { done, field } = verbs[verb];
+  if (isDryRun) return out.done({ ID: id, DryRun: true }, id, `${id} would be ${done}`);
+  return out.done({ ID: id, [field]: true }, id, `${id} is ${verb === "cancel" ? "being " : ""}${done}`);
+}
+
+interface Change extends ChangeRunsOptions {
+  readonly onEffect?: OnEffect;
+  /** A line of advice if some runs refuse the change. */
+  readonly afterRefusals?: string;
+}
+
+/** @returns the exit code */
+export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions, change: Change): Promise<number> {
+  const { client, out, signal } = shell;
+  const { type, prefix, status, label: labels, dryRun = false, yes } = options;
+  const { onEffect, afterRefusals, ...given } = change;
+  const filter = {
+    ...(type && { type }),
+    ...(prefix && { prefix }),
+    ...(status && { status }),
+    ...(labels && { labels }),
+  };
+  // A page of changes can take longer than other requests.
+  const details = { ...given, ...(await shell.patient()) };
+  const { done } = verbs[verb];
+  if (!dryRun && !yes && process.stdin.isTTY) {
+    const { length } = (await client.changeRuns(verb, filter, { ...details, dryRun: true })).Changed;
+    if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, signal))) return 1;
+  }
+  if (!dryRun) onEffect?.();
+  const { Changed, Refused } = await client.changeRuns(verb, filter, { ...details, dryRun });
+  for (const id of Changed) await report(shell, verb, id, dryRun);
+  for (const { ID, Error } of Refused) process.stderr.write(noteOf(`${ID}: ${Error.Message}`));
+  if (Refused.length > 0 && !dryRun && afterRefusals) process.stderr.write(noteOf(afterRefusals));
+  if (out.format === "table")
+    await out.write(`${countText(Changed.length, "run")} ${dryRun ? "would be " : ""}${done}.\n`);
+  return Refused.length > 0 ? 1 : 0;
+}

@@ -1,0 +1,79 @@
+/**
+ * `slct run settle` and `slct run reset`: repairs at one step of one run.
+ */
+import { Option, type Command, type OptionValues } from "@commander-js/extra-typings";
+import type { RetryOut } from "../../../protocol/runs.js";
+import type { RepairOptions, Settlement } from "../../../sdk/client/repairs.js";
+import { randomHex } from "../../../sdk/client/request.js";
+import { key } from "../arguments.js";
+import { UsageError } from "../errors.js";
+import { inputOf } from "../json.js";
+import { repeatable, requestIdOption } from "../repeatable.js";
+import { resetText, settleText } from "../runs/repair-text.js";
+import { act, type Shell } from "../shell.js";
+import { option } from "../suggestions.js";
+
+type Flags = Pick<RepairOptions, "reason" | "dryRun" | "requestId">;
+type SettleFlags = Flags & { readonly value?: string; readonly error?: string };
+type ResetFlags = Flags & { readonly from?: string; readonly codeVersion?: string; readonly dropSignals?: true };
+
+export function addSettle(run: Command): void {
+  const command = run
+    .command("settle <id>")
+    .description("give a running, retrying or failed step its outcome")
+    .argument("<step>", "the name or the OP of a step, or of a called activity", key)
+    .addOption(new Option("--value <json>", "the step returns this").conflicts("error"))
+    .option("--error <text>", "the step throws a Failure with this message", key);
+  addRepairOptions(command);
+  command.action(
+    act((shell, id, step, flags: SettleFlags) => {
+      const outcome = outcomeOf(flags);
+      return repair(shell, flags, settleText, (options) => shell.client.settle(id, step, outcome, options));
+    }),
+  );
+}
+
+function outcomeOf({ value, error }: SettleFlags): Settlement {
+  if (value !== undefined) return { value: inputOf(value) };
+  if (error !== undefined) return { error };
+  throw new UsageError("give the outcome: --value JSON or --error TEXT", "For a step without a result: --value null");
+}
+
+export function addReset(run: Command): void {
+  const command = run
+    .command("reset <id>")
+    .description("send a run back to a step. Nothing is compensated")
+    .option("--from <step>", "the name or the OP of the first step that runs again, or start", key)
+    .option("--code-version <version>", "continue with this version. A run that has not begun needs no --from", key)
+    .option("--drop-signals", "discard the signals that it has read since that step (default: it gets them again)");
+  addRepairOptions(command);
+  command.action(
+    act((shell, id, flags: ResetFlags) => {
+      const { from, codeVersion: version, dropSignals } = flags;
+      if ((from ?? version) === undefined)
+        throw new UsageError("give --from STEP, or --from start", `See its steps: ${shell.suggest("run show", id)}`);
+      const own = { ...(version && { version }), ...(dropSignals && { dropSignals }) };
+      const textOf = (done: RetryOut): string => resetText(done, { from, version });
+      return repair(shell, flags, textOf, (options) => shell.client.reset(id, from, { ...options, ...own }));
+    }),
+  );
+}
+
+function addRepairOptions<Args extends unknown[], Options extends OptionValues>(command: Command<Args, Options>): void {
+  command.option("--reason <text>", "shown in the timeline");
+  command.option("--dry-run", "change nothing, and print what would happen");
+  command.addOption(requestIdOption());
+}
+
+async function repair(
+  { out, signal }: Shell,
+  { reason, dryRun, requestId = randomHex(8) }: Flags,
+  textOf: (done: RetryOut) => string,
+  call: (options: RepairOptions) => Promise<RetryOut>,
+): Promise<void> {
+  const options = { signal, ...(reason && { reason }) };
+  const done = await (dryRun
+    ? call({ ...options, dryRun })
+    : repeatable(option("request-id", requestId), (onUnknown) => call({ ...options, requestId, onUnknown })));
+  return out.format === "table" ? out.write(textOf(done)) : out.done(done, done.ID);
+}
