@@ -42,6 +42,8 @@ slct run settle order/17 charge --value '{"receipt":"R-9"}' --reason 'paid by ph
 slct run settle order/17 charge --error 'the card is blocked'
 slct run reset order/17 --from ship --code-version 2 --dry-run
 slct run fork order/17 --from charge --id 17b
+slct run check src/workflows.ts
+slct run check dist/workflows.js --ignore billing -o json
 slct workers --prefix order && slct queues --watch
 slct limit ls --watch
 slct limit set export 10 && slct limit set mail:send 5/s

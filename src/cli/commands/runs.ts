@@ -10,6 +10,7 @@ import { repeatable } from "../repeatable.js";
 import { act, show, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 import { addChanges } from "./run-changes.js";
+import { addCheck } from "./run-check.js";
 import { addReset, addSettle } from "./run-repairs.js";
 import { addAsk, addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
@@ -20,7 +21,7 @@ const priorityMax = 999_999_999;
 
 const groups: Readonly<Record<string, readonly ((run: Command) => void)[]>> = {
   "Start and use:": [addStart, addTell, addAsk, addResult, addVars, addStream],
-  "Inspect:": [addList, addShow, addWhy, addHistory],
+  "Inspect:": [addList, addShow, addWhy, addHistory, addCheck],
   "Stop and repair:": [addChanges, addSettle, addReset, addFork],
 };
 

@@ -3,6 +3,7 @@
  */
 import { tokensText } from "../../../protocol/timeline-tokens.js";
 import { inboxPrefix, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
+import { repairText } from "../../../protocol/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../protocol/trace.js";
 import { writeJson } from "../json.js";
@@ -63,6 +64,7 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
     lines: [
       ...(short === undefined ? [] : [name]),
       ...mark,
+      ...(Kind === "repair" || Kind === "retry" ? [repairText(record)] : []),
       ...errorLines(record),
       ...(Limit ? [Limit.Message] : []),
       ...(setting.child?.problem ? [setting.child.problem] : []),
@@ -113,14 +115,15 @@ function statusOf({ Kind, Status, Child, Cases = [] }: RecordOut): string {
   if (Status !== "completed") return Status;
   if (Kind === "answer") return Child === undefined ? "sent" : "received";
   if (Kind === "message" || Kind === "request") return Child === undefined ? "received" : "sent";
-  if (Kind === "cancel" || Kind === "undo" || Kind === "retry") return "";
+  if (Kind === "cancel" || Kind === "undo" || Kind === "retry" || Kind === "repair") return "";
   return Kind === "select" && Cases.length > 1 ? "won" : "done";
 }
 
 function durationOf(record: RecordOut, { nowMs }: Setting): string {
   const { Kind, StartedAt, EndedAt } = record;
   const isInstant =
-    ["spawn", "close", "cancel", "undo", "retry"].includes(Kind) || (Kind === "start" && StartedAt === EndedAt);
+    ["spawn", "close", "cancel", "undo", "retry", "repair"].includes(Kind) ||
+    (Kind === "start" && StartedAt === EndedAt);
   const endMs = EndedAt ?? (isOpen(record) ? nowMs : undefined);
   if (isInstant || StartedAt === undefined || endMs === undefined) return "";
   // Whole seconds, so that a watched run is printed once a second at most.
@@ -156,6 +159,7 @@ function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
     case "cancel":
     case "undo":
     case "retry":
+    case "repair":
       return [StartedAt !== undefined && `at ${timeText(StartedAt)}`];
     case "close":
     case "end":
@@ -193,7 +197,7 @@ function errorLines({ Kind, Status, Error, Attempts = [], Attempt }: RecordOut):
     ];
   });
   if (Error === undefined || Attempts.some(isLast)) return lines;
-  return [...lines, ...withFrames(Error, Kind === "retry" ? "it had failed: " : "")];
+  return [...lines, ...withFrames(Error, Kind === "retry" || Kind === "repair" ? "it had failed: " : "")];
 }
 
 function attemptText(attempt: AttemptOut): string {
