@@ -6,7 +6,7 @@
 import type { ResultOut } from "./answers.js";
 import { names, placeholdersOf } from "./fork.js";
 import { factsOf, readAs, withFacts } from "./format.js";
-import { isInboxOf, isMessage, inboxChannel, inboxPrefix } from "./names.js";
+import { isInboxOf, isMessage, inboxChannel } from "./names.js";
 import { caseOps, nameIn, parseLabel, stepNameIn } from "./operation.js";
 import { isOwedMark, owedBy } from "./owed.js";
 import { againOf, noSuchPoint, type RetryPlan } from "./retry.js";
@@ -120,16 +120,14 @@ function objectionTo(
   return isUnclear ? "no worker has continued it since its last retry" : undefined;
 }
 
-/** The signal that the run `id` has read with this entry, as a value that it has still to get. */
+/** The signal or the request that the run `id` has read with this entry, as a value that it has still to get. */
 export function signalIn(entry: JournalEntry, id: string): ResultOut | undefined {
   const [wait, operation] = [readAs(entry, "wait"), parseLabel(entry.is)];
   const fired = wait && operation?.kind === "select" ? operation.cases[wait.case] : undefined;
   if (wait?.data === undefined || wait.isClosed || wait.refusal || fired?.Op !== caseOps.recv) return undefined;
   const Chan = String(fired.Chan);
   const result = { Select: entry.op, Case: wait.case, Op: caseOps.recv, Chan, Data: wait.data, Ok: true };
-  // A request has had its answer, and nobody waits for another.
-  const isSignal = isInboxOf(id, Chan) && !Chan.startsWith(`${inboxPrefix(id)}?`);
-  return isSignal ? { ...result, At: wait.firedAt, Index: 0 } : undefined;
+  return isInboxOf(id, Chan) ? { ...result, At: wait.firedAt, Index: 0 } : undefined;
 }
 
 /** The values that have left their channels for the run, and that its code has not got. */

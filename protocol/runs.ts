@@ -25,11 +25,11 @@ export type RunStatus = (typeof runStatuses)[number];
 
 /**
  * What a filter takes as a status. A `retrying` run has a step that has failed and will be tried again. An `owed` run has
- * ended, and one of its compensations has failed.
+ * ended, and one of its compensations has failed. An `open` run has not ended.
  */
-export type RunStatusFilter = RunStatus | "retrying" | "owed";
+export type RunStatusFilter = RunStatus | "retrying" | "owed" | "open";
 
-export const statusFilters = [...runStatuses, "retrying", "owed"] as const satisfies readonly RunStatusFilter[];
+export const statusFilters = [...runStatuses, "retrying", "owed", "open"] as const satisfies readonly RunStatusFilter[];
 
 /** An error of a run or a step. */
 export interface ErrorOut {

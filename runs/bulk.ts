@@ -113,7 +113,7 @@ function checkSelection(service: Service, action: Action, { Type, Prefix, Status
     throw service.error("bad_request", `Only paused runs can be resumed, not ${Status} ones.`);
   if (action === "retry" && !Now && Status !== "failed" && Status !== "owed")
     throw service.error("bad_request", `Only failed runs can be retried, not ${Status} ones.`);
-  if (action === "retry" || Status === "retrying") return;
+  if (action === "retry" || Status === "retrying" || Status === "open") return;
   if (Status === "owed") throw service.error("bad_request", `An owed run has ended, so nobody can ${action} it.`);
   if (isEnd(Status)) throw service.error("bad_request", `A ${Status} run has ended, so nobody can ${action} it.`);
 }

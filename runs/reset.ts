@@ -3,9 +3,11 @@
  */
 import { begunSteps } from "../protocol/amend.js";
 import type { ResultOut } from "../protocol/answers.js";
+import { rejection, replyKeyIn } from "../protocol/ask.js";
 import { withMark } from "../protocol/labels.js";
-import { cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
+import { answerChannel, cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
 import { withRepair } from "../protocol/repair.js";
+import type { PatchBody } from "../protocol/requests.js";
 import { inVersion, planReset, pointFor, signalIn, unreadValues, type ResetPlan } from "../protocol/reset.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
 import { startSelect, type StoredData } from "../protocol/run.js";
@@ -36,7 +38,7 @@ export interface ResetOptions extends RepairOptions {
 }
 
 /** How often the run may change between the read of its journal and the write. */
-const missesMax = 3;
+const missesMax = 6;
 /** Characters of the signals that return to the run. They are stored in its data, with one request. */
 const signalsLengthMax = 1024 * 1024;
 /** The service closes so many channels in one request. */
@@ -76,7 +78,7 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
   const { state, done } = seen;
   const { ID: id } = state;
   const { version, requestId } = options;
-  const signals = options.dropsSignals ? [] : await laterSignals(service, seen, plan);
+  const { signals, answers } = await laterMessages(service, seen, plan, options);
   const received = [...signals, ...(await unread(service, seen, plan))];
   const Cancelled = await laterChildren(service, seen, plan);
   const children = earlierChildren(seen, plan);
@@ -93,13 +95,25 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
     ...(await patchOf(service, state, data, plan.run.data)),
     Labels: withMark(state.Labels, undefined),
     Add: retriedSelects(id, data),
-    Close: Cancelled.map((child) => ({ Chan: cancelChannel(child), Value: "its parent was reset", IfOpen: true })),
+    ...closings(id, Cancelled, answers),
     Reopen: [permitChannel(id, plan.run.data), ...ownChannels(id)],
-    Own: ownChannels(id),
     // Its worker takes its places again, as after a retry.
     Free: [...new Set(state.Places?.map(({ As }) => As))],
   };
   return (await rewrite(service, state, body, requestId)) ? effects : {};
+}
+
+/** Only the last requests can still have a caller. A channel that loses its last owner goes after the retention time. */
+function closings(id: string, children: readonly string[], answers: readonly string[]): PatchBody {
+  const own = ownChannels(id);
+  const room = cancelledMax - Math.max(children.length, own.length);
+  const Disown = answers.slice(Math.max(0, answers.length - room));
+  const unanswered = rejection("unanswered", "The run was reset before it answered the request.");
+  const Close = [
+    ...children.map((child) => ({ Chan: cancelChannel(child), Value: "its parent was reset", IfOpen: true })),
+    ...Disown.map((Chan) => ({ Chan, Value: unanswered, IfOpen: true })),
+  ];
+  return { Close, Own: [...own, ...Disown], Disown };
 }
 
 /** Plans on the outline of the journal. The steps that the plan removes have entries of their own there. */
@@ -119,13 +133,24 @@ async function planOf(
   return planOf(service, seen, run, from, storedLength(plan.rollback.journal));
 }
 
-/** A signal does not come twice, so those that the removed part has read return to the run. */
-async function laterSignals(service: Service, { state, ownId }: Seen, plan: ResetPlan): Promise<ResultOut[]> {
+/**
+ * A signal does not come twice, so those that the removed part has read return to the run. A request takes effect only once.
+ * @returns also the channels for the answers to the requests
+ */
+async function laterMessages(
+  service: Service,
+  { state, ownId }: Seen,
+  plan: ResetPlan,
+  { dropsSignals }: ResetOptions,
+): Promise<{ signals: ResultOut[]; answers: string[] }> {
+  const answers = new Set<string>();
   const signals: ResultOut[] = [];
   let length = 0;
   for await (const entry of originals(service, state, plan.rollback.removed)) {
     const signal = signalIn(entry, ownId);
-    if (signal === undefined) continue;
+    const key = replyKeyIn(signal?.Data);
+    if (key !== undefined) answers.add(answerChannel(state.ID, key));
+    if (signal === undefined || key !== undefined || dropsSignals) continue;
     length += JSON.stringify(signal).length;
     if (length > signalsLengthMax) {
       const why = `The signals that ${state.ID} has read since then are too large to return.`;
@@ -133,7 +158,7 @@ async function laterSignals(service: Service, { state, ownId }: Seen, plan: Rese
     }
     signals.push(signal);
   }
-  return signals;
+  return { signals, answers: [...answers] };
 }
 
 /** The values that are on their way to the run. */

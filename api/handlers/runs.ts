@@ -60,7 +60,7 @@ export const getTimeline: RunHandler = async (exchange, service) => {
 /** `GET /state` checks the filters that are passed on as text. */
 export const getRuns: RunHandler = async (exchange, service) => {
   const { query } = exchange;
-  const texts = ["prefix", "type", "since", "before", "chan", "order", "cursor"] as const;
+  const texts = ["prefix", "type", "codeVersion", "since", "before", "chan", "order", "cursor"] as const;
   const runs = await listRuns(service, {
     ...Object.fromEntries(texts.map((name) => [name, filterOf(query, name)])),
     status: oneOf(statusFilters, filterOf(query, "status"), "status"),

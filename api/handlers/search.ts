@@ -41,7 +41,7 @@ function queryOf(exchange: Exchange): StateQuery {
   if (counts && chan) refuse("counts cannot be combined with chan. GET /channel/{chan} tells how many wait there.");
   return present({
     prefix: prefixOf(exchange),
-    status: oneOf(statuses, filterOf(query, "status"), "status"),
+    status: oneOf([...statuses, "open"] as const, filterOf(query, "status"), "status"),
     labels: labels.length > 0 ? labels : undefined,
     sinceMs,
     beforeMs,

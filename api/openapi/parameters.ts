@@ -87,8 +87,9 @@ export const parameters = {
   runStatus: query(
     "status",
     { enum: statusFilters },
-    "Only runs of this status, those that are retrying a step, or those that owe a failed compensation.",
+    "Only runs of this status, open ones, those that are retrying a step, or those that owe a failed compensation.",
   ),
+  codeVersion: query("codeVersion", text, "Only runs with this version of their workflow."),
   timelineOrder: query(
     "order",
     { enum: ["oldest", "newest"] },
@@ -96,7 +97,7 @@ export const parameters = {
   ),
   values: query("values", { enum: ["cut", "full", "none"] }, "By default each value is cut at 1 KiB."),
   afterIndex: query("after", index, "Events behind this log index; default all that are kept, for a stream now."),
-  status: query("status", text, "Only states of this status."),
+  status: query("status", text, "Only states of this status; open: neither done nor failed."),
   type: query("type", text, "Only states whose ID has this name before its first slash."),
   label: query("label", { type: "array", items: text }, "Only states with all of these labels, each as name=value."),
   since: query("since", text, "Only states last changed at or after this: unix milliseconds, or a time with its zone."),

@@ -68,7 +68,7 @@ const statuses = ["waiting", "pending", "running", "done", "failed", "paused"];
 const order = oneOf("id", "oldest", "newest");
 const states: KindsOf<ListStatesOptions> = {
   ...filter,
-  ...{ status: oneOf(...statuses), chan: text, order, counts: flag, data: flag },
+  ...{ status: oneOf(...statuses, "open"), chan: text, order, counts: flag, data: flag },
   ...page,
 };
 const result: KindsOf<ResultOptions> = { wait: duration, ...read };
@@ -102,7 +102,15 @@ const timeline: KindsOf<TimelineOptions> = {
   ...read,
 };
 const runStatus = oneOf(...statusFilters);
-const runs: KindsOf<ListRunsOptions> = { ...filter, status: runStatus, chan: text, order, counts: flag, ...page };
+const runs: KindsOf<ListRunsOptions> = {
+  ...filter,
+  codeVersion: either(text, atLeast(0)),
+  status: runStatus,
+  chan: text,
+  order,
+  counts: flag,
+  ...page,
+};
 const fork: KindsOf<ForkOptions> = { id: text, from: text, version: either(text, whole), requestId: text, ...call };
 const change: KindsOf<ChangeRunsOptions> = { dryRun: flag, name: text, value: anything, headers: texts, ...retry };
 const deletion = { lock: anyText, force: flag, ifVersion: whole, idempotent: flag, requestId: text, ...call };

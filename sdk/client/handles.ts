@@ -2,14 +2,16 @@
  * The handle of a run: the verbs of the client for one ID, with the types of its workflow.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { RunOut } from "../../protocol/runs.js";
+import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
+import { unless } from "../values/errors.js";
 import { processId } from "../values/reference.js";
 import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
 import type { AskOptions, StartAndTellOptions, TellOptions } from "./inboxes.js";
 import type { CancelOptions, ProcessCalls, ResultOptions, StartOptions, VarsOptions } from "./processes.js";
+import type { RepairOptions, ResetOptions, Settlement } from "./repairs.js";
 import type { MutationOptions } from "./request.js";
 import type { RetryRunOptions } from "./retries.js";
 import type { GetRunOptions, RunCalls } from "./runs.js";
@@ -48,8 +50,14 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
   cancel(reason?: Json, options?: CancelOptions): Promise<boolean>;
   /** Ends it at once, and undoes nothing. @returns false if it had ended in another way */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
-  /** Continues it after a failure. @returns false if it has not failed */
-  retry(options?: RetryRunOptions): Promise<boolean>;
+  /** Ends its pause. @returns false if it is not paused */
+  resume(options?: RepairOptions): Promise<boolean>;
+  /** Continues it after a failure. With `now`, its steps in backoff try at once. @returns false if there is nothing to retry */
+  retry(options?: RetryRunOptions & RepairOptions): Promise<boolean>;
+  /** Sends it back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys. */
+  reset(step: string, options?: ResetOptions): Promise<RetryOut>;
+  /** Gives a running, retrying or failed step, or a called activity, its outcome. */
+  settle(step: string, outcome: Settlement, options?: RepairOptions): Promise<RetryOut>;
 }
 
 /** The handle that a start returns. */
@@ -147,6 +155,10 @@ function verbsOf(calls: Calls, id: string, declared: Declarations): Omit<RunHand
     ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options) as Promise<never>,
     cancel: (reason, options) => calls.cancel(id, reason, options),
     terminate: (reason, options) => calls.terminate(id, reason, options),
-    retry: (options) => calls.retry(id, options),
+    resume: async (options) => (await calls.resumeRun(id, options).catch(unless("ended")))?.Resumed === true,
+    retry: async ({ dryRun, ...options } = {}) =>
+      dryRun ? Boolean(await calls.previewRetry(id, options).catch(unless("not_failed"))) : calls.retry(id, options),
+    reset: (step, options) => calls.reset(id, step, options),
+    settle: (step, outcome, options) => calls.settle(id, step, outcome, options),
   };
 }

@@ -15,6 +15,7 @@ import type {
 import type { TimelineOut, WorkersOut } from "../../protocol/runs.js";
 import { changeRuns, type Action } from "../../runs/bulk.js";
 import { fork } from "../../runs/fork.js";
+import { listRuns } from "../../runs/list.js";
 import { isReached, readRun } from "../../runs/read.js";
 import { retryOrTryNow } from "../../runs/try-now.js";
 import type { Service } from "../../runs/service.js";
@@ -57,6 +58,8 @@ export interface TimelineOptions extends ReadOptions {
 
 /** Options of `client.listRuns`. */
 export interface ListRunsOptions extends Omit<ListStatesOptions, "status" | "data"> {
+  /** Only runs with this version of their workflow. */
+  readonly codeVersion?: string | number;
   readonly status?: RunStatusFilter;
 }
 
@@ -142,8 +145,16 @@ function reads(access: Access) {
     },
 
     /** Lists one page of runs. `Cursor` in the answer leads to the next. */
-    listRuns: (options: ListRunsOptions = {}) =>
-      requester.call<RunsOut>("GET", "/run", options, { query: listQuery(requester, options) }),
+    listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
+      const query = {
+        ...listQuery(requester, options),
+        status: options.status,
+        codeVersion: options.codeVersion?.toString(),
+      };
+      // A codec hides the versions from the nodes.
+      if (query.codeVersion !== undefined && codecs.length > 0) return listRuns(serviceOf(access, options), query);
+      return requester.call<RunsOut>("GET", "/run", options, { query });
+    },
 
     /** Lists the workers that have polled in the last five minutes. */
     listWorkers: list<WorkersOut>("/workers"),

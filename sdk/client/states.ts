@@ -85,7 +85,8 @@ export interface ListStatesOptions extends StateFilter, ReadOptions {
   readonly counts?: boolean;
   /** False: without the `Data` of the states. */
   readonly data?: boolean;
-  readonly status?: Status;
+  /** `open`: neither done nor failed. */
+  readonly status?: Status | "open";
   /** Only states that wait on this channel. */
   readonly chan?: string;
   readonly cursor?: string;

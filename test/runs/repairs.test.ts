@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../protocol/repair.js";
 import type { Client, Fetch } from "../../sdk/client.js";
 import { activity, encrypted, Failure, implement, process, type ProcessContext } from "../../sdk/sdk.js";
-import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
+import { cluster, failureOf, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "./fixture.js";
 
 useTestCluster({ clusterVersion: 3 });
@@ -91,6 +91,7 @@ describe("try now", () => {
     });
     await cluster.complete(client.retry(id, { now: true }));
     await pass(5000);
+    console.log(JSON.stringify(await recordsOf(id, client)));
     expect(ran).toEqual(["upload", "charge", "charge"]);
   });
 });
@@ -198,12 +199,27 @@ describe("reset", () => {
     await expect(client.result(String(Cancelled[0]))).rejects.toThrow("its parent was reset");
   });
 
+  test("does not give the run a request again, and tells its caller", async () => {
+    await begin((p) =>
+      p
+        .request("plan")
+        .then(() => step(p, "a"))
+        .then(() => p.sleep("1h")),
+    );
+    const asked = failureOf(client.run(id).ask("plan", 1));
+    await cluster.untilQuiescent();
+    await client.run(id).reset("start");
+    await cluster.untilQuiescent();
+    expect([(await asked).code, ran]).toEqual(["unanswered", ["a"]]);
+  });
+
   test("moves a run to another version, also after a wrong one", async () => {
     await begin(order);
     await client.reset(id, "b", { version: 22 });
+    await cluster.untilQuiescent();
     quietWorker({ processes: [process("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
     await client.reset(id, "b", { version: 2 });
-    expect([await client.result(id), ran]).toEqual(["new", ["a", "b"]]);
+    expect([await cluster.complete(client.result(id)), ran]).toEqual(["new", ["a", "b"]]);
   });
 
   test.for([0, 60_000])("moves a run that begins in %i ms, and keeps that time", async (delayMs) => {
@@ -212,7 +228,7 @@ describe("reset", () => {
     await cluster.client.start(main(2), null, { id: "1", startAt });
     await cluster.client.reset(id, undefined, { version: 1 });
     quietWorker({ processes: [main(1)] });
-    expect(await cluster.client.result(id)).toBe(startAt);
+    expect(await cluster.complete(cluster.client.result(id))).toBe(startAt);
   });
 });
 
