@@ -13,7 +13,7 @@ export type Operation =
   | { readonly kind: "select"; readonly cases: readonly CaseShape[] }
   | { readonly kind: "step" | "spawn"; readonly name: string }
   | { readonly kind: "make" | "close"; readonly chan: string }
-  | { readonly kind: "loop" | "go" | "scope" | "promise" | "chan" };
+  | { readonly kind: "loop" | "map" | "go" | "scope" | "promise" | "chan" };
 
 /** The `Op` of each kind of case. */
 export const caseOps = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const;
@@ -53,7 +53,8 @@ export function parseLabel(label: string): Operation | undefined {
   const [kind, rest] = firstWord(label);
   if (kind === "step" || kind === "spawn") return { kind, name: rest };
   if (kind === "make" || kind === "close") return { kind, chan: rest };
-  if (kind === "loop" || kind === "go" || kind === "scope" || kind === "promise" || kind === "chan") return { kind };
+  if (kind === "loop" || kind === "map" || kind === "go" || kind === "scope" || kind === "promise" || kind === "chan")
+    return { kind };
   const cases = label === "" ? [] : label.split(separator).map(parseCase);
   return cases.every((one) => one !== undefined) ? { kind: "select", cases } : undefined;
 }

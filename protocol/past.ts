@@ -2,8 +2,9 @@
  * Keeps a few records that the journal of a run has dropped or never had. They travel with every commit, so they are small.
  */
 import { errorOf, readEntry, readStepNotes, writeStepNotes } from "./format.js";
+import { isFolded } from "./maps.js";
 import { stepNameIn } from "./operation.js";
-import type { Past, PastEntry } from "./run.js";
+import type { Past, PastEntry, RunNotes } from "./run.js";
 import { shortError } from "./shorten.js";
 
 const entriesMax = 20;
@@ -16,7 +17,7 @@ const othersLabel = "(other steps)";
 /** A loop whose last entries are so close would spend a quarter of its time on storing them. Its checkpoints have fewer. */
 const busy = { spanMs: 10_000, entries: 1 } as const;
 
-export function withPast(past: Past | undefined, dropped: readonly PastEntry[]): Past {
+export function withPast(past: Past | undefined, dropped: readonly PastEntry[], maps?: RunNotes["maps"]): Past {
   const added = dropped.filter((entry) => !readStepNotes(entry).hidden);
   const totals = { ...past?.totals };
   for (const entry of added) {
@@ -28,7 +29,12 @@ export function withPast(past: Past | undefined, dropped: readonly PastEntry[]):
     const tokens = [input + inputTokens, output + outputTokens] as const;
     totals[label] = tokens.some(Boolean) ? [count + 1, sum + ms, ...tokens] : [count + 1, sum + ms];
   }
-  const entries = [...(past?.entries ?? []), ...added.slice(-entriesMax).map(withoutValues)].slice(-entriesMax);
+  const rows = added.filter((entry) => !isFolded(maps, entry)).slice(-entriesMax);
+  const withItems = (entry: PastEntry): PastEntry => {
+    const items = maps?.[entry.op];
+    return items ? { ...entry, items } : withoutValues(entry);
+  };
+  const entries = [...(past?.entries ?? []), ...rows.map(withItems)].slice(-entriesMax);
   return { entries, totals };
 }
 

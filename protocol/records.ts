@@ -7,6 +7,7 @@
 import type { Json } from "./answers.js";
 import { notTakenText } from "./ask.js";
 import { errorOf, isOperation, type WaitEntry, readEntry, readAs, readStepNotes } from "./format.js";
+import { itemsOut } from "./maps.js";
 import { inboxName, isAnswerOf, isInboxOf, replacedIn, requestNameIn, resultOwner, typeOf } from "./names.js";
 import { labelOfCase, parseLabel, verbOf, type CaseShape, caseOps } from "./operation.js";
 import { owedBy } from "./owed.js";
@@ -54,6 +55,8 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
       const inner = last.flatMap((one) => recordsOf(one, place, isLeftOut));
       return [{ Op, Kind: "loop", ...spanOf(entry), ...endOf(entry) }, ...inner];
     }
+    case "map":
+      return mapRecords(entry, place);
     case "spawn": {
       const Name = activity === undefined ? operation.name : `${operation.name}.${activity}`;
       return [{ Op, Kind: "spawn", Name, ...instant(t), ...endOf(entry), Child: child && place.space + child }];
@@ -69,6 +72,17 @@ export function recordsOf(entry: PastEntry, place: Place, isLeftOut = isHidden):
     case undefined:
       return [];
   }
+}
+
+/** A map without counts has no record: its items have. */
+function mapRecords({ op: Op, t: StartedAt, items }: PastEntry, { run, done }: Place): Draft[] {
+  const note = items ?? run?.maps?.[Op];
+  if (note === undefined) return [];
+  const isOpen = note.endedAt === undefined && done === undefined;
+  const stopped = note.failed > 0 ? "failed" : "cancelled";
+  const Status = isOpen ? "running" : note.completed === note.total ? "completed" : stopped;
+  const Items = itemsOut(isOpen ? note : { ...note, running: 0 });
+  return [{ Op, Kind: "map", Status, StartedAt, EndedAt: note.endedAt, Items }];
 }
 
 function answerOut({ name: Name, error }: NonNullable<Notes["answer"]>): Pick<Draft, "Name" | "Status" | "Error"> {
@@ -229,7 +243,7 @@ function channelPurpose(
 export function waitRecord(entry: PastEntry, cases: readonly CaseShape[], place: Place): Draft {
   const open = { ...openWait(entry.op, cases, place), ...spanOf(entry), DueAt: entry.due };
   const wait = readAs(entry, "wait");
-  // The run has stopped waiting. A child may go on, so this is not the end of a call.
+  // The run has stopped waiting. A child may continue, so this is not the end of a call.
   if (wait === undefined)
     return {
       ...open,

@@ -185,10 +185,21 @@ export interface RunNotes {
   /** The IDs of the open selects, by the time at which the code reached them. */
   readonly waits?: { readonly [t: string]: readonly string[] };
   readonly past?: Past;
+  /** By operation. Maps within maps have none. */
+  readonly maps?: { readonly [op: string]: MapNote };
   /** The last inboxes that the code has used and whose channels have only a fingerprint. Workers up to 0.3 drop it. */
   readonly names?: readonly string[];
   /** The last repairs, the oldest first: see repair.ts. Workers up to 0.3 drop it. */
   readonly repairs?: readonly Repair[];
+}
+
+/** The counts of the items of a `p.map`. */
+export interface MapNote {
+  readonly total: number;
+  readonly completed: number;
+  readonly failed: number;
+  readonly running: number;
+  readonly endedAt?: number;
 }
 
 /** When the code reached each open select, by ID. */
@@ -331,6 +342,10 @@ export interface Notes extends StepNotes {
   /** The ID of the run that was started, and its activity if it is a task. */
   readonly child?: string;
   readonly activity?: string;
+  /** Of a map: how many items run at once from here on. A replay needs this. */
+  readonly concurrency?: number;
+  /** Of a map in an iteration that has ended. */
+  readonly items?: MapNote;
   /** Of the close that answers a request: the name of that request, and why it was refused. */
   readonly answer?: { readonly name: string; readonly error?: WrittenError };
   /** Of a loop within a loop: what it leaves to the outer one. See {@link LoopFrame.spared}. */

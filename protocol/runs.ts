@@ -169,6 +169,7 @@ export const recordKinds = [
   "spawn",
   "close",
   "loop",
+  "map",
   "cancel",
   "undo",
   "retry",
@@ -187,6 +188,14 @@ export const recordStatuses = [
   "terminated",
   "refused",
 ] as const;
+
+/** The items of a `p.map`. Those in no count have not begun, or were stopped. */
+export interface ItemsOut {
+  readonly Total: number;
+  readonly Completed: number;
+  readonly Failed: number;
+  readonly Running: number;
+}
 
 /** One thing that a run has done, or does now. */
 export interface RecordOut {
@@ -242,6 +251,8 @@ export interface RecordOut {
   readonly Past?: true;
   /** Of a loop that runs: the number of its iteration, from 0. */
   readonly Iteration?: number;
+  /** Of a map. */
+  readonly Items?: ItemsOut;
   /**
    * The problem of the run is here.
    * @jsonType string

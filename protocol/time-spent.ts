@@ -103,6 +103,8 @@ export function piecesOf(record: RecordOut, nowMs: number): Piece[] {
   const queue: Piece[] = record.QueuedMs ? [{ kind: "queue", from: to, to: to + record.QueuedMs }] : [];
   if (record.Kind === "step") return [...attemptsOf(record, whole), ...queue];
   if (record.Kind === "loop") return [{ kind: "span", ...whole }];
+  // Its items have no records, so all of its time counts as work.
+  if (record.Kind === "map") return [{ kind: record.Status === "failed" ? "failed" : "work", ...whole }];
   return [{ kind: to > from || whole.isOpen ? "wait" : "event", ...whole }, ...queue];
 }
 

@@ -5,6 +5,7 @@ import type { Json, SelectOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
 import { readAs } from "./format.js";
+import { isInMap } from "./maps.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "./operation.js";
 import { attemptsOf, instant, letterOut, openWait, recordsOf, waitRecord, type Draft } from "./records.js";
@@ -54,6 +55,8 @@ export interface Page {
   /** The limit that the run waits for, and the select in which it does. */
   readonly limit?: { readonly select: string; readonly out: LimitWaitOut } | undefined;
   readonly unread?: readonly Unread[];
+  /** The items of a map get records of their own. */
+  readonly hasItems?: boolean | undefined;
 }
 
 /** Characters of a value as JSON, and of the message of an error. */
@@ -71,10 +74,11 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
   const own = [...joinCalls(past), ...withCalls(present, calls, isLast ? open : openWaits(seen))];
+  const shown = page.hasItems ? own : own.filter((one) => !isInMap(run?.maps, one.Op) || hasTrouble(one, page));
   const isTask = run !== undefined && taskOf(run) !== undefined;
   const drafts = [
     ...(isFirst ? [startOf(seen, entries)] : []),
-    ...inOrder(isTask ? own.map(unwrapped) : own),
+    ...inOrder(isTask ? shown.map(unwrapped) : shown),
     ...(isLast ? [...unread.map(unreadOf), ...endOf(seen)] : []),
   ];
   const totals = Object.entries((isLast && run?.past?.totals) || {});
@@ -88,6 +92,10 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
     ...(Missing && { Missing }),
     Version: state.Version,
   };
+}
+
+function hasTrouble({ Op, Status }: Draft, { problem }: Page): boolean {
+  return Status === "failed" || Status === "retrying" || problem?.Op === Op;
 }
 
 /** The client writes the start of a message to an object. That has no time at all, and does not count. */
@@ -316,7 +324,15 @@ function inOrder(drafts: readonly Draft[]): Draft[] {
   let last = 0;
   const timed = drafts.map((draft) => ({ draft, at: (last = draft.StartedAt ?? Math.max(last, draft.EndedAt ?? 0)) }));
   const rank = ({ Kind }: Draft) => (Kind === "retry" || Kind === "repair" ? 0 : 1);
-  return timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft)).map(({ draft }) => draft);
+  timed.sort((one, other) => one.at - other.at || rank(one.draft) - rank(other.draft));
+  const ordered = timed.map(({ draft }) => draft);
+  // A loop stands above its iterations, even if they began in the same millisecond.
+  for (const loop of ordered.filter(({ Kind }) => Kind === "loop")) {
+    const first = ordered.findIndex(({ Op }) => Op.startsWith(`${loop.Op}@`));
+    const at = ordered.indexOf(loop);
+    if (first >= 0 && first < at) ordered.splice(first, 0, ...ordered.splice(at, 1));
+  }
+  return ordered;
 }
 
 function finished(draft: Draft, { space }: Seen, page: Pick<Page, "values" | "problem" | "limit">): RecordOut {

@@ -8,7 +8,7 @@ import { recordsOf } from "../protocol/records.js";
 import type { JournalEntry } from "../protocol/run.js";
 import type { Seen } from "../protocol/summary.js";
 import { interruptedOps, openWaits, type JournalIndex } from "../protocol/timeline.js";
-import type { GrowingIndex, JournalIndexes, Service } from "./service.js";
+import type { GrowingIndex, JournalIndexes, Range, Service } from "./service.js";
 import { journalPage } from "./states.js";
 
 /** Of the indexes that are kept. */
@@ -16,15 +16,14 @@ const keptMax = { indexes: 100, calls: 2 * callsMax } as const;
 /** Memory of a call in an index. */
 const callBytes = 300;
 
-export interface JournalPage {
-  readonly from: number;
+export interface JournalPage extends Range {
   readonly entries: readonly JournalEntry[];
   readonly isLast: boolean;
 }
 
 /** Undefined if the page needs none. */
 export async function indexFor(service: Service, seen: Seen, page: JournalPage): Promise<JournalIndex | undefined> {
-  const { from, entries, isLast } = page;
+  const { from, to, entries, isLast } = page;
   const { state, run } = seen;
   const { ID, CreatedAt, JournalID, JournalLength = 0 } = state;
   const drafts = entries.flatMap((entry) => recordsOf(entry, seen));
@@ -39,7 +38,7 @@ export async function indexFor(service: Service, seen: Seen, page: JournalPage):
 
   const key = JSON.stringify([ID, CreatedAt, JournalID, interrupted]);
   // An index grows in one request at a time.
-  const index = service.indexes.get(key) ?? { calls: newCallIndex(), repeated: new Set<string>(), length: 0 };
+  const index = service.indexes.get(key) ?? newIndex();
   service.indexes.delete(key);
   const add = (more: readonly JournalEntry[]) => {
     indexCalls(
@@ -55,7 +54,7 @@ export async function indexFor(service: Service, seen: Seen, page: JournalPage):
     return index;
   }
   const lacksWait = () => spawns.some(({ Op, Child }) => index.calls.open.get(Child)?.Op === Op);
-  while (index.length < JournalLength && (index.length < from + entries.length || lacksWait())) {
+  while (index.length < JournalLength && (index.length < to || lacksWait())) {
     const limit = Math.min(pageMax, JournalLength - index.length);
     const more = await journalPage(service, ID, { from: index.length, limit });
     // A loop has dropped entries since the state was read.
@@ -65,6 +64,19 @@ export async function indexFor(service: Service, seen: Seen, page: JournalPage):
   }
   keep(service.indexes, key, index);
   return index;
+}
+
+/** The caller adds the ranges that it finds. */
+export function foldedRanges({ indexes }: Service, { state, run }: Seen): Range[] {
+  const key = JSON.stringify([state.ID, state.CreatedAt, state.JournalID, "maps", Object.keys(run?.maps ?? {})]);
+  const index = indexes.get(key) ?? newIndex();
+  indexes.delete(key);
+  keep(indexes, key, index);
+  return index.folded;
+}
+
+function newIndex(): GrowingIndex {
+  return { calls: newCallIndex(), repeated: new Set<string>(), folded: [], length: 0 };
 }
 
 function keep(indexes: JournalIndexes, key: string, index: GrowingIndex): void {

@@ -23,7 +23,15 @@ export interface Request {
   readonly requestId?: string | undefined;
 }
 
+/** Positions in a journal, without `to`. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
 export interface GrowingIndex extends JournalIndex {
+  /** Parts that have only items of maps, so that a timeline need not read them again. */
+  readonly folded: Range[];
   readonly repeated: Set<string>;
   /** Entries that it has read. */
   length: number;

@@ -2,25 +2,19 @@
  * Reads a page of the timeline of a run: its journal, its inboxes, and the senders that only its history knows.
  */
 import type { ChannelsOut, Json } from "../protocol/answers.js";
-import { factsOf } from "../protocol/format.js";
 import type { HistoryOut, ValuesOut } from "../protocol/inspection.js";
 import { inboxPrefix } from "../protocol/names.js";
 import { letterOf } from "../protocol/run.js";
 import type { RecordOut, TimelineOut } from "../protocol/runs.js";
-import type { Seen } from "../protocol/summary.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
 import type { Service } from "./service.js";
-import { checkReadable, decode, get, journalPage, seeRun, withInput } from "./states.js";
-import { channelPath, pageMax, statePath } from "../protocol/paths.js";
+import { checkReadable, decode, get, seeRun, withInput } from "./states.js";
+import { entriesOf, type PageQuery } from "./timeline-pages.js";
+import { channelPath, statePath } from "../protocol/paths.js";
 
-export interface TimelineQuery {
-  readonly cursor?: string | undefined;
-  /** Entries of the journal. A page also ends after 1 MiB of them. */
-  readonly limit?: number | undefined;
-  /** Which end of the timeline the first page has. */
-  readonly order?: "oldest" | "newest" | undefined;
+export interface TimelineQuery extends PageQuery {
   readonly values?: Page["values"] | undefined;
 }
 
@@ -34,38 +28,23 @@ export async function readTimeline(service: Service, id: string, query: Timeline
   if (cursor && !/^\d{1,9}$/.test(cursor)) throw service.error("bad_request", "This is not a cursor of a timeline.");
   const seen = await seeRun(service, id);
   checkReadable(service, seen);
-  const { from, entries, length } = await entriesOf(service, seen, query);
-  const [isFirst, isLast] = [from === 0, from + entries.length >= length];
+  const { from, to, entries, length } = await entriesOf(service, seen, query);
+  const [isFirst, isLast] = [from === 0, to >= length];
   const { summary, ...known } = await surveyOf(service, seen);
   const unread = isLast ? await unreadOf(service, id) : [];
   const timeline = timelineOf(isFirst ? await withInput(service, seen) : seen, {
     entries,
     isFirst,
     isLast,
-    index: await indexFor(service, seen, { from, entries, isLast }),
+    index: await indexFor(service, seen, { from, to, entries, isLast }),
+    hasItems: query.items,
     values,
     ...known,
     problem: summary.Problem,
     unread,
   });
-  const next = order === "oldest" ? !isLast && from + entries.length : !isFirst && from;
+  const next = order === "oldest" ? !isLast && to : !isFirst && from;
   return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };
-}
-
-/** A loop may have dropped the last entries since the state was read. Those before them are still the same. */
-async function entriesOf(service: Service, { state, run }: Seen, { cursor, limit = pageMax, order }: TimelineQuery) {
-  const own = run && factsOf(run).isApart ? undefined : (run?.journal ?? []);
-  const length = own?.length ?? state.JournalLength ?? 0;
-  const at = Math.min(length, cursor ? Number(cursor) : order === "newest" ? length : 0);
-  for (let count = Math.min(limit, order === "newest" ? at : length - at); ;) {
-    const from = order === "newest" ? at - count : at;
-    if (own || count === 0) return { from, entries: own?.slice(from, from + count) ?? [], length };
-    const { entries, JournalLength } = await journalPage(service, state.ID, { from, limit: count });
-    const isWhole = from + entries.length >= Math.min(at, JournalLength);
-    if (order !== "newest" || isWhole) return { from, entries, length: Math.min(length, JournalLength) };
-    // Its size has ended the page before the position from which it was to reach back.
-    count = entries.length;
-  }
 }
 
 async function unreadOf(service: Service, id: string): Promise<Unread[]> {

@@ -46,7 +46,7 @@ export type { Duration } from "./values/duration.js";
 export { Failure, isSlctError, SlctError } from "./values/errors.js";
 export type { FailureOptions, SlctErrorCode } from "./values/errors.js";
 export type { Completion, FailedIteration, Fields, JournalEntry, LoopFrame } from "../protocol/run.js";
-export type { Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../protocol/run.js";
+export type { MapNote, Notes, Outcome, ProcessHeaders, Stored, Try, WrittenError } from "../protocol/run.js";
 export type { EventsOptions, ListEventsOptions } from "./client/events.js";
 export { isHandedOut } from "./client/states.js";
 export type {
@@ -90,6 +90,7 @@ export type {
   AgainOut,
   AttemptOut,
   ErrorOut,
+  ItemsOut,
   QueueOut,
   QueuesOut,
   RecordCaseOut,

@@ -34,6 +34,7 @@ export type {
   Incoming,
   LoopContext,
   LoopDone,
+  MapOptions,
   OtherRun,
   ProcessContext,
   ProcessInfo,

@@ -53,6 +53,7 @@ export const getTimeline: RunHandler = async (exchange, service) => {
     limit: filterOf(query, "limit") === undefined ? undefined : limitOf(query),
     order: oneOf(["oldest", "newest"], filterOf(query, "order"), "order"),
     values: oneOf(valueModes, filterOf(query, "values"), "values"),
+    items: flagOf(query, "items"),
   };
   return answer(exchange, await readTimeline(service, idOf(exchange), page));
 };

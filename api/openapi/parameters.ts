@@ -96,6 +96,7 @@ export const parameters = {
     "Which end of the timeline the first page has. Each page has its oldest record first.",
   ),
   values: query("values", { enum: ["cut", "full", "none"] }, "By default each value is cut at 1 KiB."),
+  items: query("items", { type: "boolean" }, "The items of a map get records of their own."),
   afterIndex: query("after", index, "Events behind this log index; default all that are kept, for a stream now."),
   status: query("status", text, "Only states of this status; open: neither done nor failed."),
   type: query("type", text, "Only states whose ID has this name before its first slash."),

@@ -68,7 +68,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /run/{id}/timeline": {
     summary: "Read a page of what a run has done: steps, attempts, messages, waits and children.",
-    parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read],
+    parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read, "items"],
     answers: { 200: "Timeline" },
     errors: ["not_found", "encoded"],
   },

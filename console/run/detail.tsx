@@ -1,4 +1,5 @@
 /** All that is known of one record of a timeline. */
+import { itemsText } from "../../protocol/maps.js";
 import { useState } from "preact/hooks";
 import { statePath } from "../../protocol/paths.js";
 import { tokensText } from "../../protocol/timeline-tokens.js";
@@ -65,7 +66,7 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
   const lasts = StartedAt !== undefined && (isOpen(record) || (EndedAt ?? 0) > StartedAt);
   const facts = {
     [lasts ? "Started" : "At"]: StartedAt && <Moment at={StartedAt} />,
-    [Kind === "step" || Kind === "loop" ? (isOpen(record) ? "So far" : "Took") : "Waited"]: lasts && (
+    [Kind === "step" || Kind === "loop" || Kind === "map" ? (isOpen(record) ? "So far" : "Took") : "Waited"]: lasts && (
       <Lasted from={StartedAt} to={EndedAt} />
     ),
     Ended: StartedAt === undefined && EndedAt && <Moment at={EndedAt} />,
@@ -78,6 +79,7 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
     ),
     Tokens: record.Tokens && tokensText(record.Tokens),
     Iteration,
+    Items: record.Items && itemsText(record.Items),
     Worker,
     Run: Child && <Process id={Child} />,
     From: From === undefined ? sender && <Party who={sender} /> : From.includes("/") ? <Process id={From} /> : From,

@@ -1,4 +1,5 @@
 /** Draws the rows of a timeline on one time axis. Each kind of time has its own shape and pattern. */
+import { itemsText } from "../../protocol/maps.js";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { tokensText } from "../../protocol/timeline-tokens.js";
 import { placeText } from "../../protocol/waiting.js";
@@ -104,7 +105,7 @@ function marksOf(stretch: Stretch, n: number): (Omit<Stretch, "from" | "to"> & {
 }
 
 function label({ record }: RecordRow) {
-  const { Kind, Name, Status, Attempt = 1, Problem, Limit, Tokens } = record;
+  const { Status, Attempt = 1, Problem, Limit, Tokens } = record;
   const isMarked = Problem !== undefined && Problem !== "retrying";
   return (
     <span class="label" title={nameOf(record)}>
@@ -117,12 +118,19 @@ function label({ record }: RecordRow) {
       ) : Tokens && Attempt === 1 ? (
         <small title={tokensText(Tokens)}>{brief.format(Tokens.Input + Tokens.Output)} tokens</small>
       ) : (
-        <small>
-          {Attempt > 1 ? `attempt ${Attempt}` : Status === "unread" ? Status : Name && Kind !== "step" && Kind}
-        </small>
+        <small>{remarkOf(record)}</small>
       )}
     </span>
   );
+}
+
+function remarkOf({ Kind, Name, Status, Attempt = 1, Items, Child }: RecordRow["record"]): string | undefined {
+  if (Items) return itemsText(Items);
+  if (Attempt > 1) return `attempt ${Attempt}`;
+  if (Status === "unread") return Status;
+  // Its key tells a child from the others with the same name. The start of a generated key is enough.
+  const key = Child?.slice(Child.indexOf("/") + 1).replace(/([0-9a-f]{6})[0-9a-f]{26}/, "$1");
+  return Name && Kind !== "step" ? [Kind, key].join(" ").trim() : undefined;
 }
 
 function track({ pieces }: Row, scale: readonly Stretch[]) {

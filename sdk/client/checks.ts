@@ -99,6 +99,7 @@ const timeline: KindsOf<TimelineOptions> = {
   limit: count,
   order: oneOf("oldest", "newest"),
   values: oneOf(...valueModes),
+  items: flag,
   ...read,
 };
 const runStatus = oneOf(...statusFilters);

@@ -54,6 +54,8 @@ export interface TimelineOptions extends ReadOptions {
   readonly order?: "oldest" | "newest";
   /** Default `cut`: at 1,024 characters. */
   readonly values?: "cut" | "full" | "none";
+  /** The items of a `p.map` get records of their own. Default: only those that have failed or are retrying. */
+  readonly items?: boolean;
 }
 
 /** Options of `client.listRuns`. */
@@ -137,8 +139,8 @@ function reads(access: Access) {
 
     /** Reads a page of the steps, waits, messages and children of a run. @throws SlctError `not_found`, `encoded` */
     async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
-      const { cursor, limit, order, values } = options;
-      const query = { cursor, limit, order, values };
+      const { cursor, limit, order, values, items } = options;
+      const query = { cursor, limit, order, values, items };
       const asked = requester.call<TimelineOut>("GET", runPath(run as string, "/timeline"), options, { query });
       if (codecs.length === 0) return asked;
       return (await asked.catch(unless("encoded"))) ?? readTimeline(serviceOf(access, options), run as string, query);

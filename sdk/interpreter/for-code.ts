@@ -12,6 +12,7 @@ export { keepsDates, letsValuesPass } from "./earlier.js";
 export { step } from "./interpreter.js";
 export { resultOf } from "./journal.js";
 export { beginIteration, endIteration, endLoop, keepCarry, leaveLoop, resumeLoop, waitOfLoop } from "./loops.js";
+export { beginMap, completeItem, endMap } from "./maps.js";
 export { noteInbox, type Span } from "./notes.js";
 export { isCall, type Named, type Open, type OpenSelect, type OpenStep } from "./open.js";
 export {
@@ -45,6 +46,7 @@ export {
   outcomeOf,
   progressOf,
   type Effect,
+  type OpenMap,
   type Origin,
   type Run,
   type Vars,

@@ -61,6 +61,11 @@ export function endIteration(run: Run, iteration: Scope, next?: unknown): void {
   if (frame) run.loops.set(loop, Object.assign({}, frame, { spared }));
   forgetOlderWays(run, loop);
   notePast(run, dropped);
+  forgetMaps(run, iteration);
+}
+
+function forgetMaps({ maps }: Run, { path }: Scope): void {
+  for (const op of maps.keys()) if (op.startsWith(`${path}.`)) maps.delete(op);
 }
 
 interface Remains {
@@ -113,7 +118,10 @@ export function endLoop(run: Run, { op, is, thread }: Named, iteration: Scope, e
   const earlier = run.loops.get(op)?.spared;
   // A retry of a failed loop begins with the same carry.
   const { dropped, spared } = dropIteration(run, iteration, { next: "value" in end ? end.value : earlier, earlier });
-  if (!last || last.last.journal.length === 0) notePast(run, dropped);
+  if (!last || last.last.journal.length === 0) {
+    notePast(run, dropped);
+    forgetMaps(run, iteration);
+  }
   // A retry goes back into the iteration that has failed.
   if (!last) forgetOlderWays(run, op);
   run.loops.delete(op);

@@ -13,6 +13,7 @@ import { hasFrames, withoutTrace } from "../../protocol/trace.js";
 import type { Begun, Notes, PastEntry, RunNotes, WrittenError } from "../../protocol/run.js";
 import type { Open, OpenStep } from "./open.js";
 import { isOver, type Effect, type Run } from "./run.js";
+import { hasEnded } from "./scope.js";
 import { selectsMax } from "./selects.js";
 
 /** When an attempt began, and how long it took. */
@@ -124,7 +125,15 @@ export function begunOf(run: Run, { op, is, begunMs = run.clockMs }: OpenStep): 
 /** A replay repeats what has been noted. An object notes nothing, because each of its messages is a run. */
 export function notePast(run: Run, entries: readonly PastEntry[]): void {
   if (!isOff(run) && !run.isReplay && !run.origin.process.eager && entries.length > 0)
-    run.past = withPast(run.past, entries);
+    run.past = withPast(run.past, entries, mapNotes(run));
+}
+
+/** A map also ends with the code around it. */
+function mapNotes({ maps, clockMs, data }: Run): RunNotes["maps"] {
+  if (maps.size === 0) return undefined;
+  for (const [op, { scope, counts }] of maps)
+    if (hasEnded(scope)) counts.endedAt ??= data.maps?.[op]?.endedAt ?? clockMs;
+  return Object.fromEntries(Array.from(maps, ([op, { counts }]) => [op, { ...counts }]));
 }
 
 /** A wait that the code has given up, or that was interrupted. */
@@ -141,7 +150,11 @@ export function forgetClosed({ since, open }: Run): void {
 /** The members of `Data` for the timeline. */
 export function runNotes(run: Run): RunNotes {
   const { parent, repairs } = run.data;
-  const always = { ...(parent !== undefined && { parent }), ...(run.names && { names: run.names }), ...(repairs && { repairs }) };
+  const always = {
+    ...(parent !== undefined && { parent }),
+    ...(run.names && { names: run.names }),
+    ...(repairs && { repairs }),
+  };
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
@@ -156,7 +169,9 @@ export function runNotes(run: Run): RunNotes {
     (waits[t] ??= []).push(op);
     count += 1;
   }
+  const maps = mapNotes(run);
   return {
+    ...(maps && { maps }),
     ...(isOff(run) && { keep: "result" }),
     ...always,
     ...(begun.length > 0 && { begun }),

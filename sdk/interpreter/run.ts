@@ -3,6 +3,7 @@
  *
  * Only the files of this folder change it. The code itself changes `vars` and `headers`.
  */
+import type { MapNote } from "../../protocol/run.js";
 import type { Json, ResultOut, SelectOut } from "../../protocol/answers.js";
 import { unpackRetries } from "../../protocol/failed-steps.js";
 import { factsOf } from "../../protocol/format.js";
@@ -114,6 +115,7 @@ export interface Run {
   clockMs: number;
   /** When the code reached its open selects, by operation. */
   readonly since: Map<string, number>;
+  readonly maps: Map<string, OpenMap>;
   past: Past | undefined;
   names: readonly string[] | undefined;
 
@@ -233,6 +235,13 @@ export interface Origin extends Snapshot {
   readonly worker?: string | undefined;
 }
 
+/** A `p.map` as far as the code has come. */
+export interface OpenMap {
+  readonly scope: Scope;
+  concurrency: number;
+  readonly counts: { -readonly [K in keyof MapNote]: MapNote[K] };
+}
+
 /** A process without its code. */
 export interface Definition {
   readonly name: string;
@@ -344,6 +353,7 @@ export function newRun(origin: Origin): Run {
     clockMs: 0,
     since: sinceOf(data),
     names: data.names,
+    maps: new Map(),
     past: data.past,
     turns: data.turn,
     stored: { data, vars, registered, spill: origin.spill },

@@ -23,6 +23,8 @@ export interface Scope {
   readonly thread: Thread;
   /** It is the body of a `p.scope`. */
   isPart?: true;
+  /** It numbers the items of a `p.map`. */
+  isMap?: true;
 }
 
 /** Leaves room for the suffix of retries: the ID of a select has at most 256 characters. */
@@ -41,8 +43,8 @@ export function hasEnded({ ended, parent }: Scope): boolean {
   return ended || (parent !== undefined && hasEnded(parent));
 }
 
-export function isInPart({ isPart, parent }: Scope): boolean {
-  return isPart ?? (parent !== undefined && isInPart(parent));
+export function isInPart({ isPart, isMap, parent }: Scope): boolean {
+  return isPart ?? isMap ?? (parent !== undefined && isInPart(parent));
 }
 
 /** The operation under which the nearest `p.scope` keeps what is spawned here. A loop in between would forget it. */

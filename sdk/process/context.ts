@@ -142,6 +142,12 @@ export interface ScopeOptions {
   readonly cancel?: "ignore";
 }
 
+/** The options of `p.map`. */
+export interface MapOptions {
+  /** How many items run at once: 1 to 1,000, default 10. */
+  readonly concurrency?: number;
+}
+
 /** The argument of the function of a step. */
 export interface StepContext {
   /**
@@ -266,6 +272,19 @@ export interface ProcessContext {
    * @throws Failure `timeout` from the waits and steps of the part when its time is over
    */
   scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
+
+  /**
+   * Runs `each` for all items, some at a time, and gives the results in the order of the items. `each` must use the `p` that it gets.
+   * ```ts
+   * const sums = await p.map(rows, (row, p) => p.step("book", () => book(row)), { concurrency: 100 });
+   * ```
+   * @throws Failure the first one of an item, after the other running items have stopped; RangeError for a wrong concurrency
+   */
+  map<T, R>(
+    items: Iterable<T>,
+    each: (item: T, p: ProcessContext, index: number) => PromiseLike<R>,
+    options?: MapOptions,
+  ): Running<R[]>;
 
   /**
    * Runs a function that may do anything, and stores its result, which must be JSON or dates. It runs at least once, and only

@@ -32,7 +32,8 @@ import { channels, processes } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
-import { notedStepKinds, scopeKinds } from "./options.js";
+import { checkedItems, defaultConcurrency, runMap } from "./map.js";
+import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
 import { request } from "./requests.js";
 import { running, waiting } from "./waiting.js";
@@ -72,12 +73,12 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
   });
 }
 
-function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
+/** The function that starts a branch of `scope`. */
+function branching(scope: Scope, instance: Instance) {
   const { run } = instance;
   const { thread: outer } = scope;
-
-  const begin = <T>(
-    kind: "go" | "scope",
+  return <T>(
+    kind: "go" | "scope" | "map",
     part: Cancellation,
     code: (p: ProcessContext, own: Scope) => PromiseLike<T>,
   ) => {
@@ -91,6 +92,16 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
       thread.then(onValue, onError && ((error) => (notice(outer, part), onError(error))));
     return running<T, PromiseLike<T>>({ then }, is, () => endScope(run, own));
   };
+}
+
+function work(
+  scope: Scope,
+  instance: Instance,
+): Pick<ProcessContext, "go" | "idle" | "scope" | "map" | "step" | "loop"> {
+  const { run } = instance;
+  const { thread: outer } = scope;
+
+  const begin = branching(scope, instance);
 
   return {
     go: (code) => begin("go", outer.cancellation, code),
@@ -115,6 +126,21 @@ function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "id
         } finally {
           outer.cancellation.leave(part);
           endScope(run, own);
+        }
+      });
+    },
+    map: (given, each, options = {}) => {
+      const { concurrency = defaultConcurrency } = options;
+      const items = checkedItems(given, concurrency);
+      check(instance, "p.map", options, mapKinds);
+      const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
+      const part = outer.cancellation.part(false);
+      return begin("map", part, async (_, own) => {
+        try {
+          tell(run, outer);
+          return await runMap(own, instance, { total: items.length, concurrency, runItem });
+        } finally {
+          outer.cancellation.leave(part);
         }
       });
     },

@@ -61,4 +61,5 @@ export const activityKinds = {
 
 export const spawnKinds: KindsOf<SpawnOptions> = { id: text, keys: text, ...runKinds };
 export const scopeKinds: KindsOf<ScopeOptions> = { timeout: duration, cancel: oneOf("ignore") };
+export const mapKinds = { concurrency: count };
 export const machineKinds = { start: anything, states: anything, cancelled: callable };

@@ -8,7 +8,7 @@ import { SlctError } from "../values/errors.js";
 import type { Requests, Shape, Signals, WorkflowRef } from "../values/shape.js";
 import type { Accepting } from "./accepts.js";
 import type { Incoming, LoopContext, LoopDone, ProcessContext, Requested } from "./context.js";
-import type { Running, ScopeOptions } from "./context.js";
+import type { MapOptions, Running, ScopeOptions } from "./context.js";
 import { define, type ProcessDefinition, type ProcessOptions } from "./definition.js";
 import { workflowKinds } from "./options.js";
 
@@ -24,6 +24,11 @@ export interface WorkflowContext<D extends Shape = Shape> extends ProcessContext
   ): Requested<SchemaOutput<D["requests"][K]["input"]>, SchemaInput<D["requests"][K]["output"]>>;
   go<T>(run: (p: WorkflowContext<D>) => PromiseLike<T>): Running<T>;
   scope<T>(body: (p: WorkflowContext<D>) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
+  map<T, R>(
+    items: Iterable<T>,
+    each: (item: T, p: WorkflowContext<D>, index: number) => PromiseLike<R>,
+    options?: MapOptions,
+  ): Running<R[]>;
   loop<Carry, R = void>(
     carry: Carry,
     body: (carry: Carry, p: WorkflowContext<D> & Pick<LoopContext, "done">) => PromiseLike<Carry | LoopDone<R>>,

@@ -89,7 +89,7 @@ export function addShow(run: Command): void {
     .command("show <id>")
     .description("show the input, steps, attempts, signals, children and end of a run")
     .option("--children", "also the steps of its children")
-    .option("--full", "do not cut values and errors")
+    .option("--full", "do not cut values and errors, and show the items of maps")
     .addOption(new Option("--all", "the whole timeline").conflicts("last"))
     .option("--last <n>", `only its last records (default: ${rowsMax} in a table, else all)`, whole(1))
     .option("-w, --watch", "show changes")

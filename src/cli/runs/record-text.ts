@@ -2,6 +2,7 @@
  * One record of a timeline in words: its cells, its notes, and the lines below it.
  */
 import { tokensText } from "../../../protocol/timeline-tokens.js";
+import { itemsText } from "../../../protocol/maps.js";
 import { inboxPrefix, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
 import { repairText } from "../../../protocol/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
@@ -154,6 +155,8 @@ function notesOf(record: RecordOut, { nowMs, child }: Setting): Note[] {
     case "call":
     case "spawn":
       return [Child, queueNote(child?.queuedMs), Status === "waiting" && due && `timer ${due}`];
+    case "map":
+      return [record.Items && itemsText(record.Items)];
     case "loop":
       return [Iteration !== undefined && `iteration ${Iteration}`];
     case "cancel":

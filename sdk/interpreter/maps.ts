@@ -1,0 +1,65 @@
+/**
+ * What a run stores of `p.map`: its concurrency for a replay, and its counts for the timeline.
+ *
+ * A replay must start each item at the same moment as the first time, whatever concurrency the code gives now. So the journal has
+ * the concurrency at the start of the map `5`, and `5.0.40` has a change after 40 items had ended.
+ */
+import type { Named } from "./open.js";
+import { nowNotes } from "./notes.js";
+import { nameOperation } from "./operations.js";
+import { addLoad, makeRoom } from "./portions.js";
+import type { OpenMap, Run } from "./run.js";
+import { newScope, type Scope } from "./scope.js";
+
+/** Each commit repeats the counts. The items of further maps get rows of their own, those of the smallest map first. */
+const notedMax = 50;
+
+/** @param scope that of the map, in which its items are numbered */
+export function beginMap(run: Run, scope: Scope, given: { total: number; concurrency: number }): OpenMap {
+  const named = { op: scope.path, is: "map", thread: scope.thread };
+  const concurrency = recorded(run, named, given.concurrency);
+  const map: OpenMap = { scope, concurrency, counts: { total: given.total, completed: 0, failed: 0, running: 0 } };
+  // Calls end with the map, and spawned runs do not.
+  scope.isMap = true;
+  if (!isInMap(scope.parent)) run.maps.set(scope.path, map);
+  if (run.maps.size > notedMax) {
+    const smallest = [...run.maps.values()].reduce((one, other) =>
+      other.counts.total < one.counts.total ? other : one,
+    );
+    run.maps.delete(smallest.scope.path);
+  }
+  return map;
+}
+
+function isInMap(scope: Scope | undefined): boolean {
+  return scope !== undefined && (scope.isMap ?? isInMap(scope.parent));
+}
+
+/** An item has completed. @param wanted the concurrency that the code gives now */
+export function completeItem(run: Run, map: OpenMap, wanted: number): void {
+  const { scope, counts } = map;
+  counts.running -= 1;
+  counts.completed += 1;
+  // The last worker may have begun items without a write.
+  const mayChange = wanted !== map.concurrency && !run.isReplay && run.agenda.at(-1)?.kind !== "delivered";
+  if (!mayChange && run.journal.get(`${scope.path}.0.${counts.completed}`) === undefined) return;
+  const changes = Object.assign(newScope(`${scope.path}.0`, scope.thread, scope), { count: counts.completed - 1 });
+  map.concurrency = recorded(run, nameOperation(run, changes, { kind: "map" }), wanted);
+}
+
+export function endMap(run: Run, { scope, counts }: OpenMap): void {
+  counts.running = 0;
+  counts.endedAt ??= (run.isReplay ? run.data.maps?.[scope.path]?.endedAt : undefined) ?? run.clockMs;
+}
+
+function recorded(run: Run, { op, is }: Named, concurrency: number): number {
+  run.needsNewWorker = true;
+  const known = run.journal.get(op);
+  if (known) return known.concurrency ?? concurrency;
+  makeRoom(run);
+  const entry = { op, is, did: true as const, concurrency, ...nowNotes(run) };
+  run.journal.push(entry);
+  addLoad(run, entry);
+  run.unstored.hasOther = true;
+  return concurrency;
+}
