@@ -15,7 +15,10 @@ export function* checkLimits(model: Model, { begun }: News): Iterable<Violation>
   for (const [at, run] of begun.entries()) if (hasSurelyBegun(run)) yield* checkRoom(model, run, begun.slice(at));
   if (!model.isCalm) return;
   const waiting = model.runs.filter(isWaiting);
-  const blocked = blockedAmong(model, waiting);
+  // A paused run leaves its queue only when its turn comes, and until then a heavy one holds up lighter ones.
+  const paused = model.runs.filter(({ status, beganMs }) => status === "paused" && beganMs === undefined);
+  const heavy = paused.filter((run) => model.slotsOf(run).some((slot) => weightOf(run, slot) > 1));
+  const blocked = blockedAmong(model, [...waiting, ...heavy]);
   for (const run of waiting.filter(({ sinceMs }) => model.isPast(sinceMs))) {
     if (!blocked.has(run)) yield { rule: "waits", run, text: `${run.name} waits, although its limits have room` };
     yield* checkFull(model, run);
@@ -26,7 +29,8 @@ export function* checkLimits(model: Model, { begun }: News): Iterable<Violation>
 /** @param later runs that began after it. One may have got its place in the same millisecond, and has a check of its own */
 function* checkRoom(model: Model, run: Run, later: readonly Run[]): Iterable<Violation> {
   const atMs = run.beganMs as number;
-  const fromMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
+  const recentMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
+  const fromMs = Math.min(recentMs, (run.pausedInLeaseMs ?? Infinity) - graceMs);
   for (const slot of model.slotsOf(run)) {
     const holders = rivalsOf(model, run, slot).filter(
       (other) => !later.includes(other) && surelyUses(other, slot, atMs),
