@@ -22,8 +22,10 @@ export function withRepair<Data extends RunNotes>(data: Data, repair: NewRepair)
   return { ...data, repairs };
 }
 
+type Shown = { readonly [K in "Name" | "Step" | "CodeVersion" | "By" | "Reason"]?: RecordOut[K] | undefined };
+
 /** For a record of the kind `retry` or `repair`: `settled charge by ada: paid by phone`. */
-export function repairText({ Name, Step, CodeVersion, By, Reason }: RecordOut): string {
+export function repairText({ Name, Step, CodeVersion, By, Reason }: Shown): string {
   const deeds: Readonly<Record<string, string>> = {
     retry: Step === undefined ? "retried" : `retried from ${Step}`,
     now: "tried now",

@@ -1,7 +1,7 @@
 /**
  * What all repairs share: their options and their answer, a read that shows the lease, and the write that amends an open run.
  */
-import type { Amendment } from "../protocol/amend.js";
+import { isUnreported, type Amendment } from "../protocol/amend.js";
 import type { PutAnswerOut } from "../protocol/answers.js";
 import type { NewRepair } from "../protocol/repair.js";
 import { isEnvelope } from "../protocol/run.js";
@@ -67,12 +67,13 @@ export function withRepairedRun(
   return withRun(service, id, tried, { holder: true });
 }
 
-/** So many looks take less than a second. A worker that still holds the run then executes a step. */
-const patientLooks = 7;
+/** Looks at a run that a worker holds. The first ones follow each other at once, and all take less than a second. */
+const heldLooksMax = { withSteps: 4, without: 7 } as const;
 
 /** Only the holder can write the data without harm to the steps that run. @throws `lock_error`, which leads to another look */
-export function awaitRelease(service: Service, { state }: Seen, looks: number): void {
-  if (state.Holder && looks <= patientLooks) throw service.error("lock_error", `A worker holds ${state.ID}.`);
+export function awaitRelease(service: Service, { state, run }: Seen, looks: number): void {
+  const looksMax = run && isUnreported(state, run) ? heldLooksMax.without : heldLooksMax.withSteps;
+  if (state.Holder && looks <= looksMax) throw service.error("lock_error", `A worker holds ${state.ID}.`);
 }
 
 export function unrecorded(id: string, why: string): string {

@@ -16,6 +16,9 @@ import { isAfter, isRepeated, requestIdFor } from "./change.js";
 import { readOutline } from "./outline.js";
 import {
   amend,
+  awaitRelease,
+  unrecorded,
+  whileHeld,
   checkCluster,
   newRepair,
   repairOut,
@@ -39,33 +42,60 @@ const mayHaveEffect = "An attempt that has begun may still have its effect. Sett
 export async function settle(service: Service, id: string, given: SettleOptions): Promise<RetryOut> {
   await checkCluster(service, "A step can be settled");
   const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
-  const effects = await withRepairedRun(service, id, options, async (seen) => {
+  const effects = await withRepairedRun(service, id, options, async (seen, looks) => {
     const { run, done, status } = seen;
     checkReadable(service, seen);
-    if (run && !hasEnded(seen)) return settleOpen(service, seen, run, options);
+    if (run && !hasEnded(seen)) {
+      const target = await openTarget(service, seen, run, options);
+      if (target?.child === undefined) return target ? settleStep(service, seen, run, target, options) : {};
+      awaitRelease(service, seen, looks);
+      return settleCall(service, seen, run, target, options);
+    }
     if (done && (done.failed ?? isOwing(seen))) return settleFailed(service, seen, done, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
   });
   return repairOut(id, options, effects);
 }
 
-async function settleOpen(service: Service, seen: Seen, run: StoredData, options: SettleOptions): Promise<Effects> {
-  const { state, space } = seen;
-  const { step, outcome, isDryRun, requestId } = options;
-  const target = await openTarget(service, seen, run, options);
-  if (target === undefined) return {};
+async function settleStep(
+  service: Service,
+  seen: Seen,
+  run: StoredData,
+  target: Target,
+  options: SettleOptions,
+): Promise<Effects> {
+  const { state } = seen;
   const Settled = settledOut(seen, target);
   const effects = { Settled, Again: interruptedBy(service, seen, run, target), Warnings: [mayHaveEffect] };
-  if (isDryRun) return effects;
-  const repair = { ...newRepair(service, "settle", options), step: Settled.Name ?? step };
+  if (options.isDryRun) return effects;
+  const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
   const interrupted = state.Holder && { interrupted: `${repair.step} was settled by hand` };
+  const settled = withOutcome({ ...inNextTurn(state, run), ...interrupted }, target, options.outcome, repair.t);
   const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
-  const { data, patch } = awakened(state, withRepair({ ...inNextTurn(state, run), ...interrupted }, repair), sleepers);
-  const task = target.child && space + target.child;
-  const amendment = task
-    ? { data, patch: { Close: [await resultOf(service, task, outcome), cancellationOf(task)] } }
-    : { data: withOutcome(data, target, outcome, repair.t), patch };
-  return isAfter(await amend(service, seen, amendment, requestId), state) ? effects : {};
+  const amendment = awakened(state, withRepair(settled, repair), sleepers);
+  return isAfter(await amend(service, seen, amendment, options.requestId), state) ? effects : {};
+}
+
+/** The caller gets the result like any other, so a worker that holds it can go on. */
+async function settleCall(
+  service: Service,
+  seen: Seen,
+  run: StoredData,
+  target: Target,
+  options: SettleOptions,
+): Promise<Effects> {
+  const { state, space } = seen;
+  const Settled = settledOut(seen, target);
+  const effects = { Settled, Warnings: [mayHaveEffect, ...(state.Holder ? [unrecorded(state.ID, whileHeld)] : [])] };
+  if (options.isDryRun) return effects;
+  const task = `${space}${target.child}`;
+  const Close = [
+    await resultOf(service, task, options.outcome),
+    { Chan: cancelChannel(task), Value: `its call was settled by ${options.by ?? "hand"}`, IfOpen: true },
+  ];
+  const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
+  const data = state.Holder ? undefined : withRepair(run, repair);
+  return isAfter(await amend(service, seen, { data, patch: { Close } }, options.requestId), state) ? effects : {};
 }
 
 /** Undefined for a repeated request. @throws `bad_request`; `lock_error`, which leads to another look */
@@ -125,8 +155,4 @@ async function settleFailed(service: Service, seen: Seen, done: DoneData, option
 
 async function resultOf(service: Service, task: string, outcome: Completion): Promise<CloseItem> {
   return { Chan: resultChannel(task), Value: await encode(service, outcome) };
-}
-
-function cancellationOf(task: string): CloseItem {
-  return { Chan: cancelChannel(task), Value: "its call was settled by hand", IfOpen: true };
 }

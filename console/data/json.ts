@@ -14,3 +14,12 @@ export function excerpt(value: unknown, lengthMax = 80): string {
   const text = JSON.stringify(value ?? null);
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }
+
+/** What a person has typed into a field. */
+export function valueOf(text: string): unknown {
+  try {
+    return text.trim() === "" ? undefined : readJson(text);
+  } catch {
+    throw new Error('This is not valid JSON. A text needs quotes, as in "yes".');
+  }
+}

@@ -8,8 +8,8 @@ import { Button } from "./page.js";
 export interface Question {
   readonly title: string;
   readonly text: ComponentChild;
-  /** The first value of each field, by its label. A field for JSON has several lines. */
-  readonly fields?: Record<string, string>;
+  /** The first value of each field, by its label. A field for JSON has several lines, and false is a check box. */
+  readonly fields?: Record<string, string | false>;
   /** Gets the values of the fields. The first word of the title is on its button. */
   readonly run?: (...values: string[]) => Promise<unknown>;
 }
@@ -46,9 +46,8 @@ function Dialog({ title, text, fields = {}, run }: Question) {
     if (isBusy) return;
     setState({ isBusy: true, problem: "" });
     try {
-      await run?.(
-        ...[...(dialog.current?.querySelectorAll<HTMLInputElement>("textarea, input") ?? [])].map(({ value }) => value),
-      );
+      const inputs = [...(dialog.current?.querySelectorAll<HTMLInputElement>("textarea, input") ?? [])];
+      await run?.(...inputs.map(({ type, value, checked }) => (type === "checkbox" ? String(checked) : value)));
       close();
     } catch (error) {
       setState({ isBusy: false, problem: (error as Error).message });
@@ -62,7 +61,9 @@ function Dialog({ title, text, fields = {}, run }: Question) {
       {Object.entries(fields).map(([label, value]) => (
         <label>
           {label}{" "}
-          {label.includes("JSON") ? (
+          {value === false ? (
+            <input type="checkbox" />
+          ) : label.includes("JSON") ? (
             <textarea defaultValue={value} spellcheck={false} />
           ) : (
             <input defaultValue={value} spellcheck={false} autocomplete="off" />

@@ -1,17 +1,17 @@
 /** What a person can do to runs. */
 import { runPath } from "../../protocol/paths.js";
-import type { AgainOut, RecordOut, RetryOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
+import type { RecordOut, RunOut, RunSummaryOut } from "../../protocol/runs.js";
 import { inboxesOf } from "../../protocol/waiting.js";
 import { unless } from "../../sdk/values/errors.js";
-import { readJson } from "../data/json.js";
+import { valueOf } from "../data/json.js";
 import { runUrl } from "../data/route.js";
 import { hasEnded } from "../data/run.js";
 import { mayWrite, post, requester } from "../data/session.js";
 import { resume } from "../parts/actions.js";
 import { Buttons, type Action } from "../parts/buttons.js";
-import { question, showError, toast } from "../parts/dialog.js";
+import { question, toast } from "../parts/dialog.js";
 import { Button } from "../parts/page.js";
-import { Table, type Columns } from "../parts/table.js";
+import { askToRetry, mayRetry } from "./repairs.js";
 import { nameOf } from "./words.js";
 
 const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
@@ -23,14 +23,11 @@ const ending = (verb: string, effect: string): Action<RunSummaryOut> => ({
 });
 
 const steering = {
-  Resume: resume,
+  Resume: { ...resume, run: ({ ID }: RunSummaryOut) => post(`${runPath(ID)}/resume`, {}) },
   Cancel: ending("cancel", "The code is told to stop, and can undo its work."),
   Terminate: ending("terminate", "The run ends at once. No code runs, so nothing is undone. Its callers get an error."),
 };
 
-/** The nodes cannot read the journal behind a codec. */
-export const mayRetry = ({ ID, Status, Problem, Codec }: RunSummaryOut) =>
-  (Status === "failed" || Problem?.Code === "owed") && !Codec && mayWrite(ID);
 export const mayFork = ({ Type, Activity, Codec }: RunSummaryOut) => !Activity && !Codec && mayWrite(`${Type}/`);
 
 export const markedActions: Record<string, Action<RunSummaryOut>> = {
@@ -52,14 +49,6 @@ export const RunButtons = ({ run }: { run: RunOut }) => (
   </>
 );
 
-function valueOf(text: string): unknown {
-  try {
-    return text.trim() === "" ? undefined : readJson(text);
-  } catch {
-    throw new Error('This is not valid JSON. A text needs quotes, as in "yes".');
-  }
-}
-
 export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.inbox ?? ""): void {
   async function run(Inbox: string, text: string) {
     await post(`${runPath(ID)}/tell`, { Inbox, Data: valueOf(text) });
@@ -67,43 +56,6 @@ export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.in
   }
   const text = "The message stays in the inbox until the code reads it.";
   question.set({ title: `Tell ${ID}`, text, fields: { Inbox: inbox, "Value, as JSON": "true" }, run });
-}
-
-/** Shows the dry run first. */
-export async function askToRetry({ ID }: RunOut, from?: RecordOut): Promise<void> {
-  const retry = (DryRun: boolean) => post<RetryOut>(`${runPath(ID)}/retry`, { From: from?.Op, DryRun });
-  const title = `Retry ${ID}${from ? ` from ${nameOf(from)}` : ""}`;
-  const run = () => retry(false).then(() => toast.set("The run goes on."));
-  await retry(true).then((plan) => question.set({ title, text: <Plan {...plan} />, run }), showError);
-}
-
-const againColumns: Columns<AgainOut> = {
-  Run: ({ ID }) => ID,
-  Work: (again) => nameOf(again),
-  Keys: ({ Keys }) => Keys,
-};
-
-function Plan({ Again, MaybeAgain, Owed = [], Complete }: RetryOut) {
-  const hasNewKeys = [...Again, ...MaybeAgain].some(({ Keys }) => Keys === "new");
-  return (
-    <div class="plan">
-      {Owed.map((id) => (
-        <p>A compensation of {id} has failed. The retry only finishes it, and the run ends with its first error.</p>
-      ))}
-      <h2>Runs again</h2>
-      <Table columns={againColumns} items={Again} empty="No step or child. Only the code of the workflow runs again." />
-      {MaybeAgain.length > 0 && [
-        <h2>Runs again if the code did it because of the failure</h2>,
-        <Table columns={againColumns} items={MaybeAgain} />,
-      ]}
-      {!Complete && <p>There is more than these lists show.</p>}
-      <p>
-        {hasNewKeys
-          ? "With new idempotency keys, a receiver does the work a second time."
-          : "With the same idempotency keys, a receiver can tell that it has done the work already."}
-      </p>
-    </div>
-  );
 }
 
 export function askToFork({ ID, CodeVersion = "" }: RunOut, from?: RecordOut): void {

@@ -44,6 +44,7 @@ function controlOf(action: Action, page: Page): Control | undefined {
     case "listLimits":
     case "setLimit":
       return { kind: "workers", text: "See the limits" };
+    case "ask":
     case "explain":
     case "watch":
     case "timeline":

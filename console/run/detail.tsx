@@ -19,7 +19,8 @@ import { Party, Process } from "../parts/names.js";
 import { Button, Facts, Link } from "../parts/page.js";
 import { problemLabels } from "../parts/problems.js";
 import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/time.js";
-import { askToFork, askToRetry, mayFork, mayRetry } from "./actions.js";
+import { askToFork, mayFork } from "./actions.js";
+import { repairButtons } from "./repairs.js";
 import { Trace } from "./trace.js";
 import { nameOf } from "./words.js";
 
@@ -37,7 +38,7 @@ export function Detail({ run, of, place, record }: Props) {
   );
   const isPlace = of === run.ID && !Past && /^\d/.test(Op);
   const buttons = [
-    isPlace && mayRetry(run) && <Button text="Retry from here…" run={() => askToRetry(run, record)} />,
+    ...repairButtons(run, of, record),
     isPlace && mayFork(run) && <Button text="Fork from here…" run={() => askToFork(run, record)} />,
     of !== run.ID && <Link text={`Open ${of}`} to={runUrl(of)} look="button" />,
   ].filter(Boolean);
@@ -78,6 +79,9 @@ function Times({ of, record }: Pick<Props, "of" | "record">) {
       </span>
     ),
     Tokens: record.Tokens && tokensText(record.Tokens),
+    By: record.By,
+    Reason: record.Reason,
+    Version: record.CodeVersion,
     Iteration,
     Items: record.Items && itemsText(record.Items),
     Worker,

@@ -113,6 +113,8 @@ function label({ record }: RecordRow) {
       <span class="name">{nameOf(record)}</span>
       {isMarked ? (
         <small class="bad">{problemLabels[Problem]}</small>
+      ) : record.By ? (
+        <small>by {record.By}</small>
       ) : Limit ? (
         <small title={Limit.Message}>{["limit", placeText(Limit)].filter(Boolean).join(", ")}</small>
       ) : Tokens && Attempt === 1 ? (

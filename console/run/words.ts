@@ -1,4 +1,7 @@
 /** What a record is called. */
+import { repairText } from "../../protocol/repair.js";
 import type { RecordOut } from "../../protocol/runs.js";
 
-export const nameOf = ({ Name, Kind }: Pick<RecordOut, "Name" | "Kind">) => Name || Kind;
+export function nameOf({ Name, Kind, Step }: Pick<RecordOut, "Name" | "Kind" | "Step">): string {
+  return Kind === "repair" ? repairText({ Name, Step }) : Name || Kind;
+}

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../protocol/repair.js";
 import type { Client, Fetch } from "../../sdk/client.js";
-import { activity, encrypted, Failure, implement, process, type ProcessContext } from "../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, typed, workflow, type ProcessContext } from "../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "./fixture.js";
 
@@ -31,11 +31,12 @@ const hang = (p: ProcessContext, name: string, attempts = 10) =>
   });
 const pay = activity<null, string>("tasks", "pay", { retry });
 const activities = [implement(pay, () => callBank("pay"))];
-const child = process("child", { version: 1 }, (p) => p.call(pay, null));
+const child = workflow("child", { version: 1 }, (p) => p.call(pay, null));
+const requests = { plan: { input: typed<number>(), output: typed<number>() } };
 const secret = { codec: encrypted(new Uint8Array(16)) };
 
 async function begin(code: Code, options: Partial<typeof secret> = {}): Promise<void> {
-  const main = process("main", { version: 1 }, code);
+  const main = workflow("main", { version: 1, requests }, code as () => Promise<unknown>);
   cluster.worker({ processes: [main, child], activities, warn: () => undefined, ...options });
   client = cluster.newClient(options);
   await client.start(main, null, { id: "1" });
@@ -44,7 +45,7 @@ async function begin(code: Code, options: Partial<typeof secret> = {}): Promise<
 
 /** Time passes while its steps run. */
 async function beginSlow(code: Code): Promise<void> {
-  const main = process("main", { version: 1, concurrency: 1 }, code);
+  const main = workflow("main", { version: 1, concurrency: 1 }, code);
   const codec = {
     name: "text",
     encode: (text: string) => Buffer.from(text),
@@ -86,12 +87,11 @@ describe("try now", () => {
   test("and a resume leave a running step alone", async () => {
     await beginSlow((p) => Promise.all([hang(p, "upload"), bank(p)]));
     await client.pauseState(id);
-    expect(await cluster.complete(client.resumeRun(id))).toMatchObject({
+    expect(await client.resumeRun(id)).toMatchObject({
       Warnings: [expect.stringContaining("executing")],
     });
-    await cluster.complete(client.retry(id, { now: true }));
+    await client.retry(id, { now: true });
     await pass(5000);
-    console.log(JSON.stringify(await recordsOf(id, client)));
     expect(ran).toEqual(["upload", "charge", "charge"]);
   });
 });
@@ -217,13 +217,13 @@ describe("reset", () => {
     await begin(order);
     await client.reset(id, "b", { version: 22 });
     await cluster.untilQuiescent();
-    quietWorker({ processes: [process("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
+    quietWorker({ processes: [workflow("main", { version: 2 }, (p) => step(p, "a").then(() => "new"))] });
     await client.reset(id, "b", { version: 2 });
     expect([await cluster.complete(client.result(id)), ran]).toEqual(["new", ["a", "b"]]);
   });
 
   test.for([0, 60_000])("moves a run that begins in %i ms, and keeps that time", async (delayMs) => {
-    const main = (version: number) => process("main", { version }, (p) => Promise.resolve(p.now()));
+    const main = (version: number) => workflow("main", { version }, (p) => Promise.resolve(p.now()));
     const startAt = cluster.time.now() + delayMs;
     await cluster.client.start(main(2), null, { id: "1", startAt });
     await cluster.client.reset(id, undefined, { version: 1 });

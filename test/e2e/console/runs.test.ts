@@ -98,6 +98,27 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, /order.copy .*Forked from order.1044/);
   });
 
+  test("repairs a run at its step, and shows that in the timeline", async () => {
+    const book = () => Promise.reject(new Error("the ledger is down"));
+    work({ processes: [process("entry", { version: 1 }, (p) => p.step("book", book, { retry: { first: "1m" } }))] });
+    await client().start("entry", null, { id: "1" });
+    const page = await visit("run/entry/1");
+    for (const button of ["Try now…", "Try"]) await press(page, button);
+    await see(page, "Attempt 2", "Details");
+    await press(page, "Settle…");
+    await page.getByLabel("It returns").fill('"B-7"');
+    await page.getByLabel("Reason").fill("booked by hand");
+    await press(page, "Settle");
+    await see(page, "B-7", "Output");
+    await choose(page, "start");
+    await press(page, "Reset to here…");
+    await see(page, /compensates nothing.*entry.1 book new/);
+    await press(page, "Reset");
+    await see(page, /tried now.*settled book.*reset to start/, "Timeline");
+    await choose(page, "settled book");
+    await see(page, "booked by hand", "Details");
+  });
+
   test("who else waits on this channel, and who waits for whom?", async () => {
     await client().start("delivery", "a parcel", { id: "last" });
     const page = await visit("run/delivery/last");
