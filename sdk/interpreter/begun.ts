@@ -24,7 +24,7 @@ function placeOf(op: string): string {
 }
 
 /** An item of `next`. */
-export function firstStepOf({ op, is }: Named): string {
+export function firstStepOf({ op, is }: Pick<Named, "op" | "is">): string {
   return `${placeOf(op)} ${is}`;
 }
 

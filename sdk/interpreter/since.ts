@@ -6,7 +6,7 @@
  */
 import type { RunningData } from "../../protocol/run.js";
 import { isOlder } from "../../protocol/serves.js";
-import type { Move, OlderWay, Run } from "./run.js";
+import type { Move, Run } from "./run.js";
 import { lastOp, type Scope } from "./scope.js";
 
 export function takesNewWay(run: Run, scope: Scope, version: string): boolean {

@@ -17,7 +17,7 @@ import { withJournal } from "../../values/stored.js";
 /** States in one page. The service also ends a page at a size. */
 const pageStates = 250;
 
-export function isOpen({ Status }: StateOut): boolean {
+function isOpen({ Status }: StateOut): boolean {
   return Status !== "done" && Status !== "failed";
 }
 
@@ -94,14 +94,18 @@ export class Reader {
     return { ...state, Results: await Promise.all(decoded) };
   }
 
-  /** The state as the next worker would get it if its holder died now: with the steps that the lease names. */
-  async withLease(state: StateOut, { turn }: RunningData): Promise<StateOut> {
-    if (state.Status !== "running") return state;
+  /** The state as the next worker would get it. A deployment may end its holder, so a lease counts as a lost delivery. */
+  async handedOut(state: StateOut, { turn }: RunningData): Promise<StateOut> {
+    if (state.Status === "waiting") return state;
+    if (state.Status !== "running") {
+      const why = await this.#client.why(state.ID, this.#call).catch(unless("not_found"));
+      return { ...state, Attempt: (why?.Attempt ?? 0) + 1 };
+    }
     const run = await this.#client.getRun(state.ID, this.#call).catch(unless("not_found", "bad_answer"));
     const now = run?.Version === state.Version ? (run.Now ?? []) : [];
     const steps = now.filter(({ Kind, Status }) => Kind === "step" && Status === "running");
     const begun = steps.map(({ Op, Name = "" }): Json => ({ op: Op, is: labelOf({ kind: "step", name: Name }), turn }));
-    return begun.length === 0 ? state : { ...state, LastDetails: { begun } };
+    return { ...state, Attempt: 2, ...(begun.length > 0 && { LastDetails: { begun } }) };
   }
 
   /** The versions of a workflow that workers have now, as far as one node knows. */

@@ -6,7 +6,14 @@ import { errorOf, readAs } from "../../../protocol/format.js";
 import { stepNameIn } from "../../../protocol/operation.js";
 import { planRetry, retriedData } from "../../../protocol/retry.js";
 import { readRetrySelect, type DoneData, type RunningData } from "../../../protocol/run.js";
-import { brokenBy, mayHaveBegun, outcomeOf, withoutSpill, type Run } from "../../interpreter/for-worker.js";
+import {
+  brokenBy,
+  firstStepOf,
+  mayHaveBegun,
+  outcomeOf,
+  withoutSpill,
+  type Run,
+} from "../../interpreter/for-worker.js";
 import { ProcessLog } from "../../process/log.js";
 import { Runner } from "../../process/runner.js";
 import type { Settings } from "../../process/settings.js";
@@ -23,21 +30,34 @@ export interface Rehearsal {
   readonly surroundings: Pick<Settings, "guard" | "foreignMs" | "interceptors" | "isEncoded" | "onSince">;
 }
 
-/** A run with a lease counts as one whose worker has died, because the deployment may end that worker. @throws what breaks it */
+/** Replays an open run, and gives it the results that wait for it. @throws what breaks it */
 export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const { state, found } = rehearsal;
   const { gaps, queued, admission, partial } = found.data;
   // Its selects are not those of its code.
   if (gaps) return void (await withoutGaps(settingsOf(withoutSelects(rehearsal))));
   if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal))));
-  const isHeld = state.Status === "running";
-  let runner = await replayed(isHeld ? settingsOfHeld(rehearsal) : settingsOf(rehearsal));
+  const isRepeated = (state.Attempt ?? 1) > 1;
+  let runner = await replayed(isRepeated ? settingsOfRepeated(rehearsal) : settingsOf(rehearsal));
   const left = outcomeOf(runner.run) && !partial ? openWorkOf(runner.run) : undefined;
   if (left !== undefined) return endsBefore(runner, left);
   await runner.deliver(state.Results);
   for (let rewind; (rewind = runner.withoutInvalidValue());) runner = await runner.rewind(rewind);
+  const error = brokenBy(runner.run);
+  if (error && isGuess(runner.run)) {
+    const { text, ...problem } = problemOf(error, state.ID);
+    // The lease may name another step, but a codec hides that.
+    if (state.Status === "running" && rehearsal.surroundings.isEncoded)
+      return {
+        ...problem,
+        code: "unknown_step",
+        text: text.replace("the journal has", "it may be in"),
+        isWarning: true,
+      };
+    return { ...problem, text, isGuess: true };
+  }
   throwIfBroken(runner);
-  return isHeld ? unknownStep(runner.run) : undefined;
+  return isRepeated ? unknownStep(runner.run) : undefined;
 }
 
 /** A completed run shows where open ones can get. The code may go on behind its journal. @throws what breaks it */
@@ -89,8 +109,8 @@ function settingsOf({ state, found, surroundings }: Rehearsal): Settings {
 }
 
 /** A worker trusts code of the same version. The check does not, but it only keeps other steps from taking a key. */
-function settingsOfHeld(rehearsal: Rehearsal): Settings {
-  const settings = settingsOf({ ...rehearsal, state: { ...rehearsal.state, Attempt: 2 } });
+function settingsOfRepeated(rehearsal: Rehearsal): Settings {
+  const settings = settingsOf(rehearsal);
   if (settings.move) return settings;
   const process = { ...settings.process, keepsOlderWays: true as const };
   return { ...settings, process, mayHaveBegun: mayHaveBegun(settings.data, rehearsal.state.LastDetails, true) };
@@ -109,6 +129,13 @@ async function replayed(settings: Settings): Promise<Runner> {
 function throwIfBroken({ run }: Runner): void {
   const error = brokenBy(run);
   if (error) throw error;
+}
+
+/** Whether the code only differs from a step that other runs have begun at that place. */
+function isGuess(run: Run): boolean {
+  const { Op: op = "", Recorded: is = "" } = brokenBy(run)?.details as Partial<Record<string, string>>;
+  const isRecorded = run.retries.has(op) || run.origin.mayHaveBegun?.steps.has(op);
+  return !isRecorded && run.mayHaveBegun.next.includes(firstStepOf({ op, is }));
 }
 
 /** The label of something that the run has done or begun, and that its code has ended without. */

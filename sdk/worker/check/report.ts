@@ -56,6 +56,8 @@ export interface Problem extends Pick<CheckFinding, "code"> {
   /** What runs with the same cause share, if their texts have IDs or values. */
   readonly cause?: string;
   readonly isWarning?: boolean;
+  /** The worker of the run may be about to record that it begins another step. */
+  readonly isGuess?: boolean;
 }
 
 /** The run that has a problem. */

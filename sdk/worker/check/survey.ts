@@ -12,7 +12,7 @@ import { firstLineOf } from "../../session/returns.js";
 import { isSlctError } from "../../values/errors.js";
 import { lineIn } from "../../values/frames.js";
 import { Registry } from "../registry.js";
-import { isOpen, type Reader } from "./reading.js";
+import type { Reader } from "./reading.js";
 import { problemOf, rehearseCompleted, rehearseOpen, rehearseRetry, retryOf, type Rehearsal } from "./rehearsal.js";
 import { Problems, type Problem, type Subject } from "./report.js";
 import { Usage, type Need } from "./usage.js";
@@ -38,6 +38,9 @@ interface Judged {
   readonly need: Need;
 }
 
+/** How often a run is read until a guess about its step counts. */
+const looksMax = 10;
+
 export class Survey {
   readonly problems = new Problems();
   readonly usages = new Map<string, Usage>();
@@ -53,8 +56,7 @@ export class Survey {
         this.usages.set(name, new Usage(name, this.#versionsOf(name)));
   }
 
-  /** @param mayReread false if `listed` was just read again */
-  async open(listed: WholeState, mayReread = true): Promise<void> {
+  async open(listed: WholeState, looks = 1): Promise<void> {
     const { reader } = this.#options;
     const isCovered = this.#covers(listed.ID);
     if (!isCovered) this.counts.skipped += 1;
@@ -64,11 +66,10 @@ export class Survey {
     if (!isCovered) return this.#plan(read);
     if (read.data.task) return this.#task(read);
     const { data } = read;
-    const state = await reader.withLease(read.state, data);
+    const state = await reader.handedOut(read.state, data);
     const { problem, warnings, need } = await this.#judge(state, data, rehearseOpen);
-    // Which step a worker is about to begin is only a guess. Its next write tells.
-    const now = problem && mayReread && state.Status === "running" ? await reader.again(state) : undefined;
-    if (now && now.Version !== state.Version && isOpen(now)) return this.open(now, false);
+    const now = problem?.isGuess && looks < looksMax ? await reader.again(state) : undefined;
+    if (now) return this.open(now, looks + 1);
     this.#note(read, "open", problem);
     for (const text of warnings)
       this.problems.add(subjectOf(read, "open"), { code: "not_repeatable", text, isWarning: true });

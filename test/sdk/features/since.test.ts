@@ -134,6 +134,28 @@ describe("going back", () => {
     expect([await end(v2), await end(v2, "order/2")]).toEqual([way, way]);
   });
 
+  test.for([
+    ["charge", newWay],
+    ["4", oldWay],
+  ] as const)("a reset into version 2 from %s ends with %s", async ([from, way]) => {
+    await begin(v1, "90m");
+    await cluster.client.reset("order/1", from, { version: 2 });
+    expect(await end(v2)).toBe(way);
+  });
+
+  test("a step that was settled before the move keeps its place", async () => {
+    const [one, two] = versionsOf(async (p, isNew) => {
+      await p.sleep("1s");
+      if (isNew()) await step(p, "screen");
+      return p.step("charge", () => (worker.kill(), "by the code"));
+    });
+    const worker = quietWorker({ processes: [one] });
+    await cluster.client.start(one, null, { id: "1" });
+    await cluster.advance("2s");
+    await cluster.client.settle("order/1", "charge", { value: "by hand" });
+    expect([await end(two), calls]).toEqual(["by hand", []]);
+  });
+
   test.for(points)("a fork into version 2 from %s ends with %s", async ([from, way]) => {
     await begin(v1, "3h");
     await cluster.client.fork("order/1", { id: "2", from, version: 2 });

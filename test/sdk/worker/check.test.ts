@@ -93,6 +93,9 @@ describe("BREAKS", () => {
     for (const code of [unmarked, order(1, "reserve wait screen charge wait ship")])
       expect(await lines([code])).toEqual([`breaks 1 run, order/hang-charge: ${misfit}`]);
     expect(await lines([v2])).toEqual(["keep p.since(2) in order: 1 open run needs the old way"]);
+    await cluster.advance("2m");
+    expect(await cluster.client.getRun("order/hang-charge")).toMatchObject({ Status: "pending" });
+    expect(await lines([unmarked])).toEqual([`breaks 1 run, order/hang-charge: ${misfit}`]);
   });
 
   test("a completed run shows where an open one can get", async () => {
