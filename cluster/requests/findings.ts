@@ -21,13 +21,13 @@ const byUrgency = [
   "owed",
   "paused",
   "retrying",
+  "failed",
   "full",
   "waiting",
-  "failed",
 ] as const satisfies readonly List[];
 type List = (typeof lists)[number];
 
-/** The part of a page that is kept for each later list, so that many paused runs do not hide a circle. */
+/** The part of a page that is kept for each later list, so that many failures do not hide a circle. */
 const listShare = 0.1;
 /** No name has a control character. */
 const atStart = "\u0001";

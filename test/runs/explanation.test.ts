@@ -310,7 +310,7 @@ const situations: Readonly<Record<string, Row>> = {
     facts: state({ Status: "paused", PausedReason: "attempts", Attempt: 3 }),
     says: ["It gave up after 3 attempts."],
     actions: ["resume", "history"],
-    command: "slct run resume order/1",
+    command: "slct state resume order/1",
     page: [],
   },
   "a failed state": {

@@ -43,11 +43,13 @@ test("the problem of a child and of a grandchild", async () => {
   expect(await why("order/1")).toContain("\npayment/1 does not go on: Step charge has failed once: the bank is busy.");
   expect(await why("main/1")).toContain(`main/1: waiting for T
 Waits for the result of order/1 (waiting) for T
-payment/1, for which order/1 waits, does not go on: Step charge has failed once: the bank is busy. Next attempt in T.
+payment/1, for which order/1 waits, does not go on: Step charge has failed once: the bank is busy. Next attempt in T (attempt 2 of 10).
 `);
   expect(await why("main/1")).toContain(`Who waits for whom:
   main/1 waits for the result of order/1
   order/1 waits for the result of payment/1
+To try at once: slct run retry --now payment/1
+If you have done its work by hand: slct run settle --value VALUE payment/1 charge
 Next: slct run show payment/1
 `);
 });
@@ -61,7 +63,7 @@ test("a child that a person has paused", async () => {
   await begin((p) => p.call(payment, false, { id: "1" }));
   await cluster.client.pauseState("payment/1", "audit");
   expect(await why("main/1")).toContain(
-    "payment/1 does not go on: It was paused: audit\nNext: slct state resume payment/1\n",
+    "payment/1 does not go on: It was paused: audit\nNext: slct run resume payment/1\n",
   );
 });
 

@@ -96,7 +96,7 @@ const changes: View<out.ChangeOut> = {
 
 const findings: View<out.FindingOut> = {
   nameOf: ({ Members, Chan }) => Members[0] ?? Chan,
-  // Each page has its own failures at its end.
+  // A declined card fails its run, and must not hide what is stuck.
   forPeople: (rows) => [...rows.filter(({ Ended }) => !Ended), ...rows.filter(({ Ended }) => Ended)],
   columns: {
     FINDING: ({ Kind, Problem = Kind }) => (Problem === Kind ? Kind : `paused: ${Problem}`),

@@ -19,7 +19,9 @@ test.concurrent("why is it stuck? A retrying step is named, also without a worke
 Step charge has failed once: bank is busy. Next attempt in 1 h (attempt 2 of 10).
  at refuse (test/e2e/cli/jobs.test.ts)
 2 other runs of pay are retrying.
-The run continues by itself once the cause of the error is gone.
+If its last attempt fails too, the step fails, and the run may undo its work.
+To try at once: slct run retry --now pay/1
+If you have done its work by hand: slct run settle --value VALUE pay/1 charge
 Next: slct run ls --type pay --status retrying
 `);
   expect(await outputOf("findings --older 0 --prefix pay/1")).toMatch(/retrying T pay\/1 Step charge has failed once/);
@@ -115,7 +117,7 @@ test.concurrent("did my message arrive?", async () => {
   deploy({ processes: [claim, boss] });
   await client().start(claim, null, { id: "1" });
   await client().result(await client().start(boss, null, { id: "1" }));
-  expect(await outputOf("run tell claim/1 pya 30")).toBe("claim/1 has the message in its inbox pya\n");
+  expect(await outputOf("run tell claim/1 pya 30")).toBe("claim/1 has the signal in its inbox pya\n");
   await until("claim/1", ({ Now }) => Now.some(({ Name }) => Name === "pay"));
   const text = await outputOf("run show claim/1");
   expect(text).toMatch(/\n1 signal approve received T from boss\/1.* → true\n2 signal pay waiting T\n/);
