@@ -66,7 +66,7 @@ async function selectUntil(
   }
 }
 
-/** The service remembers a request ID for minutes, but an answer can take days. So the run owns the channel from now on. */
+/** The service remembers a request ID for a day, but an answer can take longer. So the run owns the channel from now on. */
 async function noteTaken(service: Service, Owner: string, answers: string): Promise<void> {
   const body = { Buffer: 0, KeepWaiters: true, Owner };
   await service.request({ method: "PUT", path: channelPath(answers), body }).catch(unless("closed", "exists"));

@@ -36,7 +36,7 @@ test.runIf(needs("bash", "curl")).each(["docs/api/reference.md", "docs/operation
   },
 );
 
-describe("the program of the README", () => {
+describe("examples/hello.ts", () => {
   let cluster: TestCluster;
   beforeAll(async () => void (cluster = await TestCluster.open(3)));
   afterAll(() => cluster.close());
@@ -66,8 +66,9 @@ describe("the program of the README", () => {
     await checkPage("docs/api/activities.md", cluster);
   });
 
-  test("runs", async () => {
-    const { stdout } = await promisify(execFile)(process.execPath, [fileOf(program, cluster)]);
+  test("starts and signals a run without --worker", async () => {
+    const args = [builtFile("examples/hello.js"), cluster.member("n1").api];
+    const { stdout } = await promisify(execFile)(process.execPath, args);
     expect(stdout).toBe("paid 30 EUR, approved by finance\n");
   });
 });
@@ -88,7 +89,7 @@ function fileOf(source: string, cluster: TestCluster): string {
   const place = mkdtempSync(join(import.meta.dirname, "../../dist/readme-"));
   onTestFinished(() => rmSync(place, { recursive: true, force: true }));
   const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-  const file = join(place, "hello.mjs");
+  const file = join(place, "couriers.mjs");
   writeFileSync(file, ts.transpileModule(here(source, cluster), { compilerOptions }).outputText);
   return file;
 }
@@ -118,9 +119,10 @@ function withLock(command: string): string {
 }
 
 /** Replaces the ports and the directory of `npm start`, which the pages use, by those of the test. */
-function here(text: string, { dir, port }: TestCluster): string {
+function here(text: string, cluster: TestCluster): string {
+  const { dir, port } = cluster;
   return atPort(text, port)
     .replace("npx slct", "slct")
-    .replace("node dist/examples/hello.js", `node ${builtFile("examples/hello.js")} http://127.0.0.1:${port}`)
+    .replace("node dist/examples/couriers.js", () => `node ${fileOf(program, cluster)}`)
     .replace("npm run -s cluster --", `${process.execPath} ${clusterScript} --data ${dir}`);
 }

@@ -208,3 +208,63 @@ test("W49 no declaration has a typed array with a type argument, which TypeScrip
   expect(having(/Uint8Array/)).not.toEqual([]);
   expect(having(/(\dArray|Buffer|DataView)</)).toEqual([]);
 });
+
+test("the compiler refuses each mistake with the declarations of a workflow, and names a wrong member", () => {
+  const mistakes = [
+    `run.tell("pause", null)`,
+    `run.tell("pay", "3")`,
+    `run.tell("size", "a")`,
+    `run.ask("size", 1)`,
+    `client.run(plain, "1").ask("size", "a")`,
+    `client.run(plain, "1").tell("pay", 3)`,
+    `is<string>(await run.ask("size", "a"))`,
+    `is<string>(await run.result())`,
+    `is<string>((await run.vars()).name)`,
+    `run.vars({ until: "nmae" })`,
+    `client.start(shop, { plan: "gold" })`,
+    `client.startAndTell(shop, { plan: "pro" }, "pay", "3", { id: "1" })`,
+    `workflow("a", { version: 1, vars, labels: ["count"] }, async () => {})`,
+    ...[
+      `p.go((p) => p.inbox("py"))`,
+      `p.scope((p) => p.inbox("py"))`,
+      `p.map([1], (_, p) => p.inbox("py"))`,
+      `p.loop(0, async (n, p) => (await p.request("sise"), n))`,
+      `p.vars.count = "1"`,
+      `p.run(plain, "1").tell("pay", 3)`,
+      `(await p.request("size")).reply("1")`,
+      `(await p.select({ size: p.request("size"), late: p.after(1) })).reply(1)`,
+    ].map((code) => `workflow("b", options, async (p) => { ${code}; })`),
+  ];
+  const program = `
+    import { accepts, createClient, typed, workflow } from "slct/sdk";
+    import type { ProcessContext, StandardSchema, WorkflowContext } from "slct/sdk";
+    declare const is: <T>(value: T) => void;
+    declare const pay: StandardSchema<number, { cents: number }>;
+    const vars = typed<{ name: string; count: number }>();
+    const requests = { size: { input: typed<string>(), output: typed<number>() } };
+    const options = { version: 1, signals: { pay }, requests, vars };
+    export const plain = workflow("plain", { version: 1, labels: ["any"] }, async (p) => void (p.vars.any = "a"));
+    export const shop = workflow("shop", { ...options, labels: ["name"] }, async (p, _: { plan: "pro" }) => {
+      is<ProcessContext>(p);
+      is<WorkflowContext>(p);
+      is<number[]>(await p.map(["a"], (text, p) => p.step("size", () => text.length)));
+      return (await p.inbox("pay")).cents;
+    });
+    export const checked = workflow("checked", options, accepts(pay, async (p, { cents }) => {
+      is<number>(cents + (await p.inbox("pay")).cents + (await p.run(shop, "1").ask("size", "a")));
+      return p.call(shop, { plan: "pro" });
+    }));
+    const client = createClient("http://127.0.0.1:8081");
+    export const run = client.run(shop, "1");
+    is<string>((await run.vars({ until: "name" })).name);
+    is<number>(await client.result(await client.startAndTell(shop, { plan: "pro" }, "pay", 3, { id: "1" })));
+    await client.run("any/1").tell("any", { any: 1 });
+    ${mistakes.map((code) => `// @ts-expect-error\n${code};`).join("\n")}
+    await client.start(shop, { plan: "pro", colour: 1 });
+  `;
+  const { errors } = compile(
+    { "package.json": `{ "type": "module" }`, "shop.ts": program },
+    { module: "nodenext", types: ["node"], declaration: true, emitDeclarationOnly: true },
+  );
+  expect(errors).toEqual([expect.stringContaining("colour")]);
+});

@@ -4,6 +4,8 @@
 import { expect, test } from "vitest";
 import type { Example } from "../../../examples/run.js";
 import * as approval from "../../../examples/approval.js";
+import * as asking from "../../../examples/asking.js";
+import * as fanOut from "../../../examples/fan-out.js";
 import * as barrier from "../../../examples/barrier.js";
 import * as collecting from "../../../examples/collecting.js";
 import * as cron from "../../../examples/cron.js";
@@ -36,6 +38,19 @@ async function play({ processes, activities = [], interceptors = [], demo }: Exa
   await cluster.complete(told());
   return lines;
 }
+
+test("asking", async () => {
+  expect(await play(asking)).toEqual([
+    "INV-7 belongs to licence/7, with 5 seats",
+    "full: a licence has at most 10 seats",
+    "seat 6",
+    "it ends with 6 seats",
+  ]);
+});
+
+test("fan-out", async () => {
+  expect(await play(fanOut)).toEqual(["total: 19900", "600 rows in pages"]);
+});
 
 test("http", async () => {
   const lines = await play(http);

@@ -12,7 +12,7 @@ const counter = workflow("counter", { version: 1, requests, signals: { stop: z.n
     const r = await p.select({ add: p.request("add"), stop: p.inbox("stop"), idle: p.after("30 days") });
     if (r.tag !== "add") return p.done(sum);
     if (r.value === 0) return sum;
-    if (r.value === 100) await p.sleep("1 day");
+    if (r.value === 100) await p.sleep("2 days");
     if (r.value < 0) r.refuse("it only grows", "negative");
     else r.reply(sum + r.value);
     return sum + Math.max(0, r.value);
@@ -52,7 +52,8 @@ describe("with plain data", () => {
   test("a request that was not taken has no effect, and one that was taken has it once, however late it is repeated", async () => {
     const one = await started();
     expect(await codeOf(one.ask("add", 100, { requestId: "slow" }))).toBe("timeout");
-    expect(await codeOf(one.ask("add", 5, { wait: "12h" }))).toBe("not_ready");
+    expect(await codeOf(one.ask("add", 5, { wait: "2m" }))).toBe("not_ready");
+    await cluster.advance("30h");
     expect(await codeOf(one.ask("add", 100, { requestId: "slow" }))).toBe("timeout");
     await cluster.advance("1 day");
     await one.tell("stop", null);
@@ -102,7 +103,7 @@ describe("with plain data", () => {
     await cluster.untilQuiescent();
     const late = await start(1);
     expect(await codeOf(late.result())).toBe("not_ready");
-    await cluster.advance("1 day");
+    await cluster.advance("2 days");
     await late.retry();
     expect([await slow.result(), await late.result()]).toEqual([100, 101]);
     expect(await cluster.client.result(await cluster.client.fork(late, { from: "begin" }))).toBe(102);
@@ -120,7 +121,7 @@ describe("with a codec", () => {
     await cluster.untilQuiescent();
     expect((await post(1)).body.code).toBe("encoded");
     await codeOf(one.ask("add", 100, { wait: 0 }));
-    await cluster.advance(24 * 3_600_000 - 5000);
+    await cluster.advance(48 * 3_600_000 - 5000);
     const waiting = await client.start(asker, 2);
     await cluster.untilQuiescent();
     const cases = (await cluster.client.getState(waiting.id)).Selects.flatMap(({ Cases }) => Cases);

@@ -4,6 +4,8 @@ import type { WrittenError } from "../../../protocol/run.js";
 import {
   channel,
   Failure,
+  typed,
+  workflow,
   type Codec,
   type ProcessContext,
   type StandardSchema,
@@ -344,4 +346,30 @@ test("a loop that has spared the channels of a child continues with a worker of 
   await cluster.client.tell("job/1", "go", null);
   await shift("0.3.0", jobOf("0.3.0"));
   expect(await cluster.client.result("job/1")).toBe("child/1");
+});
+
+test("a map, a request and its answer are stored so, and a replay reads them", async () => {
+  const requests = { size: { input: typed<string>(), output: typed<number>() } };
+  const job = workflow("job", { version: 1, requests, keep: "result" }, async (p) => {
+    const asked = await p.request("size");
+    asked.reply(asked.value.length);
+    return p.map([7], (n, p) => p.sleep("1m").then(() => n), { concurrency: 3 });
+  });
+  quietWorker({ workflows: [job] });
+  const run = await cluster.client.start(job, null, { id: "1" });
+  const reply = "a".repeat(32);
+  await cluster.client.send("job/1/~in/?size", { reply, value: "four" }, { wait: "1s" });
+  await cluster.untilQuiescent();
+  expect(await cluster.client.recv(`job/1/~re/${reply}`)).toMatchObject({ closed: true, value: { value: 4 } });
+  expect(await dataOf(run.id)).toMatchObject({
+    slct: 7,
+    maps: { 2: { total: 1, completed: 0, failed: 0, running: 1 } },
+    journal: [
+      { op: "start" },
+      { op: "1", is: "recv job/1/~in/?size", data: { reply, value: "four" } },
+      { op: "1.2.1", is: `close job/1/~re/${reply}`, did: true, answer: { name: "size" } },
+      { op: "2", is: "map", did: true, concurrency: 3 },
+    ],
+  });
+  expect(await cluster.complete(run.result())).toEqual([7]);
 });
