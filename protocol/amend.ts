@@ -60,16 +60,12 @@ export function sleepersOf({ Selects }: StateOut, run: StoredData): Sleeper[] {
 }
 
 /** Ends the backoff of these steps. */
-export function awakened(
-  state: StateOut,
-  run: StoredData,
-  sleepers: readonly Sleeper[],
-): Amendment & { readonly data: StoredData } {
+export function awakened(state: StateOut, run: StoredData, sleepers: readonly Sleeper[]): Amendment {
   const atOnce = (ID: string): SelectBody => ({ ID, Cases: [{ Op: caseOps.default }] });
   const Replace = sleepers.flatMap(({ timer }) => timer ?? []);
   const untimed = new Set(sleepers.flatMap(({ op, timer }) => (timer === undefined ? op : [])));
   const patch = { Replace, Add: Replace.map(atOnce) };
-  if (untimed.size === 0) return { data: run, patch };
+  if (untimed.size === 0) return { patch };
   // Without a time, a step is due when a worker next gets the run.
   const retries = unpackRetries(run);
   for (const [op, { dueAt, ...retry }] of retries) if (dueAt !== undefined && untimed.has(op)) retries.set(op, retry);

@@ -236,6 +236,8 @@ export interface ChannelOut {
   readonly Closed: boolean;
   /** From cluster version 2 on. */
   readonly ClosedAt?: number;
+  /** Only with `?value=true`: the value with which it was closed. */
+  readonly Value?: Json;
   /** Since when the oldest sender or receiver waits. */
   readonly OldestWaiter: number | null;
   /** IDs of states. The channel goes with the last of them. */

@@ -75,6 +75,11 @@ export function endChannel(id: string): string {
   return `${id}/~end`;
 }
 
+/** It is closed with the record of the repairs of the run: repair.ts. */
+export function repairsChannel(id: string): string {
+  return `${id}/~repairs`;
+}
+
 export function isEndChannel(chan: unknown): boolean {
   return typeof chan === "string" && chan.endsWith("/~end");
 }
@@ -161,7 +166,7 @@ export function isPrivateTo(id: string, chan: string): boolean {
 
 /** All channel names that a process uses, with its ID in front. */
 const own =
-  /^(.+)\/(?:result|cancel|in|~end|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
+  /^(.+)\/(?:result|cancel|in|~end|~repairs|~(?:in|re|out|permit)\/.+|c\/[\d.@]+|p\/[\d.@]+\/[0-9a-f]{32}(?:\/heartbeat)?)$/;
 
 /** The ID of the process that a channel belongs to, judged by its name. */
 export function ownerOf(chan: string): string | undefined {

@@ -1,25 +1,58 @@
 /**
  * The record of the repairs of a run: who has changed it, and why.
  *
- * It is in the data of the run, so no retry, reset or loop cuts it, and no replay meets it.
+ * It is the value of a closed channel of the run, which each repair replaces in its own entry. In the data or the journal, a worker
+ * that holds the run would overwrite it, a reset would cut it, and a node could not add to it behind a codec.
  */
-import type { Repair, RunNotes } from "./run.js";
+import type { Json } from "./answers.js";
+import type { WrittenError } from "./run.js";
 import type { RecordOut } from "./runs.js";
-import { shortened } from "./shorten.js";
 
-/** Each commit of a run repeats its repairs, so it keeps only the last ones. The length is in characters of JSON. */
-export const repairsMax = { count: 50, length: 16 * 1024 } as const;
-const reasonLengthMax = 1024;
+/** A change that an operator has made to a run. */
+export interface Repair {
+  /** Its number in the run, from 1. */
+  readonly n: number;
+  readonly what: "retry" | "now" | "settle" | "reset" | "resume";
+  readonly t: number;
+  /** The name of the token. */
+  readonly by?: string | undefined;
+  readonly reason?: string | undefined;
+  /** The step that was settled, or to which the run went back. */
+  readonly step?: string | undefined;
+  /** The version to which a reset has moved the run. */
+  readonly version?: string | undefined;
+  /** The failure that it has removed, in short. */
+  readonly error?: WrittenError | undefined;
+}
 
 export type NewRepair = Omit<Repair, "n">;
 
-export function withRepair<Data extends RunNotes>(data: Data, repair: NewRepair): Data {
-  const { repairs: earlier = [] } = data;
-  const n = (earlier.at(-1)?.n ?? 0) + 1;
-  const reason = repair.reason && shortened(repair.reason, reasonLengthMax);
-  const repairs = [...earlier, { ...repair, n, reason }].slice(-repairsMax.count);
+/** `notes` has the other fields, and a codec may hide them. */
+export type StoredRepair = Pick<Repair, "n" | "what" | "t"> & { readonly notes: Json };
+
+/** The value of the channel. */
+export interface RepairLog {
+  /** That of the state. The channels of an earlier run with the same ID can outlast it for a moment. */
+  readonly life: number;
+  /** The oldest first. */
+  readonly repairs: readonly StoredRepair[];
+}
+
+/** A run keeps only its last repairs. Lengths are in characters. */
+export const repairsMax = { count: 100, length: 64 * 1024, reasonLength: 1024 } as const;
+
+/** @param closedWith anybody can close a channel, so this may be any value */
+export function logIn(closedWith: unknown, life: number): RepairLog {
+  const log = (closedWith ?? {}) as Partial<RepairLog>;
+  const all: readonly StoredRepair[] = log.life === life && log.repairs instanceof Array ? log.repairs : [];
+  return { life, repairs: all.filter((one) => typeof one?.n === "number") };
+}
+
+export function withRepair(log: RepairLog, repair: Omit<StoredRepair, "n">): RepairLog {
+  const n = (log.repairs.at(-1)?.n ?? 0) + 1;
+  const repairs = [...log.repairs, { n, ...repair }].slice(-repairsMax.count);
   while (repairs.length > 1 && JSON.stringify(repairs).length > repairsMax.length) repairs.shift();
-  return { ...data, repairs };
+  return { ...log, repairs };
 }
 
 type Shown = { readonly [K in "Name" | "Step" | "CodeVersion" | "By" | "Reason"]?: RecordOut[K] | undefined };

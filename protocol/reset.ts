@@ -18,8 +18,6 @@ import type { Seen } from "./summary.js";
 export interface ResetPlan extends RetryPlan {
   /** The work that runs again, with the steps that have not ended. */
   readonly again: readonly AgainOut[];
-  /** The name of the step to which it goes back. */
-  readonly step: string;
   /** The run has ended, or has begun to. */
   readonly isEnding: boolean;
   readonly warnings: readonly string[];
@@ -42,16 +40,12 @@ const keepsUndone = "The run has compensated work. It keeps the results of earli
  * since its last reset, whose step has left the journal.
  */
 export function pointFor(
-  { journal, gaps, repairs }: StoredData,
+  { journal, gaps, retried }: StoredData,
   { from, version }: { readonly from?: string | undefined; readonly version?: string | undefined },
 ): string | undefined {
   if (version === undefined) return from;
   if (journal?.length === 0) return startSelect;
-  return gaps && (from === undefined || from === lastPoint(repairs)) ? endOp : from;
-}
-
-function lastPoint(repairs: StoredData["repairs"]): string | undefined {
-  return repairs?.findLast(({ what }) => what === "reset")?.step;
+  return gaps && (from === undefined || from === retried?.step) ? endOp : from;
 }
 
 /** @param old the run before its reset */
@@ -90,7 +84,7 @@ export function planReset(seen: Seen, old: RunningData, from: string): ResetPlan
     Name === undefined ? [] : [{ ID: state.ID, Op, Kind: "step", Name, Status: "running", Keys: "new" }],
   );
   const [first] = point.removed;
-  const named = from === endOp && old.gaps ? lastPoint(old.repairs) : first?.op === from ? nameIn(first.is) : undefined;
+  const named = from === endOp && old.gaps ? old.retried?.step : first?.op === from ? nameIn(first.is) : undefined;
   const hasUndone = whole.journal.slice(0, -1).some(({ op }) => op === marks.undo);
   return {
     ...plan,

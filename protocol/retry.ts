@@ -36,6 +36,8 @@ export interface FailedRun {
 export interface RetryPlan {
   readonly run: Omit<FailedRun, "done">;
   readonly from: string | undefined;
+  /** Of a reset: the name of the step to which it goes back. */
+  readonly step?: string;
   readonly rollback: Rollback;
   /** It only finishes the compensations that have failed. */
   readonly isOwed: boolean;
@@ -99,7 +101,7 @@ function isNamed(entry: JournalEntry, from: string, { journal }: RunningData): b
 
 /** @param children says for each of `plan.children` whether it goes on. If not, the run starts another one. */
 export function retriedData(
-  { run: { data: old, undone, error }, from, isOwed, rollback: { at, journal, loops, removed } }: RetryPlan,
+  { run: { data: old, undone, error }, from, step, isOwed, rollback: { at, journal, loops, removed } }: RetryPlan,
   children: Readonly<Record<string, boolean>>,
   {
     nowMs,
@@ -129,6 +131,7 @@ export function retriedData(
       ...(request !== undefined && { request }),
       ...(forkOf !== undefined && { forkOf }),
       ...(isOwed && { isOwed }),
+      ...(step !== undefined && { step }),
     },
     ...(old.streams && { publishing: { ...old.publishing, voids } }),
     gaps: { at, children },

@@ -153,25 +153,10 @@ export interface Retried {
   /** Fingerprint of the Request-Id, so that a repeated request does not retry the next failure. */
   readonly request?: string;
   readonly forkOf?: string;
+  /** The step to which a reset has gone back. */
+  readonly step?: string | undefined;
   /** It only finishes the compensations that had failed. */
   readonly isOwed?: true;
-}
-
-/** A change that an operator has made to a run. */
-export interface Repair {
-  /** Its number in the run, from 1. */
-  readonly n: number;
-  readonly what: "retry" | "now" | "settle" | "reset" | "resume";
-  readonly t: number;
-  /** The name of the token. */
-  readonly by?: string | undefined;
-  readonly reason?: string | undefined;
-  /** The step that was settled, or to which the run went back. */
-  readonly step?: string | undefined;
-  /** The version to which a reset has moved the run. */
-  readonly version?: string | undefined;
-  /** The failure that it has removed, in short. */
-  readonly error?: WrittenError | undefined;
 }
 
 /** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
@@ -189,8 +174,6 @@ export interface RunNotes {
   readonly maps?: { readonly [op: string]: MapNote };
   /** The last inboxes that the code has used and whose channels have only a fingerprint. Workers up to 0.3 drop it. */
   readonly names?: readonly string[];
-  /** The last repairs, the oldest first: see repair.ts. Workers up to 0.3 drop it. */
-  readonly repairs?: readonly Repair[];
 }
 
 /** The counts of the items of a `p.map`. */

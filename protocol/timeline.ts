@@ -20,6 +20,7 @@ import {
   taskOf,
   taskOp,
 } from "./run.js";
+import type { Repair } from "./repair.js";
 import { shortened } from "./shorten.js";
 import type { Begun, Holder, JournalEntry, LeaseDetails, Letter, PastEntry, StoredData } from "./run.js";
 import type { ErrorOut, LimitWaitOut, RecordOut, RunProblemOut, TimelineOut } from "./runs.js";
@@ -55,6 +56,7 @@ export interface Page {
   /** The limit that the run waits for, and the select in which it does. */
   readonly limit?: { readonly select: string; readonly out: LimitWaitOut } | undefined;
   readonly unread?: readonly Unread[];
+  readonly repairs?: readonly Repair[];
   /** The items of a map get records of their own. */
   readonly hasItems?: boolean | undefined;
 }
@@ -69,7 +71,7 @@ export function timelineOf(seen: Seen, page: Page): Omit<TimelineOut, "Cursor"> 
   const isIdleUndo = (entry: JournalEntry) =>
     entry.op === marks.undo && isEnd(seen.status) && isLast && entry === entries.at(-1);
   const recorded = entries.flatMap((entry) => (isIdleUndo(entry) ? [] : recordsOf(entry, seen)));
-  const open = isLast ? [...retryOf(seen), ...repairsOf(seen), ...openOf(seen, page)] : [];
+  const open = isLast ? [...retryOf(seen, page), ...repairsOf(seen, page), ...openOf(seen, page)] : [];
   const present = [...recorded, ...open];
   const past = isLast ? pastOf(seen, [...present.map(({ Op }) => Op), ...(index?.repeated ?? [])]) : [];
   const calls = index?.calls ?? indexCalls(newCallIndex(), recorded);
@@ -182,8 +184,7 @@ function pastOf(seen: Seen, presentOps: readonly string[]): Draft[] {
   );
 }
 
-function repairsOf({ run }: Seen): Draft[] {
-  const { repairs = [] } = run ?? {};
+function repairsOf({ run }: Seen, { repairs = [] }: Page): Draft[] {
   const lastRetry = repairs.findLast(({ what, t }) => what === "retry" && t === run?.retried?.at);
   return repairs.map(({ n, what, t, by, reason, step, version, error }) => ({
     Op: n === lastRetry?.n ? "retry" : `repair.${n}`,
@@ -196,8 +197,8 @@ function repairsOf({ run }: Seen): Draft[] {
 }
 
 /** A fork, or a retry that the repairs of the run do not have. */
-function retryOf({ run, space }: Seen): Draft[] {
-  if (run?.retried === undefined || run.repairs?.some(({ t }) => t === run.retried?.at)) return [];
+function retryOf({ run, space }: Seen, { repairs }: Page): Draft[] {
+  if (run?.retried === undefined || repairs?.some(({ t }) => t === run.retried?.at)) return [];
   const { at, error, forkOf } = run.retried;
   const why = error ? { Error: errorOut(error) } : forkOf !== undefined && { Name: `fork of ${space}${forkOf}` };
   return [{ Op: "retry", Kind: "retry", Status: "completed", ...instant(at), ...why }];

@@ -1,15 +1,19 @@
 /**
- * What all repairs share: their options and their answer, a read that shows the lease, and the write that amends an open run.
+ * What all repairs share: their options and their answer, a read that shows the lease, their record, and their write.
  */
-import { isUnreported, type Amendment } from "../protocol/amend.js";
-import type { PutAnswerOut } from "../protocol/answers.js";
-import type { NewRepair } from "../protocol/repair.js";
+import type { Amendment } from "../protocol/amend.js";
+import type { ChannelOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
+import { repairsChannel } from "../protocol/names.js";
+import { channelPath } from "../protocol/paths.js";
+import { logIn, repairsMax, withRepair, type NewRepair, type Repair, type RepairLog } from "../protocol/repair.js";
+import type { PatchBody } from "../protocol/requests.js";
+import { shortened } from "../protocol/shorten.js";
 import { isEnvelope } from "../protocol/run.js";
 import type { RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { isRepeated, writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { encode, unless, withRun } from "./states.js";
+import { decode, encode, get, unless, withRun } from "./states.js";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
@@ -37,7 +41,7 @@ export function repairOut(ID: string, { isDryRun = false }: RepairOptions, effec
 }
 
 export function newRepair(service: Service, what: NewRepair["what"], { by, reason }: RepairOptions): NewRepair {
-  return { what, t: Math.floor(service.nowMs()), by, reason };
+  return { what, t: Math.floor(service.nowMs()), by, reason: reason && shortened(reason, repairsMax.reasonLength) };
 }
 
 /** @param what the beginning of a sentence. @throws `not_ready` */
@@ -67,29 +71,44 @@ export function withRepairedRun(
   return withRun(service, id, tried, { holder: true });
 }
 
-/** Looks at a run that a worker holds. The first ones follow each other at once, and all take less than a second. */
-const heldLooksMax = { withSteps: 4, without: 7 } as const;
-
-/** Only the holder can write the data without harm to the steps that run. @throws `lock_error`, which leads to another look */
-export function awaitRelease(service: Service, { state, run }: Seen, looks: number): void {
-  const looksMax = run && isUnreported(state, run) ? heldLooksMax.without : heldLooksMax.withSteps;
-  if (state.Holder && looks <= looksMax) throw service.error("lock_error", `A worker holds ${state.ID}.`);
+async function readLog(service: Service, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
+  const asked = get<ChannelOut>(service, channelPath(repairsChannel(ID)), { value: true });
+  return logIn((await asked.catch(unless("not_found")))?.Value, Life);
 }
 
-export function unrecorded(id: string, why: string): string {
-  return `The timeline of ${id} does not show this repair, because ${why}.`;
+export async function readRepairs(service: Service, state: StateOut): Promise<Repair[]> {
+  const { repairs } = await readLog(service, state);
+  // A run can outlive the key with which one of its repairs was written.
+  const notes = await Promise.all(repairs.map((one) => decode(service, one.notes).catch(() => null)));
+  return repairs.map(({ n, what, t }, at) => ({ ...(notes[at] as object), n, what, t }));
 }
 
-export const whileHeld = "a worker is executing one of its steps";
+/** Adds the record of a repair to its write. That must name the version of `state`, so that no other record is lost. */
+export async function recorded(
+  service: Service,
+  state: StateOut,
+  body: PatchBody,
+  { what, t, ...others }: NewRepair,
+): Promise<PatchBody> {
+  const Chan = repairsChannel(state.ID);
+  const Value = withRepair(await readLog(service, state), { what, t, notes: (await encode(service, others)) as Json });
+  return {
+    ...body,
+    Reopen: [...(body.Reopen ?? []), Chan],
+    Close: [...(body.Close ?? []), { Chan, Value }],
+    Own: [...(body.Own ?? []), Chan],
+  };
+}
 
 /** Changes the run as it was read, and keeps its selects. @throws `version_mismatch` */
 export async function amend(
   service: Service,
   { state }: Seen,
-  { data, patch }: Amendment,
+  { data, patch, repair }: Amendment & { readonly repair: NewRepair },
   requestId: string | undefined,
 ): Promise<PutAnswerOut> {
   // A client with a codec can also read a run whose workers have none.
   const Data = data && (isEnvelope(state.Data) ? await encode(service, data) : data);
-  return writeChange(service, state, { ...patch, Data, Amend: true }, { requestId, ifVersion: state.Version });
+  const body = await recorded(service, state, { ...patch, Data, Amend: true }, repair);
+  return writeChange(service, state, body, { requestId, ifVersion: state.Version });
 }

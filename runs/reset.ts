@@ -6,7 +6,6 @@ import type { ResultOut } from "../protocol/answers.js";
 import { rejection, replyKeyIn } from "../protocol/ask.js";
 import { withMark } from "../protocol/labels.js";
 import { answerChannel, cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
-import { withRepair } from "../protocol/repair.js";
 import type { PatchBody } from "../protocol/requests.js";
 import { inVersion, planReset, pointFor, signalIn, unreadValues, type ResetPlan } from "../protocol/reset.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
@@ -41,8 +40,8 @@ export interface ResetOptions extends RepairOptions {
 const missesMax = 6;
 /** Characters of the signals that return to the run. They are stored in its data, with one request. */
 const signalsLengthMax = 1024 * 1024;
-/** The service closes so many channels in one request. */
-const cancelledMax = 1024;
+/** The service closes 1,024 channels in one request. One has the record of the repair. */
+const cancelledMax = 1023;
 
 /** @throws `not_found`, `not_ready`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function reset(service: Service, id: string, given: ResetOptions): Promise<RetryOut> {
@@ -69,8 +68,7 @@ export async function reset(service: Service, id: string, given: ResetOptions): 
 async function moveWaiting(service: Service, seen: Seen, run: StoredData, options: ResetOptions): Promise<Effects> {
   const { version, isDryRun, requestId } = options;
   const repair = { ...newRepair(service, "reset", options), step: startSelect, version };
-  if (!isDryRun)
-    await amend(service, seen, { data: withRepair(inVersion(run, run, version), repair), patch: {} }, requestId);
+  if (!isDryRun) await amend(service, seen, { data: inVersion(run, run, version), patch: {}, repair }, requestId);
   return {};
 }
 
@@ -90,7 +88,7 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
   const error = done && "error" in done.result ? shortError(done.result.error) : undefined;
   const repair = { ...newRepair(service, "reset", options), step: plan.step, version, error };
   const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed() });
-  const data = withRepair(inVersion({ ...retried, received }, plan.run.data, version), repair);
+  const data = inVersion({ ...retried, received }, plan.run.data, version);
   const body = {
     ...(await patchOf(service, state, data, plan.run.data)),
     Labels: withMark(state.Labels, undefined),
@@ -100,7 +98,7 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
     // Its worker takes its places again, as after a retry.
     Free: [...new Set(state.Places?.map(({ As }) => As))],
   };
-  return (await rewrite(service, state, body, requestId)) ? effects : {};
+  return (await rewrite(service, state, body, { repair, requestId })) ? effects : {};
 }
 
 /** Only the last requests can still have a caller. A channel that loses its last owner goes after the retention time. */

@@ -7,7 +7,7 @@ import { journalChange, writeRun } from "../protocol/format.js";
 import { ownChannels } from "../protocol/names.js";
 import { owedBy, retriedRun } from "../protocol/owed.js";
 import { channelPath } from "../protocol/paths.js";
-import { withRepair, type NewRepair } from "../protocol/repair.js";
+import type { NewRepair } from "../protocol/repair.js";
 import { shortError } from "../protocol/shorten.js";
 import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
@@ -19,7 +19,7 @@ import type { CloseItem, PatchBody } from "../protocol/requests.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import { checkRepeated, repeatedBy } from "./children.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
-import { listedMax, newRepair, repairOut, type RepairOptions } from "./repair.js";
+import { listedMax, newRepair, recorded, repairOut, type RepairOptions } from "./repair.js";
 import { forget } from "./restart.js";
 import type { Service } from "./service.js";
 import { retryInSteps } from "./several-requests.js";
@@ -143,8 +143,7 @@ async function store(
   options: Revival & { readonly children: Readonly<Record<string, boolean>> },
 ): Promise<boolean> {
   const { requestId, request, repair, parent, children, settled } = options;
-  const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed(), request });
-  const data = withRepair(retried, { ...repair, error: shortError(plan.run.error) });
+  const data = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed(), request });
   // The end of a terminated parent is still closed, and would cancel the task at once.
   const isCalled = data.task && parent?.ownId === data.parent && parent?.status !== "terminated";
   const body = {
@@ -160,7 +159,7 @@ async function store(
   };
   try {
     if (!(await service.has("atomicChanges"))) return await retryInSteps(service, state, body);
-    return await rewrite(service, state, body, requestId);
+    return await rewrite(service, state, body, { repair: { ...repair, error: shortError(plan.run.error) }, requestId });
   } catch (error) {
     if (body.Journal?.Add?.length) unless("too_large", "too_many")(error);
     throw body.Journal?.Add?.length ? movesTooMuch(service, state) : error;
@@ -171,9 +170,10 @@ async function store(
 export async function rewrite(
   service: Service,
   state: StateOut,
-  body: PatchBody,
-  requestId?: string,
+  change: PatchBody,
+  { repair, requestId }: Pick<Revival, "repair" | "requestId">,
 ): Promise<boolean> {
+  const body = await recorded(service, state, change, repair);
   const chans = body.Reopen ?? [];
   const [more, Reopen] = [chans.slice(0, -reopenedMax), chans.slice(-reopenedMax)];
   if (more.length > 0 && (await isRepeated(service, state, requestId))) return false;

@@ -6,7 +6,6 @@ import { errorOf } from "../protocol/format.js";
 import { cancelChannel, resultChannel, resultOwner } from "../protocol/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import { retriedRun } from "../protocol/owed.js";
-import { withRepair } from "../protocol/repair.js";
 import type { CloseItem } from "../protocol/requests.js";
 import type { Completion, DoneData, StoredData } from "../protocol/run.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
@@ -16,9 +15,6 @@ import { isAfter, isRepeated, requestIdFor } from "./change.js";
 import { readOutline } from "./outline.js";
 import {
   amend,
-  awaitRelease,
-  unrecorded,
-  whileHeld,
   checkCluster,
   newRepair,
   repairOut,
@@ -42,14 +38,14 @@ const mayHaveEffect = "An attempt that has begun may still have its effect. Sett
 export async function settle(service: Service, id: string, given: SettleOptions): Promise<RetryOut> {
   await checkCluster(service, "A step can be settled");
   const options = { ...given, requestId: given.isDryRun ? undefined : requestIdFor("settle", given.requestId) };
-  const effects = await withRepairedRun(service, id, options, async (seen, looks) => {
+  const effects = await withRepairedRun(service, id, options, async (seen) => {
     const { run, done, status } = seen;
     checkReadable(service, seen);
     if (run && !hasEnded(seen)) {
       const target = await openTarget(service, seen, run, options);
-      if (target?.child === undefined) return target ? settleStep(service, seen, run, target, options) : {};
-      awaitRelease(service, seen, looks);
-      return settleCall(service, seen, run, target, options);
+      if (target === undefined) return {};
+      if (target.child === undefined) return settleStep(service, seen, run, target, options);
+      return settleCall(service, seen, target, options);
     }
     if (done && (done.failed ?? isOwing(seen))) return settleFailed(service, seen, done, options);
     throw service.error("ended", `${id} has ended: it is ${status}. To repeat one of its steps, reset it.`);
@@ -72,21 +68,15 @@ async function settleStep(
   const interrupted = state.Holder && { interrupted: `${repair.step} was settled by hand` };
   const settled = withOutcome({ ...inNextTurn(state, run), ...interrupted }, target, options.outcome, repair.t);
   const sleepers = sleepersOf(state, run).filter(({ op }) => op === target.op);
-  const amendment = awakened(state, withRepair(settled, repair), sleepers);
+  const amendment = { data: settled, ...awakened(state, settled, sleepers), repair };
   return isAfter(await amend(service, seen, amendment, options.requestId), state) ? effects : {};
 }
 
 /** The caller gets the result like any other, so a worker that holds it can go on. */
-async function settleCall(
-  service: Service,
-  seen: Seen,
-  run: StoredData,
-  target: Target,
-  options: SettleOptions,
-): Promise<Effects> {
+async function settleCall(service: Service, seen: Seen, target: Target, options: SettleOptions): Promise<Effects> {
   const { state, space } = seen;
   const Settled = settledOut(seen, target);
-  const effects = { Settled, Warnings: [mayHaveEffect, ...(state.Holder ? [unrecorded(state.ID, whileHeld)] : [])] };
+  const effects = { Settled, Warnings: [mayHaveEffect] };
   if (options.isDryRun) return effects;
   const task = `${space}${target.child}`;
   const Close = [
@@ -94,8 +84,7 @@ async function settleCall(
     { Chan: cancelChannel(task), Value: `its call was settled by ${options.by ?? "hand"}`, IfOpen: true },
   ];
   const repair = { ...newRepair(service, "settle", options), step: Settled.Name };
-  const data = state.Holder ? undefined : withRepair(run, repair);
-  return isAfter(await amend(service, seen, { data, patch: { Close } }, options.requestId), state) ? effects : {};
+  return isAfter(await amend(service, seen, { patch: { Close }, repair }, options.requestId), state) ? effects : {};
 }
 
 /** Undefined for a repeated request. @throws `bad_request`; `lock_error`, which leads to another look */

@@ -9,6 +9,7 @@ import type { RecordOut, TimelineOut } from "../protocol/runs.js";
 import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
+import { readRepairs } from "./repair.js";
 import type { Service } from "./service.js";
 import { checkReadable, decode, get, seeRun, withInput } from "./states.js";
 import { entriesOf, type PageQuery } from "./timeline-pages.js";
@@ -42,6 +43,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
     ...known,
     problem: summary.Problem,
     unread,
+    repairs: isLast ? await readRepairs(service, seen.state) : [],
   });
   const next = order === "oldest" ? !isLast && to : !isFirst && from;
   return { ...timeline, Records: await withSenders(service, id, timeline.Records), Cursor: next ? String(next) : null };

@@ -4,11 +4,10 @@
 import { awakened, sleepersOf } from "../protocol/amend.js";
 import { resultOwner } from "../protocol/names.js";
 import { stepNameIn } from "../protocol/operation.js";
-import { withRepair } from "../protocol/repair.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import { isAfter, requestIdFor } from "./change.js";
-import { amend, awaitRelease, checkCluster, newRepair, repairOut, unrecorded, whileHeld } from "./repair.js";
+import { amend, checkCluster, newRepair, repairOut } from "./repair.js";
 import { withRepairedRun, type Effects, type RepairOptions } from "./repair.js";
 import { retry, type RetryOptions } from "./retry.js";
 import type { Service } from "./service.js";
@@ -34,26 +33,23 @@ export async function retryOrTryNow(
   // It shares the IDs of a retry, because the run may have failed when the request is repeated.
   const options = { ...given, requestId: requestIdFor("retry", given.requestId) };
   const all = await wakeAll(service, id, options);
-  const Again = all.flatMap((one) => one.Again ?? []);
-  return repairOut(id, options, { Again, Warnings: all.flatMap((one) => one.Warnings ?? []) });
+  return repairOut(id, options, { Again: all.flatMap(({ Again = [] }) => Again) });
 }
 
 /** The named run comes first. So a repetition learns when the request took effect, and leaves later backoffs alone. */
 async function wakeAll(service: Service, id: string, options: RepairOptions): Promise<Effects[]> {
   const below = await sleepingBelow(service, id);
   let firstMs = Infinity;
-  const own = await withRepairedRun(service, id, options, async (seen, looks) => {
+  const own = await withRepairedRun(service, id, options, async (seen) => {
     checkReadable(service, seen);
     if (!isOpen(seen) || (below.length === 0 && !hasSleeper(seen))) throw noBackoff(service, seen);
-    awaitRelease(service, seen, looks);
     const { repeatsMs = Infinity, ...effects } = await wake(service, seen, options);
     firstMs = repeatsMs;
     return effects;
   });
   const others = await inGroups(service, below, (part, child) =>
-    withRepairedRun(part, child, options, async (seen, looks) => {
+    withRepairedRun(part, child, options, async (seen) => {
       if (!hasSleeper(seen) || seen.state.UpdatedAt > firstMs) return {};
-      awaitRelease(part, seen, looks);
       return wake(part, seen, options);
     }),
   );
@@ -65,16 +61,17 @@ async function wake(service: Service, seen: Seen, options: RepairOptions): Promi
   const { state, run } = seen;
   if (run === undefined) return {};
   const { ID, Holder } = state;
+  // The time of a step without a timer is in the data, and a write of that would interrupt the steps that run.
   const sleepers = sleepersOf(state, run).filter(({ timer }) => !Holder || timer !== undefined);
   if (!options.isDryRun) {
-    const { data, patch } = awakened(state, withRepair(run, newRepair(service, "now", options)), sleepers);
-    const answer = await amend(service, seen, Holder ? { patch } : { data, patch }, options.requestId);
+    const amendment = { ...awakened(state, run, sleepers), repair: newRepair(service, "now", options) };
+    const answer = await amend(service, seen, amendment, options.requestId);
     if (!isAfter(answer, state)) return { repeatsMs: answer.UpdatedAt };
   }
   const Again = sleepers.map(({ op, is }): AgainOut => {
     return { ID, Op: op, Kind: "step", Name: stepNameIn(is) ?? is, Status: "retrying", Keys: "same" };
   });
-  return { Again, Warnings: Holder ? [unrecorded(ID, whileHeld)] : [] };
+  return { Again };
 }
 
 /** The IDs of the runs with a step in backoff that this one awaits, directly or through others. @throws `too_many` */

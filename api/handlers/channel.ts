@@ -5,7 +5,7 @@ import { SlctError } from "../../protocol/errors.js";
 import type { Node } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import type { Chan } from "../../select/types.js";
-import { accepted, bodyOf, chanOf, freshen, freshnessOf, json, reachMinIndex, submit } from "../exchange.js";
+import { accepted, bodyOf, chanOf, chunks, freshen, freshnessOf, json, reachMinIndex, submit } from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
 import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
@@ -63,7 +63,10 @@ export async function getChan(exchange: Exchange): Promise<Reply> {
   const name = chanOf(exchange);
   const { index, record } = await exchange.api.node.chan(name, freshnessOf(exchange));
   if (!record) throw new SlctError("not_found", `There is no channel ${JSON.stringify(name)}.`);
-  return json(200, channelOut(record.chan, record.oldestWaiterMs), index);
+  const out = channelOut(record.chan, record.oldestWaiterMs);
+  const value = exchange.query.get("value") === "true" ? record.chan.closed?.value : undefined;
+  if (value === undefined) return json(200, out, index);
+  return chunks(200, [`${JSON.stringify(out).slice(0, -1)},"Value":`, value, "}"], index);
 }
 
 export async function listChans(exchange: Exchange): Promise<Reply> {

@@ -305,7 +305,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /channel/{chan}": {
     summary: "Look at a channel.",
-    parameters: ["chan", ...read],
+    parameters: ["chan", "closedValue", ...read],
     answers: { 200: "Channel" },
     errors: ["not_found"],
   },

@@ -16,6 +16,18 @@ test("a forced change nests the text of the old data, and spares a later state w
   expect(await api.ask("ops", "PATCH /state/a", end)).toMatchObject({ status: 412, body: { Status: "waiting" } });
 });
 
+test("an amendment keeps selects and results, and ends the lease only with new data", async () => {
+  api.use({});
+  await api.ask("ops", "PUT /state/m", { Selects: [{ ID: "wait" }, { ID: "now", Cases: [{ Op: "default" }] }] });
+  const { Lock } = (await api.ask("ops", "POST /state/m/lock", {})).body as { Lock: string };
+  const read = async () => (await api.ask("ops", "GET /state/m?holder=true")).body;
+  await api.ask("ops", "PATCH /state/m", { Amend: true, Add: [{ ID: "more" }] });
+  expect(await read()).toMatchObject({ Status: "running", Holder: { Details: null } });
+  await api.ask("ops", "PATCH /state/m", { Amend: true, Data: 1 });
+  expect((await api.ask("ops", "PATCH /state/m", { Lock, Data: 2 })).body).toMatchObject({ code: "lock_error" });
+  expect(await read()).toMatchObject({ Status: "pending", Data: 1, Selects: { length: 3 }, Results: { length: 1 } });
+});
+
 test("data cannot be nested without end", async () => {
   api.use({});
   await api.ask("ops", "PUT /state/deep", { Data: ['"[{\\'] });
@@ -47,6 +59,7 @@ test("a state shows its traits, and can be sent back with them", async () => {
 });
 
 test.each<[string, object, string]>([
+  ["PATCH", { Amend: true, Force: true }, "no Force"],
   ["PATCH", { Force: true, Lock: "x" }, "takes no Lock"],
   ["PATCH", { Force: true, Cancel: ["x"] }, "takes no Cancel"],
   ["PATCH", { Force: true, Nest: "old", Data: [] }, "needs an object"],

@@ -87,12 +87,11 @@ describe("try now", () => {
   test("and a resume leave a running step alone", async () => {
     await beginSlow((p) => Promise.all([hang(p, "upload"), bank(p)]));
     await client.pauseState(id);
-    expect(await client.resumeRun(id)).toMatchObject({
-      Warnings: [expect.stringContaining("executing")],
-    });
+    await client.resumeRun(id);
     await client.retry(id, { now: true });
     await pass(5000);
     expect(ran).toEqual(["upload", "charge", "charge"]);
+    expect(await repairs()).toEqual(["resumed by test", "tried now by test"]);
   });
 });
 
@@ -253,10 +252,12 @@ describe("the timeline", () => {
     ]);
   });
 
-  test("keeps only the last repairs", async () => {
+  test("keeps only the last repairs, and they go with the run", async () => {
     await begin((p) => p.sleep("1h"));
     for (let n = 0; n <= repairsMax.count; n++) await client.pauseState(id).then(() => client.resumeRun(id));
     expect(await repairs()).toHaveLength(repairsMax.count);
+    await client.deleteState(id, { force: true });
+    expect((await client.listChannels({ prefix: id })).Channels).toEqual([]);
   });
 });
 

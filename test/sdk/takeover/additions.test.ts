@@ -36,6 +36,18 @@ function deploy(version: Version, code: Code, more: Pick<WorkerOptions, "codec" 
 const start = (id: string, input: string | null = null) =>
   cluster.client.start({ name: "job", version: "1" }, input, { id });
 
+test("a worker of 0.3.0 carries out repairs, and the timeline keeps them", async () => {
+  const { client } = cluster;
+  let attempts = 0;
+  deploy("0.3.0", (p) => p.step("charge", () => Promise.reject(new Error(`attempt ${++attempts}`))));
+  const run = await start("1");
+  for (const repair of [() => run.retry({ now: true }), () => run.reset("charge"), () => run.settle("1", { value: 7 })])
+    await cluster.untilQuiescent().then<unknown>(repair);
+  expect([await run.result(), attempts]).toEqual([7, 3]);
+  const repairs = (await client.getTimeline(run)).Records.filter(({ Kind }) => Kind === "repair");
+  expect(repairs.map(({ Name }) => Name)).toEqual(["now", "reset", "settle"]);
+});
+
 describe("a rejected promise", () => {
   const codec: Codec = {
     name: "plain",
