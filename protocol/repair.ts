@@ -32,7 +32,7 @@ export type StoredRepair = Pick<Repair, "n" | "what" | "t"> & { readonly notes: 
 
 /** The value of the channel. */
 export interface RepairLog {
-  /** That of the state. The channels of an earlier run with the same ID can outlast it for a moment. */
+  /** That of the state. The channels of an earlier run with the same ID can outlast it. */
   readonly life: number;
   /** The oldest first. */
   readonly repairs: readonly StoredRepair[];

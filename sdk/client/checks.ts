@@ -142,8 +142,8 @@ const checks: Readonly<Record<string, Check>> = {
   getTimeline: { at: 1, kinds: timeline, first: idOf },
   terminate: { at: 2, kinds: { requestId: text, ...call }, first: idOf },
   fork: { at: 1, kinds: fork, first: strictly(fork) },
-  settle: { at: 3, kinds: repair, first: strictly(repair) },
-  reset: { at: 2, kinds: reset, first: strictly(reset) },
+  settle: { at: 3, kinds: repair, first: strictly(repair, required(text)) },
+  reset: { at: 2, kinds: reset, first: strictly(reset, text) },
   resumeRun: { at: 1, kinds: repair, first: strictly(repair) },
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
@@ -246,9 +246,9 @@ function runsOf(where: string, given: unknown, options: unknown): unknown {
 }
 
 /** A misspelt `from` would run everything again, and a misspelt `dryRun` would make the change. */
-function strictly(kinds: Kinds): NonNullable<Check["first"]> {
-  return (where, given, options) => {
-    refuseAny(where, problemsOf(options, kinds));
+function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]> {
+  return (where, given, options, step) => {
+    refuseAny(where, [...problemsOf({ step }, { step: stepKind }), ...problemsOf(options, kinds)]);
     return idOf(where, given);
   };
 }

@@ -157,6 +157,7 @@ describe("settle", () => {
     await expect(client.settle(id, "charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
     await expect(client.settle(id, "child", { value: 7 })).rejects.toThrow("Settle a step of child/1");
     await expect(client.settle(id, "2", { value: 7 }, { dryrun: true } as never)).rejects.toThrow("dryRun");
+    await expect(client.reset(id, { dryRun: true } as never)).rejects.toThrow("client.reset: ");
     await client.settle(id, "2", { value: 7 });
     expect(await result()).toBe(7);
   });
@@ -252,12 +253,15 @@ describe("the timeline", () => {
     ]);
   });
 
-  test("keeps only the last repairs, and they go with the run", async () => {
+  test("keeps only the last repairs, and none of an earlier run with the ID", async () => {
     await begin((p) => p.sleep("1h"));
     for (let n = 0; n <= repairsMax.count; n++) await client.pauseState(id).then(() => client.resumeRun(id));
     expect(await repairs()).toHaveLength(repairsMax.count);
     await client.deleteState(id, { force: true });
-    expect((await client.listChannels({ prefix: id })).Channels).toEqual([]);
+    await client.start("main", null, { id: "1" });
+    expect(await repairs()).toEqual([]);
+    await cluster.advance("8 days");
+    expect((await client.listChannels({ prefix: `${id}/~repairs` })).Channels).toEqual([]);
   });
 });
 
