@@ -5,6 +5,7 @@ import { Option, type Command, type OptionValues } from "@commander-js/extra-typ
 import { countText } from "../../../protocol/phrase.js";
 import { statusFilters, type RunStatusFilter } from "../../../protocol/runs.js";
 import type { ChangeRunsOptions } from "../../../sdk/client/runs.js";
+import { isSlctError } from "../../../sdk/values/errors.js";
 import { key, pairs } from "../arguments.js";
 import { noteOf } from "../errors.js";
 import { confirm } from "../input.js";
@@ -80,8 +81,11 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     const { length } = (await client.changeRuns(verb, filter, { ...details, dryRun: true })).Changed;
     if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, signal))) return 1;
   }
-  if (!dryRun) onEffect?.();
-  const { Changed, Refused } = await client.changeRuns(verb, filter, { ...details, dryRun });
+  const { Changed, Refused } = await client.changeRuns(verb, filter, { ...details, dryRun }).catch((error: unknown) => {
+    // Only a wrong filter is always refused before the first change.
+    if (!dryRun && !isSlctError(error, "bad_request")) onEffect?.();
+    throw error;
+  });
   for (const id of Changed) await report(shell, verb, id, dryRun);
   for (const { ID, Error } of Refused) process.stderr.write(noteOf(`${ID}: ${Error.Message}`));
   if (Refused.length > 0 && !dryRun && afterRefusals) process.stderr.write(noteOf(afterRefusals));

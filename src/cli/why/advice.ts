@@ -23,7 +23,7 @@ export function repairAdviceText(repair: RepairAdvice, suggest: Suggest): string
     case "reset":
       return `To see what a reset repeats: ${suggest(`run reset --dry-run ${option("from", repair.step)}`, id)}`;
     case "changeVersion":
-      return `To see what a reset repeats: ${suggest("run reset --dry-run --from start --code-version VERSION", id)}`;
+      return `To see what a reset repeats: ${suggest("run reset --dry-run --from STEP --code-version VERSION", id)}`;
   }
 }
 
