@@ -29,6 +29,7 @@ export default {
     "sdk/values/web.ts:Response",
     "sdk/library/schedules/scheduler.ts:Handlers",
     "sdk/ai/options.ts:settingNames",
+    "sdk/client/processes.ts:ProcessCalls",
     "protocol/run.ts:Path",
     "protocol/runs.ts:runStatuses",
   ],

@@ -6,7 +6,8 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { letterOf } from "../../protocol/run.js";
-import type { Client, StartAndTellOptions } from "../client.js";
+import type { StartAndTellOptions } from "../client.js";
+import type { ProcessCalls } from "../client/processes.js";
 import type { LoopContext, LoopDone, ProcessContext } from "../process/context.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 import type { OwnContext } from "../process/instance.js";
@@ -47,7 +48,7 @@ export interface Windows<Event> extends ProcessDefinition<null, void> {
    * Stores an event for the window of `key`. It waits for no worker.
    * @throws SlctError `too_many` if 10,000 events of this key wait for a worker
    */
-  add(client: Pick<Client, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
+  add(client: Pick<ProcessCalls, "startAndTell">, key: string, event: Event, options?: AddOptions): Promise<void>;
 }
 
 /** The limits of a window. It keeps them, because a replay under those of a later deployment would not fit its journal. */
