@@ -149,11 +149,10 @@ export function forgetClosed({ since, open }: Run): void {
 
 /** The members of `Data` for the timeline. */
 export function runNotes(run: Run): RunNotes {
-  const { parent, repairs } = run.data;
+  const { parent } = run.data;
   const always = {
     ...(parent !== undefined && { parent }),
     ...(run.names && { names: run.names }),
-    ...(repairs && { repairs }),
   };
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {

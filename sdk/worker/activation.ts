@@ -74,8 +74,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   if (data.gaps) return holder.store(await completeRetry(state, data, holder, runtime));
   const admitted = await admission(state, data, holder, runtime);
   if (admitted === undefined) return;
-  // A run in memory does not know of a later repair.
-  const life = `${state.CreatedAt} ${data.seed} ${data.repairs?.at(-1)?.n ?? 0}`;
+  const life = `${state.CreatedAt} ${data.seed}`;
   const outbox = await openOutbox(state.ID, admitted.data, holder);
   const runner =
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
