@@ -75,11 +75,12 @@ export class Run {
   }
 
   #contextOf<P extends ProcessContext>(p: P): P {
-    const own: Pick<ProcessContext, "step" | "go" | "scope" | "loop"> = {
+    const own: Pick<ProcessContext, "step" | "go" | "scope" | "loop" | "map"> = {
       step: (name, run, ...options) =>
         p.step(name, (step) => this.#attempt(p.info.id, name, step, async (own) => run(own)), ...options),
       go: (run) => p.go((inner) => run(this.#contextOf(inner))),
       scope: (run, options) => p.scope((inner) => run(this.#contextOf(inner)), options),
+      map: (items, each, options) => p.map(items, (item, inner, n) => each(item, this.#contextOf(inner), n), options),
       loop: (carry, body) => p.loop(carry, (next, inner) => body(next, this.#contextOf(inner))),
     };
     return extended(p, own);

@@ -12,6 +12,7 @@ import type { CallOptions } from "../../client/request.js";
 import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states.js";
 import { decode, type Codecs } from "../../values/codec.js";
 import { SlctError, unless } from "../../values/errors.js";
+import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
 
 /** States in one page. The service also ends a page at a size. */
@@ -74,8 +75,8 @@ export class Reader {
   async dataOf({ Data }: StateOut): Promise<ProcessData | undefined> {
     const data: unknown = await decode(this.#codecs, Data);
     if (isProcessData(data)) return data;
-    const { slct, process } = (data ?? {}) as Partial<Record<string, unknown>>;
-    if (typeof slct !== "number" || typeof process !== "string") return undefined;
+    const isLikeRun = isRecord(data) && ["process", "version", "seed", "turn"].every((member) => member in data);
+    if (!isLikeRun) return undefined;
     throw new SlctError("bad_answer", "a newer release of the SDK has written it");
   }
 

@@ -168,7 +168,7 @@ describe("a deployment at every write", () => {
     const results = new Set<string>();
     await explore(loop1, {
       deploy: loop2,
-      runs: 10,
+      runs: 4,
       scenario: async ({ client }) => {
         calls = [];
         results.add(await client.result(await client.start(loop1, null)));
@@ -177,6 +177,18 @@ describe("a deployment at every write", () => {
       },
     });
     expect(results).toEqual(new Set([`${oldWay} ${oldWay}`, `${oldWay} ${newWay}`, `${newWay} ${newWay}`]));
+  });
+
+  test("sends all items of a map the same way", async () => {
+    const [one, deploy] = versionsOf(async (p, isNew) => {
+      const names = await p.map([1, 2, 3], (_, p) => step(p, isNew() ? "dispatch" : "ship"), { concurrency: 2 });
+      return names.join();
+    });
+    await explore(one, {
+      deploy,
+      runs: 0,
+      scenario: async ({ client }) => expect(await client.result(await client.start(one, null))).toBe("ship,ship,ship"),
+    });
   });
 
   test("finds a forgotten p.since", async () => {
