@@ -152,7 +152,7 @@ function verbsOf(calls: Calls, id: string, declared: Declarations): Omit<RunHand
       return calls.vars<never>(id, { ...options, ...(isReached && { until: isReached }) });
     },
     tell: (name, value, options) => calls.tell(id, signalOf(declared, name), value, options),
-    ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options) as Promise<never>,
+    ask: (name, value, options) => calls.ask(id, requestOf(declared, name, "input"), value, options),
     cancel: (reason, options) => calls.cancel(id, reason, options),
     terminate: (reason, options) => calls.terminate(id, reason, options),
     resume: async (options) => (await calls.resumeRun(id, options).catch(unless("ended")))?.Resumed === true,

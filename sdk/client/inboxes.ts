@@ -44,14 +44,21 @@ export interface StartAndTellOptions extends RunOptions, MutationOptions {
 /** A message does not wait longer for the name of its sender. */
 const nameMsMax = 1000;
 
+/** Checks a value with its schema. */
+async function messageOf<T>(
+  access: Access,
+  name: Topic<T, unknown>,
+  value: T,
+  headers: ProcessHeaders,
+  options: CallOptions,
+) {
+  const stored = store(value ?? null, "a message");
+  await validateStored(name, stored);
+  const letter = { ...stored, ...storedHeaders(headers) };
+  return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
+}
+
 export function inboxCalls(access: Access) {
-  /** Checks a value with its schema. */
-  async function messageOf<T>(name: Topic<T, unknown>, value: T, headers: ProcessHeaders, options: CallOptions) {
-    const stored = store(value ?? null, "a message");
-    await validateStored(name, stored);
-    const letter = { ...stored, ...storedHeaders(headers) };
-    return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };
-  }
   return {
     /**
      * Stores a message for `p.inbox(name)`. It waits neither for the process nor for a worker.
@@ -61,7 +68,7 @@ export function inboxCalls(access: Access) {
       const { requestId, ...others } = options;
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const message = await messageOf(name, value, headers, others);
+        const message = await messageOf(access, name, value, headers, others);
         await tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true });
       });
     },
@@ -71,7 +78,7 @@ export function inboxCalls(access: Access) {
       const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };
       return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
-        const { inbox, ...message } = await messageOf(name, value, headers, others);
+        const { inbox, ...message } = await messageOf(access, name, value, headers, others);
         const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
         const answer = await ask(serviceOf(access, others), id, asking);
         if ("why" in answer) throw rejectionError(answer);
@@ -99,7 +106,7 @@ export function inboxCalls(access: Access) {
       const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
       const send = async () =>
         startAndTell(serviceOf(access, limits), {
-          ...(await messageOf(name, value, told.headers, limits)),
+          ...(await messageOf(access, name, value, told.headers, limits)),
           run: await withDefinition(
             serviceOf(access, limits),
             newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers }),

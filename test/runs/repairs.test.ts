@@ -26,17 +26,20 @@ const retry = { first: "1h", max: "1h" } as const;
 const bank = (p: ProcessContext, name = "charge") => p.step(name, () => callBank(name), { retry });
 const step = (p: ProcessContext, name: string) => p.step(name, () => void ran.push(name));
 const hang = (p: ProcessContext, name: string, attempts = 10) =>
-  p.step(name, ({ signal, attempt }) => ran.push(name) && (attempt > 1 || once(signal, "abort").then(() => false)), {
-    retry: { attempts },
-  });
+  p.step(
+    name,
+    ({ signal, attempt }) => ran.push(name) > 0 && (attempt > 1 || once(signal, "abort").then(() => false)),
+    {
+      retry: { attempts },
+    },
+  );
 const pay = activity<null, string>("tasks", "pay", { retry });
 const activities = [implement(pay, () => callBank("pay"))];
 const child = workflow("child", { version: 1 }, (p) => p.call(pay, null));
-const requests = { plan: { input: typed<number>(), output: typed<number>() } };
 const secret = { codec: encrypted(new Uint8Array(16)) };
 
 async function begin(code: Code, options: Partial<typeof secret> = {}): Promise<void> {
-  const main = workflow("main", { version: 1, requests }, code as () => Promise<unknown>);
+  const main = workflow("main", { version: 1 }, code);
   cluster.worker({ processes: [main, child], activities, warn: () => undefined, ...options });
   client = cluster.newClient(options);
   await client.start(main, null, { id: "1" });
@@ -200,15 +203,17 @@ describe("reset", () => {
   });
 
   test("does not give the run a request again, and tells its caller", async () => {
-    await begin((p) =>
-      p
-        .request("plan")
-        .then(() => step(p, "a"))
-        .then(() => p.sleep("1h")),
-    );
-    const asked = failureOf(client.run(id).ask("plan", 1));
+    const requests = { plan: { input: typed<number>(), output: typed<number>() } };
+    const main = workflow("main", { version: 1, requests }, async (p) => {
+      await p.request("plan");
+      await p.step("a", () => ran.push("a"));
+      await p.sleep("1h");
+    });
+    quietWorker({ workflows: [main] });
+    const run = await cluster.client.start(main, null);
+    const asked = failureOf(run.ask("plan", 1));
     await cluster.untilQuiescent();
-    await client.run(id).reset("start");
+    await run.reset("start");
     await cluster.untilQuiescent();
     expect([(await asked).code, ran]).toEqual(["unanswered", ["a"]]);
   });
