@@ -115,8 +115,8 @@ export const tiers: readonly Tier[] = [
       ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
       ...["e2e/compatibility/programs", "e2e/released"],
       ...["deploy/git-install", "e2e/disasters/lost-nodes"],
-      ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "why"),
-      ...below("e2e/sdk", "leftovers", "places", "sdk-backend"),
+      ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "verbs", "why"),
+      ...below("e2e/sdk", "leftovers", "places", "renewals", "sdk-backend"),
     ],
   },
   // It builds the declarations again, which the static checks read.

@@ -15,14 +15,14 @@ export interface Relabelled {
 const ownMax = labelsMax - 1;
 
 /** @param before the labels that the state has */
-export function relabel({ origin: { process }, vars, stored }: Run, before: Labels): Relabelled {
+export function relabel({ origin, vars, stored }: Run, before: Labels): Relabelled {
   const labels: Record<string, string> = { ...before };
   const skipped: string[] = [];
-  const names = process.labels ?? [];
+  const names = origin.process.labels ?? [];
   for (const name of names) {
     const value = vars[name] ?? undefined;
     const skip = (why: string) =>
-      skipped.push(`workflow ${process.name}: the label ${name} is skipped, because ${why}`);
+      skipped.push(`workflow ${origin.process.name}: the label ${name} is skipped, because ${why}`);
     if (!isLabelValue(value)) {
       // A label of the start stays. One that came from the variable goes with its value.
       if (labels[name] === stored.vars[name]) delete labels[name];
