@@ -4,7 +4,7 @@
  * The search index knows the status and the labels of a state. The label `slct` adds what those do not tell, and the data
  * of each state decides.
  */
-import type { CountsOut, StatesOut, Status } from "../protocol/answers.js";
+import type { CountsOut, StateOut, StatesOut, Status } from "../protocol/answers.js";
 import { hiddenPrefixes, isHiddenFrom } from "../protocol/internal.js";
 import { prefixOf } from "../protocol/names.js";
 import { markLabel, markValues, type Mark } from "../protocol/labels.js";
@@ -162,9 +162,11 @@ async function exactCounter(service: Service, query: RunQuery, total: CountsOut)
   const { States, Cursor } = await get<StatesOut>(service, "/state", asked);
   if (Cursor !== null) return undefined;
   const runs = States.filter((state) => !isHiddenFrom(query, state.ID) && see(state));
+  // A worker of 0.2.0 gives a cancelled run no mark.
+  const markOf = (state: StateOut) => state.Labels?.[markLabel] ?? see(state)?.status;
   return (mark) => {
     const Counts = { ...total.Counts };
-    const marked = runs.filter(({ Labels }) => mark === undefined || Labels?.[markLabel] === mark);
+    const marked = runs.filter((state) => mark === undefined || markOf(state) === mark);
     for (const status of Object.keys(Counts) as Status[])
       Counts[status] = marked.filter(({ Status }) => Status === status).length;
     return Promise.resolve({ Counts, Complete: true });

@@ -68,7 +68,7 @@ function blockedAmong(model: Model, waiting: readonly Run[]): Map<Run, readonly 
   return blocked;
 }
 
-/** A paused run that has not begun blocks nobody, but it may have spent its place at a rate. */
+/** A paused run that has not begun blocks nobody, but it may have spent its place at a rate, and then waits for that itself. */
 function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
   const span = { fromMs: model.nowMs - graceMs, toMs: model.nowMs };
   const mayHold = (other: Run) =>
@@ -77,7 +77,7 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
     // A released worker would not notice that its run has lost a place, so the run keeps it.
     (other.status === "paused" && other.hasMetRelease === true) ||
     (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
-  const rivals = rivalsOf(model, run, slot).filter(mayHold);
+  const rivals = [...rivalsOf(model, run, slot), run].filter(mayHold);
   const isFull = (limit: Limit) => {
     const holders = rivals.filter((other) => mayUse(other, { ...slot, limit }, span));
     return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value: limit.value });
