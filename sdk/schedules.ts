@@ -38,7 +38,7 @@ export interface ScheduleView extends Timetable {
 export interface Schedules {
   /**
    * Makes or changes a schedule. Call it at each start of your program: without a change it has no effect.
-   * If no worker polls for schedules, it returns with a warning, and takes effect when one starts.
+   * With `wait: false` it needs no worker.
    * @throws TypeError or RangeError for a wrong option
    */
   set<Input>(name: string, process: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
@@ -53,9 +53,7 @@ export interface Schedules {
 }
 
 /** How long a call waits for a worker. */
-const answerSeconds = 30;
-/** How often `set` checks meanwhile that there is one. */
-const checkSeconds = 2;
+const answerWait = "30s";
 const prefix = `${scheduleName}/`;
 
 /**
@@ -70,7 +68,9 @@ export function schedules(client: Client): Schedules {
     async set(name, target, input, options) {
       const plan = planOf(target, input, options, (text) => console.warn(`slct: schedule ${name}: ${text}`));
       for (const one of [target.name, queuedName]) processId(one, runKey(name, 0, crypto.randomUUID()));
-      await askAnyway(client, name, "set", plan);
+      if (options.wait !== false) return askAnyway(client, name, "set", plan);
+      await deleteIfEnded(client, name);
+      await send(client, name, "set", plan);
     },
     pause: async (name) => void (await ask(client, name, "pause")),
     resume: async (name) => void (await ask(client, name, "resume")),
@@ -104,45 +104,43 @@ async function askAnyway(client: Client, name: string, verb: Verb, plan: Plan | 
     await ask(client, name, verb, plan);
   } catch (error) {
     if (codeOf(error) !== "ended") throw error;
-    const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
-    if (state !== undefined && hasEnded(state.Status)) await deleteIfUnchanged(client, state);
+    await deleteIfEnded(client, name);
     await ask(client, name, verb, plan);
   }
+}
+
+async function deleteIfEnded(client: Client, name: string): Promise<void> {
+  const state = await client.getState(prefix + name, { journal: false }).catch(unless("not_found"));
+  if (state !== undefined && hasEnded(state.Status)) await deleteIfUnchanged(client, state);
 }
 
 function hasEnded(status: Status): boolean {
   return status === "done" || status === "failed";
 }
 
-async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<T> {
+/** Stores a call for a worker. @returns the ID of the run that gets its result */
+async function send(client: Client, name: string, verb: Verb, plan: Plan | null): Promise<string> {
   if (typeof name !== "string") throw new TypeError(`The name of a schedule must be a string, not ${typeof name}.`);
   const message: ProcessRef<never, unknown> = messages.of(name)[verb];
   const { id } = await client.start(message, plan as never, { headers: plan?.headers ?? {} });
+  return id;
+}
+
+async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | null = null): Promise<T> {
+  const id = await send(client, name, verb, plan);
   try {
-    if (verb === "set") return (await awaitSet(client, { name, id })) as T;
-    return await client.result<T>(id, { wait: `${answerSeconds}s` });
+    return await client.result<T>(id, { wait: answerWait });
   } catch (error) {
     // The message has created the object.
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;
-    const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerSeconds}s, and stays in its queue`;
+    const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerWait}, and stays in its queue`;
     const advice = "Does a worker have `...scheduler.processes`?";
-    throw new SlctError("not_ready", `${what}. ${advice} (${error.message})`, { details: error.details, cause: error });
-  }
-}
-
-/** The message is stored, so a program that starts before its workers need not wait for them. */
-async function awaitSet(client: Client, { name, id }: { name: string; id: string }): Promise<unknown> {
-  for (let seconds = checkSeconds; ; seconds += checkSeconds) {
-    try {
-      return await client.result(id, { wait: `${checkSeconds}s` });
-    } catch (error) {
-      if (!isSlctError(error, "not_ready") || seconds >= answerSeconds) throw error;
-    }
-    const { Workers } = await client.listWorkers({ prefix });
-    if (Workers.some(({ Active }) => Active)) continue;
-    console.warn(`slct: schedule ${name} is stored, and takes effect when a worker has \`...scheduler.processes\`.`);
-    return undefined;
+    const option = verb === "set" ? " To go on without a worker, give `wait: false`." : "";
+    throw new SlctError("not_ready", `${what}. ${advice}${option} (${error.message})`, {
+      details: error.details,
+      cause: error,
+    });
   }
 }
 

@@ -237,18 +237,15 @@ test("runs have the labels and headers of their schedule, also queued and trigge
   expect(await view()).not.toHaveProperty("headers");
 });
 
-test("set needs no worker: it warns, and takes effect when one starts", async () => {
-  const warn = vi.spyOn(console, "warn").mockReturnValue();
-  await Promise.all([plans().set("s", job, "ends", { every: "1h" }), cluster.advance("3s")]);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining("schedule s is stored")]]);
-  warn.mockRestore();
+test("with wait: false, set needs no worker, and takes effect when one starts", async () => {
+  await plans().set("s", job, "ends", { every: "1h", wait: false });
   cluster.worker({ processes: scheduler.processes });
   await cluster.untilQuiescent();
   expect(await view()).toMatchObject({ every: "1h" });
 });
 
-test("without a worker, another call says what is missing", async () => {
-  const refused = expect(plans().pause("s")).rejects.toThrow("scheduler.processes");
+test("without a worker, a call says what is missing", async () => {
+  const refused = expect(plans().set("s", job, "ends", { every: "1h" })).rejects.toThrow("scheduler.processes");
   for (let n = 0; n < 10; n++) await cluster.advance("10s");
   await refused;
 });

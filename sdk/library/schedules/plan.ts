@@ -19,11 +19,13 @@ export interface ScheduleOptions extends Timetable {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The headers of each run. Those that interceptors add to `set` are kept too, except for those of a trace. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** False: `set` returns as soon as it is stored, and takes effect when a worker runs. Default: it waits for a worker. */
+  readonly wait?: boolean | undefined;
 }
 
 type Warn = (message: string) => void;
 
-const optionNames = ["cron", "timeZone", "every", "overlap", "missed", "labels", "headers"];
+const optionNames = ["cron", "timeZone", "every", "overlap", "missed", "labels", "headers", "wait"];
 /** What other schedulers call them. */
 const otherNames = new Map([
   ...["tz", "zone"].map((name) => [name, "timeZone"] as const),
@@ -47,7 +49,8 @@ export function planOf<Input>(
 ): Plan {
   if (!isRecord(options)) throw new TypeError("`set` takes a name, a workflow, its input, and `cron` or `every`.");
   for (const name of Object.keys(options)) checkChoice("A schedule has no option", name, optionNames);
-  const { labels, headers, ...given } = options;
+  const { labels, headers, wait = true, ...given } = options;
+  if (typeof wait !== "boolean") throw new TypeError(`\`wait\` must be true or false: ${shown(wait)}.`);
   checkTimes(given, warn);
   checkTexts("headers", headers);
   checkLabels(labels);

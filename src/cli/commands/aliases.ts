@@ -6,7 +6,7 @@
 import { Command } from "@commander-js/extra-typings";
 import { prefixOf } from "../../../protocol/names.js";
 import { isServed } from "../../../protocol/serves.js";
-import { unless } from "../../../sdk/values/errors.js";
+import { noteOf } from "../errors.js";
 import type { Shell } from "../shell.js";
 import { addChange } from "./run-changes.js";
 import { addTell } from "./run-signals.js";
@@ -15,7 +15,7 @@ import { addHistory, addWhy } from "./why.js";
 
 export function addAliases(program: Command): void {
   const old = new Command().copyInheritedSettings(program);
-  addStart(old, { help: "1, unless the workers have only other versions", of: firstVersion });
+  addStart(old, { help: "1", of: firstVersion });
   for (const add of [addResult, addTell, addVars, addWhy, addHistory]) add(old);
   addChange(old, "cancel", { isTerse: true });
   addChange(old, "terminate");
@@ -26,10 +26,13 @@ export function addAliases(program: Command): void {
   }
 }
 
-/** Undefined if a run of version 1 would wait while workers poll for its workflow. */
-async function firstVersion({ client, signal }: Shell, name: string): Promise<string | undefined> {
-  const known = await client.listWorkers({ prefix: prefixOf(name), signal }).catch(unless("forbidden", "bad_request"));
+/** Warns if a run of version 1 will wait while workers poll for its workflow. */
+async function firstVersion({ client, signal, suggest }: Shell, name: string): Promise<string> {
+  // The start must not fail for the sake of a warning.
+  const known = await client.listWorkers({ prefix: prefixOf(name), signal, retry: false }).catch(() => undefined);
   const offers = known?.Workers.flatMap(({ Active, Types }) => (Active ? Types : [])) ?? [];
   const isLacking = offers.length > 0 && offers.every(({ Serves }) => Serves && !isServed(Serves, "1"));
-  return isLacking ? undefined : "1";
+  const warning = `slct start takes version 1, and no worker has version 1 of ${name}. The run will wait for one`;
+  if (isLacking) process.stderr.write(noteOf(warning, `For the newest version, use: ${suggest("run start", name)}`));
+  return "1";
 }

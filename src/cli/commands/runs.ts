@@ -34,7 +34,7 @@ export function addRuns(program: Command): void {
 /** The version of a start without `--code-version`. */
 interface DefaultVersion {
   readonly help: string;
-  readonly of: (shell: Shell, workflow: string) => Promise<string | undefined>;
+  readonly of: (shell: Shell, workflow: string) => Promise<string>;
 }
 
 /** Without a version, the first worker chooses its newest. */
@@ -65,7 +65,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
           ...(at && { startAt: at }),
           ...(timeout && { timeout }),
         };
-        const version = codeVersion ?? (await byDefault?.of(shell, name));
+        const version = activity === undefined ? (codeVersion ?? (await byDefault?.of(shell, name))) : undefined;
         const definition = await definitionOf(name, { version, activity });
         const started = await repeatable(option("id", id), () =>
           definition ? client.start(definition, input, options) : client.start(name, input, options),

@@ -15,7 +15,7 @@ const { client, deploy, dir, slct, until } = useStage();
 const outputOf = (line: string, input?: string) => printed(slct(line, input));
 const statusOf = async (id: string) => (await client().getRun(id)).Status;
 
-test.concurrent("start takes the newest version, and its old name version 1 if a worker has it", async () => {
+test.concurrent("start takes the newest version, and its old name version 1", async () => {
   const greet = (version: number) => durable("greet", { version }, async (p) => [version, await p.inbox("name")]);
   deploy({ processes: [greet(1), greet(2)] });
   expect(await outputOf("run start greet --id new -l tenant=acme -l a=b=c --priority -5 --timeout 1h 30")).toBe(
@@ -32,11 +32,12 @@ test.concurrent("start takes the newest version, and its old name version 1 if a
   expect(await slct("tell greet/new name 1")).toMatchObject({ code: 73, out: "" });
 });
 
-test.concurrent("the old name of start does not wait for a version 1 that no worker has", async () => {
+test.concurrent("the old name of start warns of a version 1 that no worker has", async () => {
   deploy({ processes: [durable("two", { version: 2 }, (p) => p.inbox("go"))] });
   await until((await client().start("two", null, { id: "a" })).id, isWaiting);
-  await outputOf("start two --id b");
-  expect(await until("two/b", isWaiting)).toMatchObject({ CodeVersion: "2" });
+  const { code, err } = await slct("start two --id b");
+  expect([code, err]).toEqual([0, expect.stringContaining("use: slct run start two")]);
+  expect(await client().getRun("two/b")).toMatchObject({ CodeVersion: "1" });
 });
 
 test.concurrent("a schedule is listed, triggered, paused, resumed and removed", async () => {
