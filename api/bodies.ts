@@ -330,7 +330,7 @@ export const runBodies = {
     Start: Type.Optional(
       Type.Unsafe<Static<typeof StartBody> | null | undefined>({
         anyOf: [{ type: "null" }, ref("StartBody")],
-        description: "If there is no such run, it is started with the message.",
+        description: "If there is no such run, it is started with the signal.",
       }),
     ),
     IfEnded: Type.Optional(

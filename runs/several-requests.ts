@@ -210,6 +210,6 @@ async function makeWay(service: Service, { run: { id }, inbox, ifEnded }: StartA
   if (hasEnded(seen)) {
     if (ifEnded !== "restart") throw service.error("ended", `${id} has ended.`);
     await forgetInSteps(plain, id);
-  } else if (isFull) throw service.error("too_many", `${inboxChannel(id, inbox)} has ${lettersMax} unread messages.`);
+  } else if (isFull) throw service.error("too_many", `${inboxChannel(id, inbox)} has ${lettersMax} unread signals.`);
   else await makeInbox(service, id, inbox);
 }

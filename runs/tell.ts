@@ -61,7 +61,7 @@ export async function tell(service: Service, id: string, message: Message): Prom
     await makeInbox(service, id, inbox);
     answer = await offer();
   }
-  if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread messages.`);
+  if (answer === undefined) throw service.error("too_many", `${Chan} has ${lettersMax} unread signals.`);
   if (answer.Case === 0) throw service.error("ended", `${id} has ended.`);
   if (answer.Error) throw service.error("closed", `${Chan} is closed.`);
 }

@@ -9,7 +9,7 @@ export type { Channel, ChannelLike, Codec, Json, Need, Place, Selected, Standard
 export type { CallOptions as FlowCallOptions, CallReport } from "./flow/step-process.js";
 export type { Endpoint, EndpointLike } from "./flow/endpoint.js";
 export type { HttpClient } from "./flow/http.js";
-export { flowProcesses, flows } from "./flow/flows.js";
+export { flowProcesses, flowProcesses as flowWorkflows, flows } from "./flow/flows.js";
 export type { ExecuteOptions, Flows, FlowView } from "./flow/flows.js";
 export { RawMessage, withHeader } from "./flow/message.js";
 export type { Decoded, Header, Message, StepInput } from "./flow/message.js";

@@ -15,7 +15,7 @@ export function codeWarnings({ name, run }: Runnable): string[] {
   return unwrapped(run).flatMap((code) => {
     const messages = found.get(code) ?? messagesOf(Function.prototype.toString.call(code));
     found.set(code, messages);
-    return messages.map((message) => `process ${name}: ${message}`);
+    return messages.map((message) => `workflow ${name}: ${message}`);
   });
 }
 

@@ -150,7 +150,7 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
 
 async function pausedIn({ client }: TestCluster, cause?: unknown): Promise<Error | undefined> {
   const { States } = await client.listStates({ status: "paused" });
-  return States.map(({ ID, PausedReason = "" }) => new Error(`process ${ID} is paused: ${PausedReason}`, { cause }))[0];
+  return States.map(({ ID, PausedReason = "" }) => new Error(`run ${ID} is paused: ${PausedReason}`, { cause }))[0];
 }
 
 /** Looks for the shortest plan that still fails. */

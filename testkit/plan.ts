@@ -13,7 +13,7 @@ export const faultTexts = {
   a: (what: string) => `the worker dies after ${what}, when that is stored`,
   d: (what: string) => `the request that stores ${what} is lost`,
   l: (what: string) => `the answer to the request that stores ${what} is lost`,
-  c: (what: string) => `the process is cancelled after ${what}`,
+  c: (what: string) => `the run is cancelled after ${what}`,
   // At an attempt of a step.
   s: (what: string) => `a worker that was taken for dead does ${what} while the next one does it`,
   f: (what: string) => `${what} fails once`,

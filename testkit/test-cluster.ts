@@ -175,7 +175,7 @@ export class TestCluster {
       quiet = requests <= 0 && running === 0 ? quiet + 1 : 0;
       if (realMs() > end) {
         throw new Error(
-          `not quiescent after ${quietWithinMs} ms: ${running} processes run, ${requests} requests are answered`,
+          `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
         );
       }
     }
@@ -279,7 +279,7 @@ export class TestCluster {
       if (Status !== "done" && Status !== "failed")
         lines.push(`${ID} is ${Status}${why ? `: ${why}` : ` on ${waitsText(Selects)}`}`);
     }
-    return lines.join("; ") || "no process is there";
+    return lines.join("; ") || "there is no run";
   }
 
   /** Sends a request of a worker. If the worker is killed, the request is aborted and never settles. */

@@ -79,7 +79,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["not_found"],
   },
   "POST /run/{id}/tell": {
-    summary: "Send a message to an inbox of a run. With Start, a run that does not exist is started with it.",
+    summary: "Send a signal to a run. With Start, a run that does not exist is started with it.",
     parameters: runMutation,
     body: "TellBody",
     bodyRequired: true,

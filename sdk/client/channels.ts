@@ -94,7 +94,7 @@ function plainCalls(requester: Requester) {
 
 function notReady(cases: readonly Case<unknown>[], wait: Duration = 0): SlctError {
   const labels = cases.map(({ label }) => label).join(" | ");
-  const advice = "The other side may come later: give a longer `wait`. Or it has ended: look at its process.";
+  const advice = "The other side may come later: give a longer `wait`. Or it has ended: look at its run.";
   const message = `No case was ready within the wait of ${typeof wait === "number" ? `${wait} ms` : wait}: ${labels}.`;
   return new SlctError("not_ready", `${message} ${advice}`, { status: 409 });
 }

@@ -52,7 +52,7 @@ async function messageOf<T>(
   headers: ProcessHeaders,
   options: CallOptions,
 ) {
-  const stored = store(value ?? null, "a message");
+  const stored = store(value ?? null, "a signal or a request");
   await validateStored(name, stored);
   const letter = { ...stored, ...storedHeaders(headers) };
   return { inbox: topicName(name), letter, from: await access.tokenName({ ...options, timeoutMs: nameMsMax }) };

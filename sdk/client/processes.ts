@@ -106,7 +106,7 @@ function starts(access: Access) {
   async function checkRequest(id: string, request: string): Promise<void> {
     const data: unknown = await decode(codecs, (await states.getState(id, { journal: false })).Data);
     if (!isProcessData(data) || data.request === undefined || data.request === request) return;
-    throw new SlctError("exists", `process ${id} was started for another request`, { status: 409 });
+    throw new SlctError("exists", `run ${id} was started for another request`, { status: 409 });
   }
 
   /** handles.ts has the signatures that users see. */
@@ -151,7 +151,7 @@ function runs(access: Access) {
       const state = await ended(calls, clock, id, options);
       const data: unknown = await decode(codecs, state.Data);
       if (!isDoneData(data)) {
-        throw new SlctError("bad_answer", `state ${id} is not that of a process`);
+        throw new SlctError("bad_answer", `state ${id} is not that of a run`);
       }
       if ("error" in data.result) throw readError(data.result.error);
       return restore(data.result) as Output;
@@ -256,7 +256,7 @@ async function ended(
 /** @param awaited the states of the runs whose results it waits for */
 function notReady(state: StateOut, awaited: readonly StateOut[] = []): SlctError {
   const { Status, PausedReason, LastError } = state;
-  return new SlctError("not_ready", `process ${explainBriefly(state, awaited)}`, {
+  return new SlctError("not_ready", `run ${explainBriefly(state, awaited)}`, {
     details: { Status, PausedReason, LastError },
   });
 }

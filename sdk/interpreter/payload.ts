@@ -42,7 +42,7 @@ export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text
   const size = warningSize(bytes);
   if (size === undefined) return undefined;
   const advice = `the service takes 4 MiB unless it is configured otherwise: ${sizeAdvice}`;
-  return [`process ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
+  return [`run ${id} puts back ${describeSize(bytes, commit)}; ${advice}`, `size of ${id} beyond ${size}`];
 }
 
 /** A refusal for size, with the part that has caused it and whose limit it is. Other errors stay as they are. */

@@ -40,7 +40,9 @@ export type Messages<H> = { readonly [Name in keyof H]: ProcessRef<HandlerInput<
 /** A kind of object. Made by {@link object}. */
 export interface ObjectDefinition<H> {
   readonly name: string;
-  /** For a worker: the processes of the objects and of their messages. */
+  /** For a worker: the workflows of the objects and of their messages. */
+  readonly workflows: readonly ProcessDefinition<never, unknown>[];
+  /** The earlier name of `workflows`. */
   readonly processes: readonly ProcessDefinition<never, unknown>[];
   /** The object with this key. The first message creates it. */
   of(key: string): Messages<H>;
@@ -80,7 +82,7 @@ interface Delivered extends Partial<StoredInput> {
  *   initial: () => 0,
  *   handlers: { add: (o, n: number) => (o.state += n) },
  * });
- * worker({ processes: [...counter.processes], endpoints });
+ * worker({ workflows: [...counter.workflows], endpoints });
  * await client.start(counter.of("alice").add, 5, { id: "request-17" });
  * ```
  * @throws SlctError `bad_id` unless the name is made of letters, digits, `_`, `-` and `.`
@@ -136,9 +138,11 @@ export function object<State, H extends { readonly [name: string]: ObjectHandler
       object: { id: object, data: newData(own, secret(seed, "seed", "1"), null) },
     };
   };
+  const workflows = [carrying(warnings, own), messages] as readonly ProcessDefinition<never, unknown>[];
   return {
     name,
-    processes: [carrying(warnings, own), messages] as readonly ProcessDefinition<never, unknown>[],
+    workflows,
+    processes: workflows,
     of: (key) => {
       const id = processId(name, key);
       const refs = Object.entries(handlers).map(([handler, { accepts }]) => {

@@ -16,7 +16,9 @@ export type ServiceHandler = ((p: ProcessContext, input: never) => unknown) & Ac
 /** Handlers under one name. Made by {@link service}. */
 export interface ServiceDefinition<H> {
   readonly name: string;
-  /** For a worker: the processes of the handlers. */
+  /** For a worker: the workflows of the handlers. */
+  readonly workflows: readonly ProcessDefinition<never, unknown>[];
+  /** The earlier name of `workflows`. */
   readonly processes: readonly ProcessDefinition<never, unknown>[];
   /** The handlers as processes, to start, call or spawn. */
   readonly handlers: { readonly [Name in keyof H]: ProcessDefinition<HandlerInput<H[Name]>, HandlerOutput<H[Name]>> };
@@ -43,9 +45,11 @@ export function service<H extends { readonly [name: string]: ServiceHandler }>(
     const definition = process<never, unknown>(`${name}.${handler}`, options, own);
     return [handler, { ...definition, ...(run.accepts && { accepts: run.accepts }) }] as const;
   });
+  const workflows = made.map(([, definition]) => definition);
   return {
     name,
-    processes: made.map(([, definition]) => definition),
+    workflows,
+    processes: workflows,
     handlers: Object.fromEntries(made) as unknown as ServiceDefinition<H>["handlers"],
   };
 }

@@ -98,5 +98,5 @@ export function define<Input, Output>(
   const moving = migrate === true ? { migrate: () => ({}), keepsOlderWays: migrate } : migrate && { migrate };
   const limits = limitsOf(name, options);
   const definition = { name, version, run, limits, ...start, ...moving, ...(accepts && { accepts }) };
-  return carrying(warningsAbout(`process ${name}`, options, kinds), definition);
+  return carrying(warningsAbout(`workflow ${name}`, options, kinds), definition);
 }

@@ -138,7 +138,9 @@ function reportCall(call: string, instead: string, makesIds = false): void {
   const isDirect = !/node_modules|node:|\(native|<anonymous>/.test(caller);
   const frame = isDirect ? caller : makesIds || idLibrary.test(caller) ? userOfLibrary(frames) : undefined;
   if (frame === undefined) return;
-  const what = isDirect ? `${call} in the code of a process` : `${call} in a library that the code of a process calls`;
+  const what = isDirect
+    ? `${call} in the code of a workflow`
+    : `${call} in a library that the code of a workflow calls`;
   const message = `${what} gives another value at every replay: use ${isDirect ? instead : "p.uuid() or p.step()"} (${lineIn(frame) ?? shorten(frame)})`;
   if (guard.mode === "throw") {
     const error = new SlctError("not_durable", message);

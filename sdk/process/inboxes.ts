@@ -39,7 +39,7 @@ export function inboxes(scope: Scope, instance: Instance): Pick<ProcessContext, 
     tell: async (to, topic, given) => {
       const Chan = inboxChannel(to, topicName(topic));
       noteInbox(run, Chan, topicName(topic));
-      const stored = values.message(given ?? null, "a message");
+      const stored = values.message(given ?? null, "a signal");
       synchronous(validateStored(topic, stored), `tell ${Chan}`);
       const make = { Chan, Buffer: lettersMax, KeepWaiters: true, Owner: to };
       instance.effect(scope, { kind: "make", chan: Chan }, () => ({ kind: "make", make }));

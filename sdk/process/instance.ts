@@ -57,7 +57,7 @@ export interface OwnContext extends LoopContext {
 }
 
 /** The end of a warning about something that will never be done. */
-export const endsWithout = "the process ends without it";
+export const endsWithout = "the run ends without it";
 /** The most unused sends that are remembered. */
 const unusedMax = 100;
 
@@ -272,7 +272,7 @@ export class Instance {
     const { id, warn } = this.settings;
     const isDone = "value" in (outcomeOf(this.run) ?? {});
     const unused = [...this.unusedSends.values(), ...(isDone ? this.newSteps : [])];
-    for (const is of unused) warn(`process ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
+    for (const is of unused) warn(`run ${id}: "${is}" is not awaited: ${isDone ? endsWithout : "nothing is sent"}`);
     this.newSteps.length = 0;
     if (unused.length > unusedMax) this.unusedSends.clear();
   }

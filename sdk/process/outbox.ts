@@ -122,7 +122,7 @@ export class Outbox {
 
   #name(stream: string): void {
     if (!this.#names.has(stream) && this.#names.size >= streamsMax)
-      throw new SlctError("too_large", `a process has at most ${streamsMax} streams`);
+      throw new SlctError("too_large", `a run has at most ${streamsMax} streams`);
     this.#names.add(stream);
   }
 

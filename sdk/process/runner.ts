@@ -171,7 +171,7 @@ export class Runner {
   async #main(code: () => PromiseLike<unknown>): Promise<void> {
     const { turns, values } = this.instance;
     try {
-      turns.end(values.stored(await code(), "the result of the process"));
+      turns.end(values.stored(await code(), "the result of the run"));
     } catch (error) {
       await this.#fail(error, true);
     }

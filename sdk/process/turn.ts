@@ -60,11 +60,11 @@ export class Turns {
 
   /** Called before each operation. @throws SlctError `not_durable` outside of a turn; what has broken the run */
   admit(label: string, stepCode?: unknown): void {
-    if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the process has ended`);
+    if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
     const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.process, label, stepCode) : callSite();
     if (!this.#mayAsk) {
       const when = `in a step, or after awaiting something that is not p's (${placeOf(stack.stack)})`;
-      throw this.break(new SlctError("not_durable", `process ${this.#settings.id}: ${label} was asked for ${when}`));
+      throw this.break(new SlctError("not_durable", `run ${this.#settings.id}: ${label} was asked for ${when}`));
     }
     this.#last = { label, stack };
     this.#onActivity();
@@ -89,7 +89,7 @@ export class Turns {
         ? ["did not ask for anything there", this.last]
         : [`now asks for "${asked}"`, placeOf(callSite().stack)];
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
-    const message = `process ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
+    const message = `run ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
     const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
     return this.break(new SlctError("journal_mismatch", message, { details }));
   }
@@ -118,11 +118,11 @@ export class Turns {
     });
     this.#onActivity = () => undefined;
     if (!moved) {
-      const awaited = `process ${id} awaited something for ${foreignMs} ms that is no operation of p`;
+      const awaited = `run ${id} awaited something for ${foreignMs} ms that is no operation of p`;
       this.break(new SlctError("not_durable", `${awaited}: wrap it in p.step (${this.last})`));
     } else if (!this.#warned) {
       this.#warned = true;
-      warn(`process ${id} awaits something that is no operation of p: wrap it in p.step (${this.last})`);
+      warn(`run ${id} awaits something that is no operation of p: wrap it in p.step (${this.last})`);
     }
     await microtasksDone();
   }

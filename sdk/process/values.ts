@@ -54,7 +54,7 @@ export class Values {
 
   /** @param isMessage it reaches its object through a channel @throws SlctError `not_durable` */
   input(given: unknown, isMessage: boolean): unknown {
-    const what = "the input of a process";
+    const what = "the input of a run";
     return this.#checked(given, (value) => {
       const copy = copyOfInput(value, what, "not_durable");
       if (isMessage || !this.#settings.isEncoded) checkPlain(copy, what);
@@ -98,7 +98,7 @@ export class Values {
       if (kind === "Object" || kinds.has(kind) || (keepsDate && isDate(one))) return;
       kinds.add(kind);
       const place = path.length === 0 ? "" : ` (at "${path.at(-1)}")`;
-      const text = `process ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
+      const text = `workflow ${process.name}: ${what} has a ${kind}${place}, which comes back as its JSON, whatever its type says`;
       unwatched(() => warn(text, `${kind} in ${process.name}`));
     });
   }

@@ -224,7 +224,7 @@ export function synchronous<T>(value: T | Promise<T>, label: string): T {
     const advice = "Give only the name of the channel: the receiver applies the schema";
     throw new SlctError(
       "not_durable",
-      `${label}: the schema is asynchronous, and a process cannot wait for it before it sends. ${advice}`,
+      `${label}: the schema is asynchronous, and a workflow cannot wait for it before it sends. ${advice}`,
     );
   }
   return value;

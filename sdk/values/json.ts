@@ -126,7 +126,7 @@ export function checkPlain(json: unknown, what: string, depthLeft = depthMax): v
 }
 
 /** An input as its process will get it. @throws SlctError as {@link store} */
-export function copyOfInput(given: unknown, what = "the input of a process", code?: Code): unknown {
+export function copyOfInput(given: unknown, what = "the input of a run", code?: Code): unknown {
   return restore(store(given, what, code));
 }
 

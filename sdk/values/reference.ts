@@ -36,10 +36,10 @@ export function processId(name: string, key: string, prefix = ""): string {
   const id = runId(name, key, prefix);
   if (id !== undefined) return id;
   const given = JSON.stringify(`${name}/${prefix}${key}`);
-  throw new SlctError("bad_id", `the ID of a process has a key and at most ${idBytesMax} bytes: ${given}`);
+  throw new SlctError("bad_id", `the ID of a run has a key and at most ${idBytesMax} bytes: ${given}`);
 }
 
 /** @throws SlctError `bad_id` */
 export function checkProcessName(name: string): void {
-  if (!isProcessName(name)) throw new SlctError("bad_id", `not a name of a process: ${JSON.stringify(name)}`);
+  if (!isProcessName(name)) throw new SlctError("bad_id", `not a name of a workflow: ${JSON.stringify(name)}`);
 }

@@ -19,5 +19,5 @@ export function delivery(id: string, chan: string, letter: object) {
 }
 
 export function hasEnded(id: string): SlctError {
-  return new SlctError("ended", `process ${id} has ended`, { status: 409 });
+  return new SlctError("ended", `run ${id} has ended`, { status: 409 });
 }

@@ -65,10 +65,13 @@ import { hasJournals } from "./journals.js";
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
   const data = (await decode(runtime.codecs, state.Data)) as unknown;
-  if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a process`);
+  if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
   if (!state.ID.startsWith(prefixOf(data.process)))
-    throw new SlctError("bad_id", `state ${state.ID} names the process ${data.process}, but its ID is that of another`);
+    throw new SlctError(
+      "bad_id",
+      `state ${state.ID} names the workflow ${data.process}, but its ID is that of another`,
+    );
   holder.subject = subjectOf(state.ID, data.version);
   if ("result" in data) return holder.store(await endedAgain(state, data, holder, runtime));
   if (data.gaps) return holder.store(await completeRetry(state, data, holder, runtime));
@@ -158,7 +161,7 @@ class Activation {
 
   #abortSteps(): void {
     for (const controller of this.#steps.values())
-      controller.abort(new SlctError("lock_error", `process ${this.#state.ID} is no longer run here`));
+      controller.abort(new SlctError("lock_error", `this worker no longer holds run ${this.#state.ID}`));
   }
 
   /** To be stored before a process is left: which steps have ended, and which attempts have begun. */

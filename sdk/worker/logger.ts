@@ -48,14 +48,14 @@ const depthMax = 4;
 const textLengthMax = 4000;
 
 /** Never throws: a logger that fails must not stop a process. */
-export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line): void {
+export function writeTo(logger: Logger, { level, text, subject, fields, isForeign, error }: Line, noun?: Noun): void {
   const own = fields instanceof Error ? { err: fields } : fields;
   const clean = oneLine(text);
   const write = () => {
     const stack = stackOf(error);
     if (isConsole(logger)) {
       if (!isForeign) return logger[level](stack === undefined ? clean : `${clean}\n  ${stack}`);
-      const name = subject === undefined ? "" : `${nameOf(subject)}: `;
+      const name = subject === undefined ? "" : `${nameOf(subject, noun)}: `;
       return logger[level](`${name}${clean}${own === undefined ? "" : ` ${shortOf(own)}`}`);
     }
     const all = { ...own, ...subject, ...(stack !== undefined && { stack }) };
@@ -81,10 +81,13 @@ export function subjectOf(processId: string, version?: string): Subject {
   return { processId, process: typeOf(processId), ...(version !== undefined && { version }) };
 }
 
-/** `process order/17 (version 1), step charge, attempt 2` */
-export function nameOf({ processId, version, step, attempt }: Subject): string {
+/** What a line calls a run. Alerts may match the lines of earlier releases, so a worker without `workflows` keeps `process`. */
+export type Noun = "run" | "process";
+
+/** `run order/17 (version 1), step charge, attempt 2` */
+export function nameOf({ processId, version, step, attempt }: Subject, noun: Noun = "run"): string {
   const parts = [
-    `process ${processId}${version === undefined ? "" : ` (version ${version})`}`,
+    `${noun} ${processId}${version === undefined ? "" : ` (version ${version})`}`,
     ...(step === undefined ? [] : [`step ${step}`]),
     ...(attempt === undefined ? [] : [`attempt ${attempt}`]),
   ];

@@ -132,10 +132,14 @@ export class WorkerMetrics {
   readonly processes = new Sums(
     "slct_worker_processes_total",
     "counter",
-    "Processes that this worker has no longer, by result: done, failed, cancelled, paused, returned, lost, terminated",
+    "Runs that have left this worker, by result: done, failed, cancelled, paused, returned, lost, terminated",
   );
-  readonly #slots = this.#sum("slct_worker_slots", "Processes that can run at the same time", ({ slots }) => slots);
-  readonly #running = this.#sum("slct_worker_running", "Processes that run now", ({ running }) => running);
+  readonly #slots = this.#sum(
+    "slct_worker_slots",
+    "Runs that the worker can execute at the same time",
+    ({ slots }) => slots,
+  );
+  readonly #running = this.#sum("slct_worker_running", "Runs that the worker executes now", ({ running }) => running);
 
   /** Workers with the same register share their metrics, because it takes each name once. */
   static in(register: MetricsRegister): WorkerMetrics {

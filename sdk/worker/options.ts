@@ -44,7 +44,7 @@ const definition = kind("a definition", (value) => isRecord(value) && "run" in v
 
 /** What workers and handlers share. */
 export const runtimeKinds: KindsOf<RuntimeOptions & Connection> = {
-  workflows: listOf("workflows, such as `[order, ...mail.processes]`", definition),
+  workflows: listOf("workflows, such as `[order, ...mail.workflows]`", definition),
   processes: listOf("processes, such as `[order, ...mail.processes]`", definition),
   activities: listOf("results of `implement`", definition),
   ...{ endpoints, token, namespace, client: record, name: anyText, clock },

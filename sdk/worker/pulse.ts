@@ -50,7 +50,7 @@ export function startPulse(client: Client, worker: string, warn: (message: strin
 function startThread(warn: (message: string) => void): Thread | undefined {
   const { process } = globalThis as { process?: Partial<typeof globalThis.process> };
   const onError = (error: unknown) =>
-    warn(`this worker has no pulse: after a crash its processes wait for the end of their lease (${String(error)})`);
+    warn(`this worker has no pulse: after a crash its runs wait for the end of their lease (${String(error)})`);
   try {
     const threads = process?.getBuiltinModule?.("worker_threads");
     // Loaders and tracers of the program are not needed there.

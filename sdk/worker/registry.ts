@@ -33,7 +33,7 @@ export class Registry {
     this.#processes = processes as readonly AnyProcess[];
     for (const { name, version, task } of this.#processes) {
       if (this.#versionsOf(name, task).filter((one) => one.version === version).length === 1) continue;
-      throw new SlctError("bad_request", `process ${name} is there twice in version ${version}`);
+      throw new SlctError("bad_request", `workflow ${name} is there twice in version ${version}`);
     }
   }
 
@@ -73,7 +73,7 @@ export class Registry {
     if (successor) return { process: successor, data: migrated(successor, data), migratedFrom: data.version };
     const known = versions.length
       ? `only its versions ${versions.map(({ version }) => version).join(", ")}`
-      : `no such ${isTask ? "queue" : "process"}`;
+      : `no such ${isTask ? "queue" : "workflow"}`;
     throw new SlctError("unknown_process", `${data.process} in version ${data.version}: this worker has ${known}`, {
       details: { Version: data.version },
     });
@@ -87,7 +87,8 @@ export class Registry {
 
   /** Of versions without an order, the last one in the list is the newest. @throws SlctError `unknown_process` */
   #pinned(data: RunningData, [first, ...others]: readonly AnyProcess[]): Found {
-    if (first === undefined) throw new SlctError("unknown_process", `${data.process}: this worker has no such process`);
+    if (first === undefined)
+      throw new SlctError("unknown_process", `${data.process}: this worker has no such workflow`);
     const process = others.reduce((newest, one) => (isOlder(one.version, newest.version) ? newest : one), first);
     return { process, data: { ...withFacts(data, { isUnpinned: false }), version: process.version }, isPinned: true };
   }

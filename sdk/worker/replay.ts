@@ -117,10 +117,10 @@ export async function replay(
 
 async function runningData(state: WholeState, codecs: Codecs): Promise<RunningData> {
   const found = (await decode(codecs, state.Data)) as unknown;
-  if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a process`);
+  if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a run`);
   const data = runOf(found);
   if (data === undefined) {
-    throw new SlctError("bad_request", `process ${state.ID} has ended: its result is kept, its journal is not`);
+    throw new SlctError("bad_request", `run ${state.ID} has ended: its result is kept, its journal is not`);
   }
   const { JournalLength = 0, Journal = [] } = state;
   if (Journal.length >= JournalLength) return withJournal(data, codecs, () => Promise.resolve(Journal));
@@ -134,7 +134,7 @@ function choose(processes: readonly Runnable[], data: RunningData) {
   } catch (error) {
     const [last] = processes.filter(({ name }) => name === data.process).slice(-1);
     if (last === undefined || !isSlctError(error, "unknown_process")) {
-      throw new SlctError("bad_request", `the state is that of a process ${data.process}`, { cause: error });
+      throw new SlctError("bad_request", `the state is that of a run of ${data.process}`, { cause: error });
     }
     return new Registry([{ ...last, version: data.version }]).find(data);
   }

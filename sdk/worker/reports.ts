@@ -6,7 +6,7 @@ import type { Clock } from "../client/clock.js";
 import { codeOf, isSlctError, readError, writeError } from "../values/errors.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { ProcessLog, type Level } from "../process/log.js";
-import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject } from "./logger.js";
+import { nameOf, oneLine, subjectOf, writeTo, type Line, type Logger, type Subject, type Noun } from "./logger.js";
 import { WorkerMetrics, type Measured, type MetricsRegister } from "./metrics.js";
 import { Repeats } from "./repeats.js";
 
@@ -38,6 +38,7 @@ export interface ReportsOptions {
   readonly warn: ((message: string) => void) | undefined;
   readonly metrics: MetricsRegister | undefined;
   readonly clock: Clock;
+  readonly noun?: Noun;
 }
 
 /** How an attempt of a step or an activity ended. */
@@ -92,7 +93,7 @@ export class Reports {
   /** For the lines of user code. */
   logOf(subject: Subject): ProcessLog {
     return new ProcessLog((level, text, fields) => {
-      writeTo(this.#logger, { level, text, subject, fields, isForeign: true });
+      writeTo(this.#logger, { level, text, subject, fields, isForeign: true }, this.#options.noun);
     });
   }
 
@@ -109,7 +110,7 @@ export class Reports {
     if (owed) {
       const one = subjectOf(subject.processId, subject.version);
       const [text, advice] = [
-        `a compensation of ${nameOf(one)} has failed`,
+        `a compensation of ${nameOf(one, this.#options.noun)} has failed`,
         owed.isFinal ? undefined : "a retry of the run finishes it",
       ];
       this.#failure(`${one.process} owed`, {
@@ -131,7 +132,7 @@ export class Reports {
     this.#metrics?.processes.add({ process: one.process, result });
     const [level, what, advice] = ends[result];
     const where = step === undefined ? "" : ` in step ${step}, attempt ${attempt}`;
-    const text = `${nameOf(one)} ${what}${where}`;
+    const text = `${nameOf(one, this.#options.noun)} ${what}${where}`;
     const isBug = isSlctError(error, "bug");
     const thrown = result === "failed" ? this.#lastErrors.get(subject) : isBug ? error.cause : undefined;
     this.#failure(`${one.process} ${result}`, { level, subject, text, error, thrown, advice });
@@ -142,14 +143,14 @@ export class Reports {
     this.#metrics?.steps.add({ process, step, result }, seconds);
     if (isLast) this.#lastErrors.set(subject, thrown);
     if (isLast || (result !== "retried" && result !== "failed")) return;
-    const text = `${nameOf(subject)} failed${result === "retried" ? " and will be tried again" : ""}`;
+    const text = `${nameOf(subject, this.#options.noun)} failed${result === "retried" ? " and will be tried again" : ""}`;
     this.#failure(`${process} step ${step}`, { level: "warn", subject, text, error: thrown });
   }
 
   /** @param inboxes how many signals each has */
   unread(subject: Subject, inboxes: string): void {
     const one = subjectOf(subject.processId, subject.version);
-    const text = `${nameOf(one)} has ended with unread signals`;
+    const text = `${nameOf(one, this.#options.noun)} has ended with unread signals`;
     this.#failure(`${one.process} unread`, { level: "warn", subject: one, text, error: inboxes, thrown: null });
   }
 

@@ -80,7 +80,8 @@ export class Runtime {
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...processes, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);
-    this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock });
+    const noun = options.workflows ? "run" : "process";
+    this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
     this.declarations = new Declarations(processes, activities, this.warn);

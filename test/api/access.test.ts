@@ -79,6 +79,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /run/:id/timeline": ["/run/NAME/timeline", readers],
   "PUT /run/:id": ["/run/NAME%2Frun", writers, { StartAt: "2100-01-01T00:00Z" }],
   "POST /run/:id/tell": ["/run/NAME/tell", writers, { Inbox: "a" }],
+  "POST /run/:id/ask": ["/run/NAME/ask?wait=0", writers, { Name: "a" }],
   "POST /run/:id/cancel": ["/run/NAME/cancel", writers],
   "POST /run/:id/terminate": ["/run/NAME/terminate", writers],
   "POST /run/:id/retry": ["/run/NAME/retry", writers, { DryRun: true }],

@@ -119,10 +119,13 @@ const schedule: ObjectDefinition<Handlers> = define(2);
 /** For clients. Workers of release 0.2.0 can take these messages too, and today's move them to their version. */
 export const messages: ObjectDefinition<Handlers> = define(1);
 
-/** The schedules as keyed objects. Give `processes` to a worker, beside those that are to be started. */
+const workflows = [...schedule.workflows, releasedHolder, holder];
+
+/** The schedules as keyed objects. Give `workflows` to a worker, beside those that are to be started. */
 export const scheduler: ObjectDefinition<Handlers> = {
   ...schedule,
-  processes: [...schedule.processes, releasedHolder, holder],
+  workflows,
+  processes: workflows,
 };
 
 /** @param trigger tells a triggered run from others of the same moment */

@@ -162,7 +162,7 @@ test("every route of the running service is covered", async () => {
     [
       ...own,
       ...["GET", "PUT", "DELETE"].map((method) => `${method} /definition/{type}`),
-      ...["reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
+      ...["ask", "reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
       "POST /run/tell",
       ...forOthers,
       "POST /batch",
