@@ -126,9 +126,16 @@ export const engineBugs: readonly Bug[] = [
   {
     name: "force-keeps-pause",
     file: "select/put.ts",
-    find: "if (draft.now.paused) resume(txn, draft);",
-    replace: "",
+    find: "if (draft.now.paused) resume(txn, draft);\n  draft.isForced",
+    replace: "draft.isForced",
     why: "a forced change leaves the state paused",
+  },
+  {
+    name: "amend-keeps-lease",
+    file: "select/put.ts",
+    find: "abandonLease(txn, draft);",
+    replace: "",
+    why: "the holder of a state can overwrite amended data",
   },
   {
     name: "inherits-from-done",

@@ -257,7 +257,13 @@ export function unlockedOf(context: Context): Command {
     ...(random.chance(0.3) && { data: someData(random), nest: "ran" }),
     add: random.chance(0.3) ? [] : newSelects(context, []),
   };
-  return withLife(context, { kind: "patch", ...head, force: true, ...body, ...waitOf(context) });
+  if (dice < 0.8) return withLife(context, { kind: "patch", ...head, force: true, ...body, ...waitOf(context) });
+  const known = state?.selects.map(({ id }) => id) ?? [];
+  const selects = {
+    cancel: known.filter(() => random.chance(0.15)),
+    add: newSelects(context, random.chance(0.1) ? [] : known),
+  };
+  return withLife(context, { kind: "patch", ...head, amend: true, ...(random.chance(0.6) && body), ...selects });
 }
 
 export function anonymousOf(context: Context): Command {

@@ -47,7 +47,7 @@ export function remove(world: World, state: ModelState): void {
 }
 
 /** Ends the lease. `counts`: this hand-out is a failed attempt. */
-function endLease(world: World, state: ModelState, counts: boolean): void {
+export function endLease(world: World, state: ModelState, counts: boolean): void {
   demand(state.lock, "a lease ends");
   if (state.lock.details !== undefined) state.lastDetails = state.lock.details;
   delete state.lock;

@@ -96,7 +96,7 @@ export class Ledger {
     if (command.kind === "select") return command.cases.flatMap((one) => this.#sent(one) ?? []);
     if (command.kind !== "put" && command.kind !== "patch") return [];
     const [selects = [], send] =
-      command.kind === "put" ? [command.selects, command.send] : [command.force && command.add];
+      command.kind === "put" ? [command.selects, command.send] : [(command.force ?? command.amend) && command.add];
     const cases = [...selects.flatMap((one) => one.cases), ...(send ? [{ ...send, op: "send" }] : [])];
     return cases.flatMap((one) => this.#sent(one) ?? []);
   }

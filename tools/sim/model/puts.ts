@@ -7,6 +7,7 @@ import type { Answer } from "../../../select/outcome.js";
 import type { SelectSpec } from "../../../select/types.js";
 import { changeJournal } from "./journals.js";
 import { forgetFailures, hasEnded, resume } from "./ends.js";
+import { endLease } from "./leases.js";
 import { placesOf, releaseNamed } from "./places.js";
 import { objectTo, settle, type Objections } from "./rules.js";
 import { deliver, explainsRefusal, inheritanceOf, meetsConditions, reopen } from "./starts.js";
@@ -66,7 +67,7 @@ function takeBack(world: World, state: ModelState, command: PutCommand | PatchCo
   state.data = whole || command.nest === undefined ? data : `${data?.slice(0, -1)},"${command.nest}":${old}}`;
   writeTraits(state, command);
   if (!whole && command.force) takeOver(world, state);
-  else for (const place of placesOf(world, state)) if (place.phase === "delivered") place.phase = undefined;
+  else if (whole || !command.amend) confirmPlaces(world, state);
   state.vars = field(command.vars, state.vars);
   if (whole || command.callback !== undefined) state.callback = command.callback?.uri;
   if (world.version > 1 && command.attemptsMax !== undefined) state.attemptsMax = command.attemptsMax ?? undefined;
@@ -74,12 +75,30 @@ function takeBack(world: World, state: ModelState, command: PutCommand | PatchCo
     for (const select of state.selects) if (select.id === id) world.forget(select);
     state.selects = state.selects.filter((select) => select.id !== id);
   }
+  if (!whole && command.amend) return amend(world, state, command);
   if (command.hold) return renew(world, state);
   world.disarm(state, "lease");
   state.selects = state.selects.filter((select) => !lock?.delivered.has(select.id));
   state.lastDetails = undefined;
   forgetFailures(world, state);
   delete state.lock;
+}
+
+function confirmPlaces(world: World, state: ModelState): void {
+  for (const place of placesOf(world, state)) if (place.phase === "delivered") place.phase = undefined;
+}
+
+/** All results stay. Only new data or a change of the journal ends the lease and the delay. */
+function amend(world: World, state: ModelState, { data, journal }: PatchCommand): void {
+  resume(world, state);
+  if (data === undefined && journal === undefined) return;
+  if (state.lock) {
+    confirmPlaces(world, state);
+    endLease(world, state, true);
+  }
+  world.disarm(state, "delay");
+  delete state.delayedUntilMs;
+  dismissWaits(world, state);
 }
 
 function takeOver(world: World, state: ModelState): void {
@@ -194,7 +213,8 @@ function write(
 ): Verdict {
   world.touched.add(state);
   if (known) takeBack(world, state, command);
-  if (!command.hold) state.failed = world.version > 1 && command.failed === true;
+  const isAmended = command.kind === "patch" && command.amend === true;
+  if (!command.hold && !isAmended) state.failed = world.version > 1 && command.failed === true;
   changeJournal(world, state, command);
   releaseNamed(world, state, command);
   for (const one of command.make ?? []) make(world, one);

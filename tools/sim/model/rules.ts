@@ -120,6 +120,7 @@ export function objectTo(world: World, command: PutCommand | PatchCommand, state
   const found: Objections = new Set();
   const listed = command.kind === "put" ? command.selects : (command.add ?? []);
   const isForced = command.kind === "patch" && command.force === true;
+  const isAmended = command.kind === "patch" && command.amend === true;
   const cancelled = state?.selects.filter((select) => isForced || command.cancel?.includes(select.id)) ?? [];
   if (keepsTooMany(world, command, state)) found.add("bad_request");
   objectToShape(listed, found);
@@ -131,7 +132,9 @@ export function objectTo(world: World, command: PutCommand | PatchCommand, state
   );
   if (command.strict && taken.length > 0) found.add("exists");
   const stays = (id: string) =>
-    !isForced && state?.selects.some((one) => one.id === id) && (command.hold || !state.lock?.delivered.has(id));
+    !isForced &&
+    state?.selects.some((one) => one.id === id) &&
+    (isAmended || command.hold || !state.lock?.delivered.has(id));
   const children = (command.spawn ?? []).filter((spawn) => !taken.includes(spawn));
   const added = [...listed.filter(({ id }) => !stays(id)), ...children.flatMap(({ selects }) => selects)];
   if (needsUnknownLimit(world, command, added)) found.add("bad_request");
@@ -142,7 +145,7 @@ export function objectTo(world: World, command: PutCommand | PatchCommand, state
     return found;
   }
   if (isForced) return found;
-  for (const code of objectToLock(state, command.lock, world.nowMs)) found.add(code);
+  if (!isAmended) for (const code of objectToLock(state, command.lock, world.nowMs)) found.add(code);
   objectToCancel(state, command, found);
   if (command.kind === "put") objectToListed(state, command, found);
   else objectToAdded(state, command, found);
@@ -159,7 +162,7 @@ function needsUnknownLimit(world: World, command: PutCommand | PatchCommand, add
 function objectToAdded(state: ModelState, command: PatchCommand, found: Objections): void {
   for (const spec of command.add ?? []) {
     const select = state.selects.find((one) => one.id === spec.id);
-    const processed = select?.result && state.lock?.delivered.has(spec.id) && !command.hold;
+    const processed = select?.result && state.lock?.delivered.has(spec.id) && !command.hold && !command.amend;
     if (select && !processed) found.add("bad_request");
     if (processed && spec.carriesResult) found.add("result_not_processed");
   }
