@@ -2,8 +2,10 @@
  * Performs an action on the cluster, and tells the model what was asked.
  */
 import { schedules } from "../../../sdk/schedules.js";
+import { ask, openAccount, steerAccount, tellMany } from "./accounts/acts.js";
 import { cartOf, editsOf, outsideForm, starterOf, valueText, workflowOf } from "./application.js";
 import { scheduleEveryMs } from "./checks/events.js";
+import { checkCode } from "./checks/stored.js";
 import { scheduleName } from "./follow.js";
 import { runPath, type Stage } from "./stage.js";
 import { steer, steerMany, steerOwn } from "./steering.js";
@@ -29,6 +31,14 @@ export async function act(stage: Stage, action: Action): Promise<void> {
       return steerMany(stage, action);
     case "steer own":
       return steerOwn(stage, action.verb);
+    case "open account":
+      return openAccount(stage, action);
+    case "ask":
+      return ask(stage, action);
+    case "tell many":
+      return tellMany(stage, action);
+    case "steer account":
+      return steerAccount(stage, action);
     case "set limit":
       return setLimit(stage, action);
     case "deploy":
@@ -132,10 +142,11 @@ async function setLimit(stage: Stage, action: SetLimit): Promise<void> {
   if (await stage.ask(client.setLimit(limit.name, values))) model.values.set(action, stage.nowMs);
 }
 
-function deploy(stage: Stage, action: Deploy): void {
+async function deploy(stage: Stage, action: Deploy): Promise<void> {
   const { model, fleet } = stage;
   fleet.kill(({ codes }) => codes !== undefined);
   model.deploy(action, stage.nowMs);
+  if (action.isHigher) stage.violations.push(...(await checkCode(stage.client, model)));
   for (const release of action.workers) fleet.start({ build: stage.build(release), codes: model.codes });
 }
 

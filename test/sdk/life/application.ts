@@ -4,6 +4,7 @@
 import { z } from "zod";
 import type { Keyed, ProcessContext, ProcessDefinition } from "../../../sdk/sdk.js";
 import { releases } from "../releases.js";
+import { accountOf, type EntryFact } from "./accounts/workflow.js";
 import { kindOf, limitId, limitsOf, workflowNames } from "./story.js";
 import type { Event, Job, Limit, Release, Setting, WorkflowName } from "./story.js";
 
@@ -42,7 +43,7 @@ export interface EventFact {
   readonly wantsList: boolean;
 }
 
-export type Fact = StepFact | PayFact | EventFact;
+export type Fact = StepFact | PayFact | EventFact | EntryFact;
 
 /** What the code of one worker is made of. */
 export interface Build {
@@ -90,6 +91,7 @@ export function processesOf(build: Build, codes: readonly Code[]): ProcessDefini
     ...codes.map((code) => indexOf(build, code)),
     editsOf(build, newest),
     cartOf(build),
+    ...(build.release === "today" ? [accountOf(build, newest.version)] : []),
     ...releases[build.release].scheduler.processes,
   ];
 }

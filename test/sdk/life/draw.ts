@@ -2,12 +2,26 @@
  * Draws the setting and the actions of a seed. It looks at the model, so that most actions hit a run for which they matter.
  */
 import { chanceOf } from "../../../testkit/plan.js";
+import { isOpen } from "./accounts/model.js";
 import type { Model, Run } from "./model.js";
 import type { Source } from "./play.js";
 import { allLimits, limitId } from "./story.js";
 import type { Action, Definition, Deploy, Job, Limit, Release, Setting, Start, Steer, WorkflowName } from "./story.js";
 
 const tenants = ["a", "a", "b", "c"] as const;
+const verbs = [
+  "cancel",
+  "terminate",
+  "terminate",
+  "retry",
+  "retry",
+  "settle",
+  "reset",
+  "fork",
+  "pause",
+  "resume",
+  "delete",
+] as const;
 /** A rate above 100 is spread over its period. */
 const highRate = { value: 101, periodSeconds: 600 } as const;
 
@@ -86,12 +100,15 @@ const kinds: readonly (readonly [number, (turn: Turn) => Action | undefined])[] 
   [22, drawSteer],
   [20, ({ dice }) => ({ kind: "wait", seconds: dice.pick([3, 9, 9, 12, 30]) })],
   [10, drawSend],
-  [7, drawTrouble],
+  [12, drawAsk],
+  [12, drawSteerAccount],
+  [3, drawTellMany],
+  [10, drawTrouble],
   [6, drawSetLimit],
-  [5, drawDeploy],
+  [6, drawDeploy],
   [5, drawRepeat],
   [3, ({ dice }) => ({ kind: "bank", isOpen: !dice.oneIn(3) })],
-  [2, drawSteerMany],
+  [3, drawSteerMany],
   [1, drawBurst],
   [1, ({ dice, n }) => ({ kind: "schedule", workflow: dice.pick(["report", "sync"]), job: drawJob(dice, n) })],
   [1, ({ dice, model }) => model.schedule && { kind: "steer own", verb: dice.pick(["cancel", "terminate"]) }],
@@ -142,26 +159,59 @@ function drawStart({ dice, model, n }: Turn): Start {
 }
 
 function drawSteer({ dice, model, n }: Turn): Steer | undefined {
-  const verb = dice.pick(["cancel", "terminate", "terminate", "retry", "retry", "fork", "pause", "resume", "delete"]);
+  const verb = dice.pick(verbs);
   const latest = model.runs.filter((run) => model.find(run.id) === run);
-  const isFit = ({ status, endedMs }: Run) =>
-    verb === "retry" ? status === "failed" : verb === "resume" ? status === "paused" : endedMs === undefined;
-  const runs = dice.oneIn(6) ? latest : latest.filter(isFit);
+  const runs = dice.oneIn(verb === "reset" ? 2 : 6) ? latest : latest.filter((run) => isFit(run, verb));
   if (runs.length === 0) return undefined;
-  if (verb === "fork" && dice.oneIn(2))
-    return { kind: "steer", verb: "reset", run: dice.pick(runs).name, from: dice.pick(["begin", "charge"]) };
-  const hasRoute = verb !== "pause" && verb !== "resume" && verb !== "delete";
+  const run = dice.pick(runs);
+  const hasRoute = verb !== "pause" && verb !== "delete";
   return {
-    ...{ kind: "steer", verb, run: dice.pick(runs).name },
+    ...{ kind: "steer", verb, run: run.name },
+    ...(verb === "reset" && { from: dice.pick(["begin", "charge"]) }),
+    ...(verb === "settle" && { from: run.hasFailedStep ? "charge" : "pay" }),
     ...(hasRoute && dice.oneIn(2) && { byHttp: true }),
     ...(verb === "retry" && !dice.oneIn(3) && { mends: true }),
     ...(verb === "fork" && { key: `f${n}`, ...(dice.oneIn(2) && { from: "charge" }) }),
   };
 }
 
+function isFit({ status, endedMs, job }: Run, verb: Steer["verb"]): boolean {
+  if (verb === "retry") return status === "failed";
+  if (verb === "settle") return status === "failed" || (endedMs === undefined && job.pays !== undefined);
+  return verb === "resume" ? status === "paused" : endedMs === undefined;
+}
+
+/** With a codec, only the client can ask. */
+function drawAsk({ dice, model, n }: Turn): Action {
+  const all = [...model.accounts.values()];
+  const open = all.filter(isOpen);
+  if (open.length <= dice.below(2)) return { kind: "open account", key: `${n}`, hasLoop: dice.oneIn(2) };
+  const { id, bookings } = dice.pick(dice.oneIn(5) ? all : open);
+  const earlier = [...bookings.values()].filter(({ isRequest }) => isRequest);
+  const flaw = dice.oneIn(2) && { flaw: dice.pick(["invalid", "unwanted", "stalls", "stalls", "fails"]) };
+  const entry = earlier.length > 0 && dice.oneIn(3) ? dice.pick(earlier).entry : { n, ...flaw };
+  return { kind: "ask", id, entry, seconds: dice.pick([0, 2]), byHttp: !model.setting.hasCodec && dice.oneIn(2) };
+}
+
+function drawTellMany({ dice, model, n }: Turn): Action {
+  const entry = { n, ...(dice.oneIn(2) && { flaw: dice.pick(["stalls", "stalls", "fails"]) }) };
+  return { kind: "tell many", entry, byHttp: !model.setting.hasCodec && dice.oneIn(2) };
+}
+
+function drawSteerAccount({ dice, model }: Turn): Action | undefined {
+  if (model.accounts.size === 0) return undefined;
+  const { id, status, failedKey } = dice.pick([...model.accounts.values()]);
+  if (status === "waiting" && failedKey === undefined && !dice.oneIn(3)) return undefined;
+  const any = dice.pick(["try now", "try now", "settle", "settle", "reset", "reset", "pause", "terminate"]);
+  const fit = status === "paused" ? "resume" : status === "terminated" ? "reset" : any;
+  const verb = dice.oneIn(4) ? any : fit;
+  const from = verb === "reset" && dice.oneIn(2) ? "start" : "book";
+  return { kind: "steer account", verb, id, from, mends: dice.oneIn(2), byHttp: dice.oneIn(2) };
+}
+
 /** The prefix `s` covers `sync`, and the runs of the SDK. */
 function drawSteerMany({ dice }: Turn): Action {
-  const verb = dice.pick(["cancel", "terminate", "retry"]);
+  const verb = dice.pick(["cancel", "terminate", "retry", "resume"]);
   return { kind: "steer many", verb, prefix: dice.pick(["order/", "report/", "s"]) };
 }
 

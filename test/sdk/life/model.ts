@@ -5,6 +5,7 @@
  * decide whether the rules allow that.
  */
 import type { RunStatus } from "../../../sdk/client.js";
+import type { Account } from "./accounts/model.js";
 import type { Code } from "./application.js";
 import { limitsOf } from "./story.js";
 import type { Deploy, Event, Job, Release, Send, Setting, Way, WorkflowName } from "./story.js";
@@ -87,6 +88,9 @@ export class Model {
   readonly values: Values;
   readonly runs: Run[] = [];
   readonly events: Sent[] = [];
+  readonly accounts = new Map<string, Account>();
+  /** `createdMs` tells apart the runs that have had the same ID. */
+  readonly repairs: { id: string; createdMs: number | undefined; reason: string; isAccepted: boolean }[] = [];
   /** From the lowest version to the highest. */
   codes: readonly Code[] = [{ version: 1, values: {}, window: "batch" }];
   workers: readonly Release[] = [];
@@ -203,6 +207,9 @@ export const invariants = {
   "8. A repeated or refused request changes nothing, and a retry repeats what it lists": ["changed", "not repeated"],
   "9. Schedules go on, and counts equal lists": ["schedule", "counts"],
   "10. After the retention time, ended runs have left nothing": ["left over"],
+  "11. Only an accepted request is applied, and its answer stays the same": ["applied", "answer"],
+  "12. A repair takes effect once, and stays in the timeline": ["timeline", "not tried", "settled"],
+  "13. Keys, results and labels outlast crashes, repairs and new versions": ["key", "map", "label", "check"],
 } as const;
 
 export type Rule = (typeof invariants)[keyof typeof invariants][number];

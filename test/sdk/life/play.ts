@@ -2,12 +2,15 @@
  * Plays a story: one action each second, and all checks after each. Then it lets every run end, and looks for what is left.
  */
 import { schedules } from "../../../sdk/schedules.js";
+import { closingOfAccounts } from "./accounts/acts.js";
+import { isOpen } from "./accounts/model.js";
 import { act } from "./acts.js";
+import { checkAccounts } from "./checks/accounts.js";
 import { checkEnds } from "./checks/ends.js";
 import { checkEvents } from "./checks/events.js";
 import { checkLimits } from "./checks/limits.js";
 import { checkRuns } from "./checks/runs.js";
-import { checkCounts, checkLeftovers } from "./checks/stored.js";
+import { checkCounts, checkLabel, checkLeftovers, checkRepairs } from "./checks/stored.js";
 import { follow, scheduleName } from "./follow.js";
 import type { Model, Violation } from "./model.js";
 import { Stage } from "./stage.js";
@@ -68,7 +71,9 @@ async function step(stage: Stage, action: Action): Promise<Violation[]> {
   await act(stage, action);
   await stage.cluster.advance("1s");
   const news = follow(model, await stage.look());
-  const checks = [checkEnds, checkLimits, checkRuns, checkEvents];
+  const checks = [checkEnds, checkLimits, checkRuns, checkEvents, checkAccounts];
+  if ("id" in action && model.accounts.has(action.id))
+    stage.violations.push(...(await checkLabel(stage.client, action.id)));
   return [...stage.violations.splice(0), ...news.surprises, ...checks.flatMap((check) => [...check(model, news)])];
 }
 
@@ -86,6 +91,7 @@ async function* ending(stage: Stage): AsyncIterable<Violation> {
     await cluster.complete(schedules(stage.client).pause(scheduleName));
     model.schedule = { ...model.schedule, sinceMs: Infinity };
   }
+  for (const action of closingOfAccounts(stage)) yield* await step(stage, action);
   for (let drains = 0; drains === 0 || (model.open.length > 0 && drains < drainsMax); drains++) {
     for (const { name, status } of model.open)
       if (status === "paused") yield* await step(stage, { kind: "steer", verb: "resume", run: name });
@@ -93,6 +99,12 @@ async function* ending(stage: Stage): AsyncIterable<Violation> {
   }
   for (const run of model.open) yield { rule: "never ends", run, text: `${run.name} is still ${run.status}` };
   for (const name of model.awaited.keys()) yield { rule: "lost", text: `no window has started ${name}` };
+  for (const account of model.accounts.values()) {
+    if (isOpen(account) || account.status === "failed")
+      yield { rule: "never ends", text: `${account.id} is still ${account.status}` };
+    yield* await checkLabel(stage.client, account.id);
+  }
+  for (const id of new Set(model.repairs.map(({ id }) => id))) yield* await checkRepairs(stage.client, model, id);
   await cluster.advance("15 days");
   yield* await checkLeftovers(cluster.client, model);
 }

@@ -16,6 +16,11 @@ export interface HttpRequest {
   readonly requestId: string;
 }
 
+interface HttpResponse {
+  readonly status: number;
+  readonly body: { readonly code?: string; readonly Data?: unknown; readonly Resumed?: boolean };
+}
+
 /** The codes with which a call may be refused. Any other error ends the test. */
 const refusals = ["not_found", "ended", "not_failed", "bad_request", "exists", "encoded", "too_deep", "invalid_value"];
 
@@ -63,21 +68,23 @@ export class Stage {
 
   /** @returns whether the call was accepted. It is refused if it throws, or returns false */
   async ask(call: Promise<unknown>): Promise<boolean> {
-    const refuse = (error: unknown) => {
-      if (isSlctError(error) && refusals.includes(error.code)) return false;
-      throw error;
-    };
     const isAccepted = (await this.cluster.complete(call.catch(refuse), { within: "1m" })) !== false;
     if (!isAccepted) await this.#expectNoChange("a refused request");
     return isAccepted;
   }
 
+  async dryRun(call: Promise<unknown>): Promise<void> {
+    await this.cluster.complete(call.catch(refuse), { within: "1m" });
+    await this.#expectNoChange("a dry run");
+  }
+
   /** Sends a request about a run, a cart or a window, and keeps it for a late repeat. */
   async http(about: string, request: Omit<HttpRequest, "requestId">): Promise<boolean> {
     const whole = { ...request, requestId: `request-${++this.#requests}` };
-    // A start that finds its run stores nothing, so the cluster forgets it like a refusal.
-    const hasEffect = ({ ok, status }: Response) => (request.method === "PUT" ? status === 201 : ok);
-    const isAccepted = await this.ask(this.#send(whole).then(hasEffect));
+    // A start that finds its run stores nothing, so the cluster forgets it like a refusal. So does a needless resume.
+    const hasEffect = ({ status, body }: HttpResponse) =>
+      request.method === "PUT" ? status === 201 : status < 300 && body.Resumed !== false;
+    const isAccepted = await this.ask(this.send(whole).then(hasEffect));
     if (!isAccepted) return false;
     this.#accepted.set(about, whole);
     this.model.requests.set(about, { verb: request.path.split("/")[3] ?? "start", run: this.model.find(about) });
@@ -87,7 +94,7 @@ export class Stage {
   async repeat(about: string): Promise<void> {
     const request = this.#accepted.get(about);
     if (request === undefined) return;
-    await this.cluster.complete(this.#send(request), { within: "1m" });
+    await this.cluster.complete(this.send(request), { within: "1m" });
     await this.#expectNoChange(`the repeated ${request.method} ${decodeURIComponent(request.path)}`);
   }
 
@@ -97,15 +104,16 @@ export class Stage {
   }
 
   /** Repeats the request after a lost answer, as the manual says. */
-  async #send(request: HttpRequest): Promise<Response> {
+  async send(request: HttpRequest): Promise<HttpResponse> {
     const { method, path, body, requestId } = request;
     const headers = { "content-type": "application/json", "request-id": requestId };
     const sending = this.fleet.fetch(`http://memory${path}`, { method, headers, body: JSON.stringify(body) });
     const answer = await sending.catch(() => undefined);
-    if (answer === undefined) return this.#send(request);
+    if (answer === undefined) return this.send(request);
     const text = await answer.text();
-    if (answer.status >= 500) throw new Error(`${method} ${path} got ${answer.status}: ${text}`);
-    return answer;
+    const isUnanswered = answer.status === 504 && path.includes("/ask?");
+    if (answer.status >= 500 && !isUnanswered) throw new Error(`${method} ${path} got ${answer.status}: ${text}`);
+    return { status: answer.status, body: JSON.parse(text || "{}") as HttpResponse["body"] };
   }
 
   /** If the request had to wait, or a fault has hit a worker meanwhile, the runs may have changed by themselves. */
@@ -128,6 +136,11 @@ export class Stage {
     const isNews = shown.EndedAt !== undefined && shown.EndedAt >= this.model.nowMs;
     return shown.Codec && isNews && shown.Status !== "completed" ? this.#observer.getRun(shown.ID) : shown;
   }
+}
+
+function refuse(error: unknown): false {
+  if (isSlctError(error) && refusals.includes(error.code)) return false;
+  throw error;
 }
 
 export function runPath(id: string, verb?: string): string {

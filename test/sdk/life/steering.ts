@@ -3,6 +3,7 @@
  */
 import { isSlctError } from "../../../sdk/client.js";
 import type { Model, Run } from "./model.js";
+import { repair, resumeMany } from "./repairs.js";
 import { runPath, type Stage } from "./stage.js";
 import { unreachable, type Steer, type SteerMany } from "./story.js";
 
@@ -24,7 +25,10 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
     case "retry":
       if (action.mends) stage.mended.add(run.job.n);
       await noteRetry(stage, run);
-      return void (await request(() => client.retry(run.id)));
+      return void (await repair(stage, run, { ...action, verb }));
+    case "settle":
+      if (await repair(stage, run, { ...action, verb })) model.retried.set(run.id, []);
+      return;
     case "reset":
       return reset(stage, run, action);
     case "fork": {
@@ -41,7 +45,7 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
       return void (await stage.ask(client.pauseState(run.id)));
     case "resume":
       run.mayStayPaused = false;
-      return void (await stage.ask(client.resumeState(run.id)));
+      return void (await repair(stage, run, { ...action, verb }));
     case "delete":
       if (!(await stage.ask(client.deleteState(run.id, { force: true })))) return;
       run.isDeleted = true;
@@ -53,9 +57,9 @@ export async function steer(stage: Stage, action: Steer): Promise<void> {
 }
 
 /** For the model, the run ends and is retried at the same moment. */
-async function reset(stage: Stage, run: Run, { from: From }: Steer): Promise<void> {
-  const endedMs = stage.nowMs;
-  if (!(await stage.http(run.name, { method: "POST", path: runPath(run.id, "reset"), body: { From } }))) return;
+async function reset(stage: Stage, run: Run, action: Steer): Promise<void> {
+  const endedMs = run.endedMs ?? stage.nowMs;
+  if (!(await repair(stage, run, { ...action, verb: "reset" }))) return;
   Object.assign(run, { status: "reset", endedMs });
   stage.model.retried.set(run.id, []);
 }
@@ -63,6 +67,7 @@ async function reset(stage: Stage, run: Run, { from: From }: Steer): Promise<voi
 /** The model knows the runs that pass the filter. After a lost answer, the response would not list all of them. */
 export async function steerMany(stage: Stage, action: SteerMany): Promise<void> {
   const { verb, prefix } = action;
+  if (verb === "resume") return resumeMany(stage, prefix);
   for (const run of targetsOf(stage.model, action)) {
     if (verb !== "retry") noteEnd(stage, run, verb);
     else {

@@ -82,21 +82,65 @@ export interface Start {
 
 export interface Steer {
   readonly kind: "steer";
-  readonly verb: "cancel" | "terminate" | "retry" | "reset" | "fork" | "pause" | "resume" | "delete";
+  readonly verb: "cancel" | "terminate" | "retry" | "settle" | "reset" | "fork" | "pause" | "resume" | "delete";
   /** The name of the run in the model. */
   readonly run: string;
   readonly byHttp?: boolean;
   /** Before a retry, the cause of the failure goes away. */
   readonly mends?: boolean;
-  /** The key of a fork, and the first step of a fork or a reset. */
+  /** The key of a fork, and the step of a fork, a reset or a settlement. */
   readonly key?: string;
   readonly from?: string;
 }
 
 export interface SteerMany {
   readonly kind: "steer many";
-  readonly verb: "cancel" | "terminate" | "retry";
+  readonly verb: "cancel" | "terminate" | "retry" | "resume";
   readonly prefix: string;
+}
+
+export interface Repair extends Pick<Steer, "byHttp" | "from"> {
+  readonly verb: "retry" | "try now" | "settle" | "reset" | "resume";
+}
+
+/** What a settled step returns. */
+export const settledValue = "by hand";
+
+export interface OpenAccount {
+  readonly kind: "open account";
+  readonly key: string;
+  /** Without `p.loop`, its journal keeps all entries. */
+  readonly hasLoop: boolean;
+}
+
+/** What an account gets as a request or a signal. */
+export interface Entry {
+  readonly n: number;
+  /** It fails the schema, or the code refuses it. Or, until it is mended, one of its steps is in backoff or fails the run. */
+  readonly flaw?: "invalid" | "unwanted" | "stalls" | "fails";
+}
+
+/** A request with an earlier entry is a repetition, and has the same request ID. */
+export interface Ask {
+  readonly kind: "ask";
+  readonly id: string;
+  readonly entry: Entry;
+  /** The caller waits so long. */
+  readonly seconds: number;
+  readonly byHttp?: boolean;
+}
+
+/** A signal to all accounts, by filter. Null closes them. */
+export interface TellMany {
+  readonly kind: "tell many";
+  readonly entry: Entry | null;
+  readonly byHttp?: boolean;
+}
+
+export interface SteerAccount extends Pick<Steer, "byHttp" | "mends" | "from"> {
+  readonly kind: "steer account";
+  readonly verb: Repair["verb"] | "pause" | "terminate";
+  readonly id: string;
 }
 
 export interface SetLimit {
@@ -114,7 +158,7 @@ export type Release = "0.2.0" | "0.3.0" | "today";
 export interface Deploy {
   readonly kind: "deploy";
   readonly workers: readonly Release[];
-  /** The code gets the next version. Workers keep the earlier ones too. */
+  /** The code gets the next version. Workers keep the earlier ones too, except those of `account`. */
   readonly isHigher?: boolean;
   /** New values of limits in the code, by {@link limitId}. */
   readonly values?: Readonly<Record<string, number>>;
@@ -155,6 +199,10 @@ export type Action =
   | Deploy
   | Trouble
   | Send
+  | OpenAccount
+  | Ask
+  | TellMany
+  | SteerAccount
   /** Typed starts of short runs, all at one moment. */
   | { readonly kind: "burst"; readonly workflow: WorkflowName; readonly n: number; readonly count: number }
   /** A worker that has only the first version starts, and stays until the next deployment. */

@@ -1,9 +1,13 @@
 /**
- * The checks that ask the cluster themselves: the counts of invariant 9, and invariant 10.
+ * The checks that ask the cluster themselves: counts, leftovers, timelines, labels, and the check of new code.
  */
 import type { Client } from "../../../../sdk/client.js";
 import { listedMax } from "../../../../sdk/library/schedules/overlap.js";
+import { check } from "../../../../sdk/sdk.js";
+import { unless } from "../../../../sdk/values/errors.js";
+import { codecOf, processesOf, type Build } from "../application.js";
 import type { Model, Violation } from "../model.js";
+import { workflowNames } from "../story.js";
 
 /** The second prefix also covers the states of the SDK. */
 const filters = [{}, { prefix: "s" }] as const;
@@ -36,4 +40,40 @@ export async function checkLeftovers(client: Client, model: Model): Promise<Viol
       const run = model.runs.find(({ id }) => name.startsWith(`${id}/`));
       return { rule: "left over", run, text: `${name} is still there` };
     });
+}
+
+/** The timeline has each accepted repair of the run once. A restart or a deletion removes them with the run. */
+export async function checkRepairs(client: Client, model: Model, id: string): Promise<Violation[]> {
+  const run = model.find(id);
+  const timeline = await client.getTimeline(id).catch(unless("not_found"));
+  if (timeline === undefined) return [];
+  const repairs = model.repairs.filter((one) => one.id === id && one.createdMs === run?.createdMs);
+  return repairs.flatMap(({ reason, isAccepted }): Violation[] => {
+    const { length } = timeline.Records.filter(({ Reason }) => Reason === reason);
+    const text = `the timeline of ${id} has the ${isAccepted ? "accepted" : "refused"} repair "${reason}" ${length} times`;
+    return length === Number(isAccepted) ? [] : [{ rule: "timeline", run, text }];
+  });
+}
+
+export async function checkLabel(client: Client, id: string): Promise<Violation[]> {
+  const { Labels, Vars } = await client.getRun(id);
+  const { last } = (Vars ?? {}) as { last?: string };
+  const label = Labels?.["last"];
+  return label === last ? [] : [{ rule: "label", text: `${id} has the label ${label}, and the variable ${last}` }];
+}
+
+/** No deployment changes the steps without marking that, so `check` must let the code pass. */
+export async function checkCode(client: Client, { setting, codes }: Model): Promise<Violation[]> {
+  const build: Build = { release: "today", setting, isThrowing: false, mended: new Set(), record: () => undefined };
+  const types = [...workflowNames, "account"];
+  const { findings } = await check({
+    client,
+    workflows: processesOf(build, codes),
+    types,
+    samples: 2,
+    ...codecOf(build),
+  });
+  return findings
+    .filter(({ verdict }) => verdict === "breaks")
+    .map(({ runs, message }) => ({ rule: "check", text: `the check says about ${runs.join(", ")}: ${message}` }));
 }

@@ -1,0 +1,84 @@
+/**
+ * The workflow `account`, which has the features that released workers lack: requests, a label from a variable, a map, and runs
+ * that move to each new version. Only today's workers serve it.
+ */
+import { z } from "zod";
+import { Failure, typed, workflow, type WorkflowContext } from "../../../../sdk/sdk.js";
+import type { Entry } from "../story.js";
+
+/** An attempt of a step for the entry `n`. */
+export interface EntryFact {
+  readonly kind: "entry";
+  readonly id: string;
+  readonly n: number;
+  readonly step: string;
+  readonly key: string;
+  readonly hasFailed?: boolean;
+  /** What the map has returned. */
+  readonly booked?: readonly unknown[];
+}
+
+interface Build {
+  readonly mended: ReadonlySet<number>;
+  readonly record: (fact: EntryFact) => void;
+}
+
+/** The items of the map. Each returns itself, and only the second one can fail. */
+export const parts = [0, 1, 2] as const;
+const retry = { attempts: Infinity, first: "40s", max: "40s" };
+
+const declarations = {
+  /** Null closes the account. */
+  signals: { note: typed<Entry | null>() },
+  requests: {
+    deposit: {
+      input: z.custom<Entry>((entry) => (entry as Entry).flaw !== "invalid"),
+      output: typed<{ n: number; receipt: string }>(),
+    },
+  },
+  vars: typed<{ last: string }>(),
+};
+
+export function accountOf(build: Build, version: number) {
+  const options = { version, migrate: true, ...declarations, labels: ["last"] } as const;
+  return workflow("account", options, async (p, hasLoop: boolean) => {
+    if (hasLoop)
+      await p.loop<null, null>(null, async (_, p) => ((await serve(p, build, version)) ? null : p.done(null)));
+    else while (await serve(p, build, version));
+  });
+}
+
+/** Books one entry. Each version adds a step. @returns whether the account stays open */
+async function serve(p: WorkflowContext<typeof declarations>, build: Build, version: number): Promise<boolean> {
+  const next = await p.select({ deposit: p.request("deposit"), note: p.inbox("note") });
+  if (next.value === null) return false;
+  const { n, flaw } = next.value;
+  const { id } = p.info;
+  const record = (step: string, key: string, more: Partial<EntryFact> = {}) => {
+    build.record({ kind: "entry", id, n, step, key, ...more });
+    return key;
+  };
+  const step = (name: string, more = {}) => p.step(name, ({ idempotencyKey }) => record(name, idempotencyKey, more));
+  const book = (part: number, p: WorkflowContext) =>
+    p.step(
+      "book",
+      ({ idempotencyKey }) => {
+        const hasFailed = part === 1 && (flaw === "stalls" || flaw === "fails") && !build.mended.has(n);
+        record(`book ${part}`, idempotencyKey, { hasFailed });
+        if (hasFailed) throw flaw === "fails" ? new Failure("the book is closed") : new Error("the book is busy");
+        return part;
+      },
+      { retry },
+    );
+
+  await step("take");
+  for (let since = 2; since <= version; since++) if (p.since(since)) await step(`audit ${since}`);
+  const booked = await p.map(parts, book, { concurrency: 2 });
+  p.vars.last = `${n}`;
+  await p.sleep("1s");
+  const receipt = await step("confirm", { booked });
+  if (next.tag === "note") return true;
+  if (flaw === "unwanted") next.refuse("the account is full");
+  else next.reply({ n, receipt });
+  return true;
+}
