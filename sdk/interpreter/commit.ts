@@ -18,6 +18,7 @@ import {
   hasFailed,
   isOver,
   isBuiltIn,
+  isDroppedByFailure,
   outcomeOf,
   type Effect,
   type Portion,
@@ -128,8 +129,9 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const { unstored } = run;
   const journal = run.journal.change;
   const text = textOf(run.vars);
+  const effects = [...unstored.effects.values()];
   const common = {
-    ...effectsOf(run, [...unstored.effects.values()]),
+    ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
     // After a put-back no step runs.
     begun: keepsLock ? atMostOnce(run).map((step) => lostEntry(step)) : [],
     mark: markOf(run),

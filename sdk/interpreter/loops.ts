@@ -5,7 +5,7 @@ import { isPromiseOf, ownChannels } from "../../protocol/names.js";
 import type { FailedIteration, JournalEntry, LoopFrame, Stored, WrittenError } from "../../protocol/run.js";
 import type { Named, OpenLoop } from "./open.js";
 import { addName, callsOf, endScope } from "./operations.js";
-import { isCancelled, type Run } from "./run.js";
+import { isCancelled, isDroppedByFailure, type Run } from "./run.js";
 import { newScope, type Scope } from "./scope.js";
 import { forgetOlderWays } from "./since.js";
 import { notePast, nowNotes, spanNotes } from "./notes.js";
@@ -141,7 +141,8 @@ export function leaveLoop(scope: Scope): void {
 function failedIteration(run: Run, loop: string, { path }: Scope, thrown: readonly string[]): FailedIteration {
   const [frame, inside] = [run.loops.get(loop) as LoopFrame, `${path}.`];
   const causes = thrown.length > 0 && { causes: thrown };
-  const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside));
+  const { effects } = run.unstored;
+  const journal = run.journal.entries.filter(({ op }) => op.startsWith(inside) && !isDroppedByFailure(effects.get(op)));
   if (JSON.stringify(journal).length > lastMax) return { frame, journal: [], ...causes };
   const loops = Object.fromEntries([...run.loops].filter(([op]) => op.startsWith(inside)));
   return { frame, journal, loops, ...callsOf(run, inside), ...causes };

@@ -197,6 +197,10 @@ export interface Load {
   readonly unweighed: unknown[];
 }
 
+export function isDroppedByFailure(effect: Effect | undefined): boolean {
+  return effect?.kind === "close" && effect.unlessFailed === true;
+}
+
 export type Vars = { readonly [name: string]: Json };
 
 export interface Snapshot {
@@ -282,7 +286,8 @@ export interface Changes {
 /** A change outside of the run that is made together with a put-back. The service may refuse it. */
 export type Effect =
   | { readonly kind: "make"; readonly make: MakeBody }
-  | { readonly kind: "close"; readonly close: CloseItem }
+  /** `unlessFailed`: a commit that fails the run leaves it out, and a retry does not find it in the journal. */
+  | { readonly kind: "close"; readonly close: CloseItem; readonly unlessFailed?: boolean }
   | { readonly kind: "spawn"; readonly spawn: Spawn };
 
 /** The timer for the next attempt of a step, until the service has it. */

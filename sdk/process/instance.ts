@@ -105,7 +105,7 @@ export class Instance {
   /** IDs of the objects that wait for what this one does now, and its own. Only objects set it. */
   callers: readonly string[] | undefined;
   /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
-  readonly unanswered = new Map<string, () => void>();
+  readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
   /** The code has asked for a signal. */
   hasInbox = false;
   /** How many workers have taken the run since it was last put back. */

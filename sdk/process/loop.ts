@@ -37,7 +37,7 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     try {
       next = await body(structuredClone(restore(values.visible({ value: carry, none, dates }))) as C, iteration);
     } catch (thrown) {
-      endRequests(instance, iteration);
+      endRequests(instance, iteration, { hasThrown: true });
       const error = writeLoopError(thrown);
       endLoop(run, loop, iteration, { error, causes: causesOf(thrown) });
       throw causedBy(readLoopError(error, thrown), loop.op);

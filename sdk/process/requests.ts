@@ -38,7 +38,7 @@ export function request(scope: Scope, instance: Instance, name: string): Request
     const value = settled(validateStored(input, stored), name);
     const answer = answering(scope, instance, name, result);
     const unanswered = `An iteration of ${id} has ended without an answer to the request ${name}.`;
-    instance.unanswered.set(result.Select, () => answer(() => rejection("unanswered", unanswered)));
+    instance.unanswered.set(result.Select, (hasThrown) => answer(() => rejection("unanswered", unanswered), hasThrown));
     const valueOf = (given: unknown) => settled(validate(requestOf(process, name, "output"), given), name);
     return {
       ok: true,
@@ -58,23 +58,26 @@ export function request(scope: Scope, instance: Instance, name: string): Request
   );
 }
 
-/** The callers of the requests that this iteration has not answered get an error. */
-export function endRequests({ unanswered }: Instance, iteration: Scope): void {
-  for (const [op, end] of unanswered) if (op.startsWith(`${iteration.path}.`)) end();
+/**
+ * The callers of the requests that this iteration has not answered get an error. If it has thrown and the run fails with that, the
+ * requests stay open, because a retry continues with them.
+ */
+export function endRequests({ unanswered }: Instance, iteration: Scope, { hasThrown = false } = {}): void {
+  for (const [op, end] of unanswered) if (op.startsWith(`${iteration.path}.`)) end(hasThrown);
 }
 
 /** The function that answers the request in `result`. Only its first answer counts. */
-function answering(scope: Scope, instance: Instance, name: string, result: ResultOut): (make: () => Answer) => void {
+function answering(scope: Scope, instance: Instance, name: string, result: ResultOut) {
   const key = replyKeyIn(result.Data);
   // The answer is numbered below its select, so the code can give it at any place.
   const own = newScope(`${result.Select}.2`, scope.thread, scope);
-  return (make) => {
+  return (make: () => Answer, unlessFailed = false): void => {
     if (key === undefined || own.count > 0) return;
     const Chan = answerChannel(instance.settings.id, key);
     // A replay does not check the answer again, because schemas change.
     const Value = instance.run.journal.get(`${own.path}.1`) ? undefined : make();
     const answer = { name, ...(Value && "why" in Value && { error: shortError(Value.error) }) };
-    const effect = () => ({ kind: "close", close: { Chan, Value } }) as const;
+    const effect = () => ({ kind: "close", close: { Chan, Value }, unlessFailed }) as const;
     unlessClosed(() => instance.effect(own, { kind: "close", chan: Chan }, effect, { answer }));
     instance.unanswered.delete(result.Select);
   };

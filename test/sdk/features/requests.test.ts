@@ -63,6 +63,35 @@ describe("with plain data", () => {
     expect(await codeOf(cluster.client.run(counter, "2").ask("add", 1))).toBe("not_found");
   });
 
+  test.for([
+    ["ends the run", "ended", 1],
+    ["is caught", "unanswered", "unanswered"],
+    ["ends the run after a wait", "unanswered", "unanswered"],
+  ] as const)("a failure in a loop that %s gives %s, and after a retry %s", async ([way, first, second]) => {
+    let isBroken = true;
+    const fragile = workflow("fragile", { version: 1, requests }, async (p) => {
+      try {
+        await p.loop<null, null>(null, async (_, p) => {
+          const r = await p.request("add");
+          r.reply(await p.step("add", () => (isBroken ? Promise.reject(new Failure("broken")) : r.value)));
+          return p.done(null);
+        });
+      } catch (error) {
+        if (way !== "ends the run") await p.sleep("1m");
+        if (way !== "is caught") throw error;
+      }
+    });
+    quietWorker({ workflows: [fragile] });
+    const one = await cluster.client.start(fragile, null);
+    const outcome = () => cluster.complete(one.ask("add", 1, { requestId: "a" }).catch(({ code }: Failure) => code));
+    expect(await outcome()).toBe(first);
+    await cluster.advance("2m");
+    isBroken = false;
+    await one.retry();
+    expect(await outcome()).toBe(second);
+    await cluster.complete(one.result());
+  });
+
   test("a termination ends the wait for an answer", async () => {
     const one = await started();
     const asked = failureOf(one.ask("add", 100));

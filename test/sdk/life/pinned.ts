@@ -194,6 +194,15 @@ export const pinned = {
       ...[start(2, {}, { way: "http" }), start(3, {}, { priority: 100 }), wait(500)],
     ],
   },
+  "a failure in a loop closes a request that a retry continues": {
+    breaks: "answer",
+    setting: plain,
+    actions: [
+      deploy(),
+      { kind: "open account", key: "1", hasLoop: true },
+      { kind: "ask", id: "account/1", entry: { n: 1, flaw: "fails" }, seconds: 2 },
+    ],
+  },
 } satisfies Record<string, Pinned>;
 
 export type FaultName = keyof typeof pinned;
