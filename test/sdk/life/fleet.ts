@@ -44,6 +44,11 @@ export class Fleet {
     return fault ? lose(answer) : answer;
   };
 
+  /** Time does not wait for a slow worker, so that can still be at work when the cluster seems quiet. */
+  get hasSlowWorker(): boolean {
+    return this.#slow.size > 0;
+  }
+
   /** Replaces a fault that has not happened yet. */
   arm(trouble: Trouble | undefined): void {
     this.#trouble = trouble;

@@ -119,7 +119,7 @@ export class Stage {
   /** If the request had to wait, or a fault has hit a worker meanwhile, the runs may have changed by themselves. */
   async #expectNoChange(what: string): Promise<void> {
     await this.cluster.untilQuiescent();
-    if (this.nowMs !== this.model.nowMs || this.nowMs <= this.model.upsetMs) return;
+    if (this.nowMs !== this.model.nowMs || this.nowMs <= this.model.upsetMs || this.fleet.hasSlowWorker) return;
     const lineOf = ({ ID, CreatedAt, Version }: RunSummaryOut) => `${ID} ${CreatedAt} ${Version}`;
     const before = new Set(this.#listed.map(lineOf));
     const changed = (await this.#list()).filter((shown) => !before.has(lineOf(shown))).map(({ ID }) => ID);

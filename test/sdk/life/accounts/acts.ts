@@ -94,5 +94,5 @@ export function* closingOfAccounts({ model, mended }: Stage): Iterable<Action> {
   yield { kind: "wait", seconds: 90 };
   for (const { id, bookings } of accounts)
     for (const { entry, outcome } of bookings.values())
-      if (outcome === "timeout") yield { kind: "ask", id, entry, seconds: 0 };
+      if (outcome === "timeout" || outcome === "ended") yield { kind: "ask", id, entry, seconds: 0 };
 }

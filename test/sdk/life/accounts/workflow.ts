@@ -36,11 +36,12 @@ const declarations = {
       output: typed<{ n: number; receipt: string }>(),
     },
   },
-  vars: typed<{ last: string }>(),
 };
+type Vars = { last: string };
+type Context = WorkflowContext<typeof declarations & { vars: Vars }>;
 
 export function accountOf(build: Build, version: number) {
-  const options = { version, migrate: true, ...declarations, labels: ["last"] } as const;
+  const options = { version, migrate: true, ...declarations, vars: typed<Vars>(), labels: ["last"] } as const;
   return workflow("account", options, async (p, hasLoop: boolean) => {
     if (hasLoop)
       await p.loop<null, null>(null, async (_, p) => ((await serve(p, build, version)) ? null : p.done(null)));
@@ -49,7 +50,7 @@ export function accountOf(build: Build, version: number) {
 }
 
 /** Books one entry. Each version adds a step. @returns whether the account stays open */
-async function serve(p: WorkflowContext<typeof declarations>, build: Build, version: number): Promise<boolean> {
+async function serve(p: Context, build: Build, version: number): Promise<boolean> {
   const next = await p.select({ deposit: p.request("deposit"), note: p.inbox("note") });
   if (next.value === null) return false;
   const { n, flaw } = next.value;

@@ -59,7 +59,8 @@ function mayGet(account: Account, { entry, outcome: last, keys, resets }: Bookin
   if (outcome === "not_ready") return last !== "timeout" && keys.size === 0;
   if (outcome === "timeout") return isOpen(account);
   if (outcome === "unanswered") return resets > 0;
-  if (outcome === "ended") return mayEndFirst(account, entry.n);
+  // A request that the run has not taken before its end keeps that answer, even after a repair.
+  if (outcome === "ended") return (last === "ended" && keys.size === 0) || mayEndFirst(account, entry.n);
   if (entry.flaw === "invalid") return outcome === "invalid_value";
   return entry.flaw === "unwanted" ? outcome === "refused" : outcome.startsWith(`{"n":${entry.n},`);
 }
@@ -67,6 +68,7 @@ function mayGet(account: Account, { entry, outcome: last, keys, resets }: Bookin
 /** A completed account has answered all that it has taken. An open one can fail while the caller waits. */
 function mayEndFirst(account: Account, n: number): boolean {
   const { status, bookings } = account;
-  if (status === "completed") return bookings.get(n)?.mayBeLost === true;
+  const { keys, mayBeLost = false } = bookings.get(n) as Booking;
+  if (status === "completed") return keys.size === 0 || mayBeLost;
   return !isOpen(account) || [...bookings.values()].some(({ entry }) => entry.flaw === "fails");
 }
