@@ -98,6 +98,7 @@ function amend(world: World, state: ModelState, { data, journal }: PatchCommand)
   }
   world.disarm(state, "delay");
   delete state.delayedUntilMs;
+  state.pendingSince = undefined;
   dismissWaits(world, state);
 }
 
