@@ -24,7 +24,7 @@ const options = { endpoints: location.origin, token, fetch: fetchAndNoteIndex, r
 export const requester = new Requester(new Transport(options));
 export const client = createClient(options);
 
-/** A process knows its children by their names within its namespace, so the client must use the same. */
+/** A run knows its children by their names within its namespace, so the client must use the same. */
 export function inNamespace(globalId: string) {
   const { namespace, id } = splitId(globalId);
   return { client: createClient({ ...options, namespace }), id };

@@ -1,4 +1,4 @@
-/** Finds processes and channels by the beginning of their names. Enter opens the first. */
+/** Finds runs, states and channels by the beginning of their names. Enter opens the first. */
 import { useState } from "preact/hooks";
 import type { ChannelOut, StateOut } from "../../protocol/answers.js";
 import { pace, readList, startAt, useLive, type Get } from "../data/live.js";

@@ -52,9 +52,9 @@ export const RunButtons = ({ run }: { run: RunOut }) => (
 export function askToTell({ ID, Now }: RunOut, inbox = inboxesOf(ID, Now)[0]?.inbox ?? ""): void {
   async function run(Inbox: string, text: string) {
     await post(`${runPath(ID)}/tell`, { Inbox, Data: valueOf(text) });
-    toast.set(`The message is in the inbox ${Inbox}.`);
+    toast.set(`The signal is in the inbox ${Inbox}.`);
   }
-  const text = "The message stays in the inbox until the code reads it.";
+  const text = "The signal stays in the inbox until the code reads it.";
   question.set({ title: `Tell ${ID}`, text, fields: { Inbox: inbox, "Value, as JSON": "true" }, run });
 }
 

@@ -22,7 +22,7 @@ import { Countdown, Lasted, Moment, moment, number, timeSpan } from "../parts/ti
 import { askToFork, mayFork } from "./actions.js";
 import { repairButtons } from "./repairs.js";
 import { Trace } from "./trace.js";
-import { nameOf } from "./words.js";
+import { kindText, nameOf } from "./words.js";
 
 /** `of` is the run that has the record: `run` itself, or an unfolded child. */
 type Props = { run: RunOut; of: string; place: Place; record: RecordOut };
@@ -45,11 +45,12 @@ export function Detail({ run, of, place, record }: Props) {
   return (
     <div class="detail">
       <h3>
-        <Icon of={Status} /> {nameOf(record)} <small>{/^\d/.test(Op) ? `${Kind} ${Op}, ${Status}` : Status}</small>
+        <Icon of={Status} /> {nameOf(record)}{" "}
+        <small>{/^\d/.test(Op) ? `${kindText(Kind)} ${Op}, ${Status}` : Status}</small>
       </h3>
       {Problem && Problem !== "retrying" && <p class="bad">{problemLabels[Problem]}: the run stops here.</p>}
       {Limit && <p>{Limit.Message}</p>}
-      {Status === "unread" && <p>The message has arrived. The code has not read it.</p>}
+      {Status === "unread" && <p>The signal has arrived. The code has not read it.</p>}
       {Past && <p class="soft">Its iteration has ended. A loop keeps no values of such iterations.</p>}
       <Times of={of} record={record} />
       {Cases.length > 1 && !Limit && <Choice of={of} record={record} />}

@@ -9,7 +9,7 @@ import { placeOf, scaleOf, ticksOf, type Stretch } from "../timeline/scale.js";
 import { Icon } from "../parts/icon.js";
 import { problemLabels } from "../parts/problems.js";
 import { timeSpan } from "../parts/time.js";
-import { nameOf } from "./words.js";
+import { kindText, nameOf } from "./words.js";
 
 type RecordRow = Extract<Row, { is: "record" }>;
 type Props = {
@@ -132,7 +132,7 @@ function remarkOf({ Kind, Name, Status, Attempt = 1, Items, Child }: RecordRow["
   if (Status === "unread") return Status;
   // Its key tells a child from the others with the same name. The start of a generated key is enough.
   const key = Child?.slice(Child.indexOf("/") + 1).replace(/([0-9a-f]{6})[0-9a-f]{26}/, "$1");
-  return Name && Kind !== "step" ? [Kind, key].join(" ").trim() : undefined;
+  return Name && Kind !== "step" ? [kindText(Kind), key].join(" ").trim() : undefined;
 }
 
 function track({ pieces }: Row, scale: readonly Stretch[]) {

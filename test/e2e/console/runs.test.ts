@@ -54,7 +54,7 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
     await see(page, "add tax Code changed", "Timeline");
   });
 
-  test("where did the time go, did my message arrive, and why did this case win?", async () => {
+  test("where did the time go, did my signal arrive, and why did this case win?", async () => {
     const page = await visit("run/order/1042");
     await see(page, "Waits for the signal approve, or its timer in 1 d 23 h.", "Situation");
     await press(page, "Steps of payment/1042");
@@ -67,11 +67,12 @@ describe.runIf(needs("chromium"))("the console, with the runs of the demo", () =
 
     await tell(page, "note", '"call me"');
     await choose(page, "note");
-    await see(page, /has not read it.*Sent .*"call me"/, "Details");
+    await see(page, /The signal has arrived.*has not read it.*Sent .*"call me"/, "Details");
     await tell(page, "approve", "true");
     await see(page, "It completed in", "Situation");
     await choose(page, "approve");
     await page.reload();
+    await see(page, /approve signal \d/, "Details");
     await see(page, /the signal approve won at [\d:]+ its timer lost with 1 d 23 h left Value true/, "Details");
     await see(page, "parcel 1042", "Output");
   });
