@@ -4,8 +4,7 @@
  * Each iteration of the loop asks the model once, in a step. Tools are activities with their own retries. Before an
  * action that cannot be undone, a person is asked and has a limited time to answer.
  */
-import type { Client } from "slct/client";
-import { activity, Failure, implement, process as durable } from "slct/sdk";
+import { activity, Failure, implement, typed, workflow, type Client } from "slct/sdk";
 
 interface Call {
   readonly tool: "search" | "book";
@@ -24,9 +23,9 @@ const book = activity<string, string>("tools", "book", { retry: { attempts: 1 } 
 const tools = { search, book } as const;
 const thoughtsMax = 20;
 
-export const agent = durable(
+export const agent = workflow(
   "agent",
-  { version: 1 },
+  { version: 1, signals: { word: typed<string>() }, vars: typed<{ asks: string | null; consent: string }>() },
   async (p, { task, patience }: { task: string; patience: string }) =>
     p.loop<Memory, string>({ talk: [`task: ${task}`], thoughts: 0 }, async ({ talk, thoughts }, p) => {
       if (thoughts === thoughtsMax) return p.done("I do not get any further.");
@@ -38,12 +37,12 @@ export const agent = durable(
       async function act({ tool, input }: Call): Promise<string> {
         if (tool === "book") {
           const consent = p.promise<boolean>();
-          p.vars["asks"] = `${tool} ${input}`;
-          p.vars["consent"] = consent.id;
-          const r = await p.select({ consent, word: p.recv<string>(`${p.info.id}/word`), late: p.after(patience) });
-          p.vars["asks"] = null;
+          p.vars.asks = `${tool} ${input}`;
+          p.vars.consent = consent.id;
+          const r = await p.select({ consent, word: p.inbox("word"), late: p.after(patience) });
+          p.vars.asks = null;
           if (r.tag === "late") return "nobody answered: do without";
-          if (r.tag === "word") return `the user says: ${r.ok ? r.value : ""}`;
+          if (r.tag === "word") return `the user says: ${r.value}`;
           if (!r.ok || !r.value) return "refused: do without";
         }
         return p.call(tools[tool], input).then(
@@ -64,7 +63,7 @@ function think(talk: readonly string[]): Thought {
 }
 
 let searches = 0;
-export const processes = [agent];
+export const workflows = [agent];
 export const activities = [
   implement(search, (what) => {
     if (++searches % 2 === 1) throw new Error("busy");
@@ -77,22 +76,14 @@ export const activities = [
 ];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
-  const asked = await client.start(agent, { task: "bring me to Rome", patience: "1h" });
-  yield `asks: ${await question(client, asked.id, "the night train")}`;
-  await client.send(`${asked.id}/word`, "the day train", { wait: "10s" });
-  yield `asks: ${await question(client, asked.id, "the day train")}`;
-  await client.resolve((await client.vars(asked.id))["consent"] as string, true);
-  yield await client.result(asked);
+  const run = await client.start(agent, { task: "bring me to Rome", patience: "1h" });
+  const question = (what: string) => run.vars({ until: ({ asks }) => asks?.endsWith(what) });
+  yield `asks: ${(await question("the night train")).asks}`;
+  await run.tell("word", "the day train");
+  yield `asks: ${(await question("the day train")).asks}`;
+  const { consent } = await run.vars({ until: "consent" });
+  await client.resolve(consent, true);
+  yield await run.result();
   const alone = await client.start(agent, { task: "bring me to Rome", patience: "1s" });
-  yield await client.result(alone);
-}
-
-/** Waits until the agent asks for consent to `what`. */
-async function question(client: Client, id: string, what: string): Promise<string> {
-  for (;;) {
-    const { Vars = {}, Version } = await client.getState(id);
-    const { asks } = Vars;
-    if (typeof asks === "string" && asks.endsWith(what)) return asks;
-    await client.getState(id, { after: Version, wait: "2s" });
-  }
+  yield await alone.result();
 }

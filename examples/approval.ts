@@ -1,24 +1,23 @@
 /**
  * A person is asked for a decision and reminded. If there is no answer, the next person is asked, and both may decide.
  */
-import type { Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import { typed, workflow, type Client } from "slct/sdk";
 
 export interface Request {
   readonly what: string;
   readonly people: readonly string[];
-  /** Time between two messages to the same person. */
+  /** Time between two mails to the same person. */
   readonly patience: string;
   readonly reminders: number;
 }
 
-export const approval = durable(
+export const approval = workflow(
   "approval",
-  { version: 1 },
+  { version: 1, vars: typed<{ what: string; decide: string }>() },
   async (p, { what, people, patience, reminders }: Request) => {
     const decision = p.promise<{ by: string; yes: boolean }>();
-    p.vars["what"] = what;
-    p.vars["decide"] = decision.id;
+    p.vars.what = what;
+    p.vars.decide = decision.id;
     for (const person of people) {
       for (let n = 0; n <= reminders; n++) {
         const text = n === 0 ? `please decide: ${what}` : `reminder ${n}: ${what}`;
@@ -34,16 +33,16 @@ export const approval = durable(
 );
 
 export const mails: string[] = [];
-export const processes = [approval];
+export const workflows = [approval];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const input = { what: "30 pizzas", people: ["ada", "bob"], patience: "2s", reminders: 1 };
-  const started = await client.start(approval, input);
+  const run = await client.start(approval, input);
   // Ada does not answer. Bob is asked after four seconds, and decides after his reminder.
-  for (let after = -1; mails.length < 4;) after = (await client.getState(started.id, { after, wait: "10s" })).Version;
-  const { decide } = await client.vars(started.id);
+  for (let after = -1; mails.length < 4;) after = (await client.getState(run.id, { after, wait: "10s" })).Version;
+  const { decide } = await run.vars({ until: "decide" });
   yield* mails;
   // The same with curl: POST /channel/{decide}/close {"Value": {"value": …}}
-  await client.resolve(decide as string, { by: "bob", yes: true });
-  yield await client.result(started);
+  await client.resolve(decide, { by: "bob", yes: true });
+  yield await run.result();
 }

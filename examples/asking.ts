@@ -33,7 +33,7 @@ export const hire = workflow("hire", { version: 1 }, async (p, key: string) => {
   return `seat ${seats}`;
 });
 
-export const processes = [licence, hire];
+export const workflows = [licence, hire];
 
 export async function* demo(client: Client): AsyncIterable<string> {
   await client.start(licence, 3, { id: "7", ifEnded: "restart" });

@@ -1,8 +1,7 @@
 /**
  * A barrier: no party continues before all have arrived, in each of several rounds.
  */
-import type { Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import { workflow, type Client } from "slct/sdk";
 
 export interface Meeting {
   readonly name: string;
@@ -11,7 +10,7 @@ export interface Meeting {
 }
 
 /** Counts the parties. When all have arrived, it closes the channel of this round, which releases all its receivers. */
-export const barrier = durable("barrier", { version: 1 }, (p, { name, parties, rounds }: Meeting) =>
+export const barrier = workflow("barrier", { version: 1 }, (p, { name, parties, rounds }: Meeting) =>
   p.loop({ round: 0, here: 0 }, async ({ round, here }, p) => {
     if (round === rounds) return p.done();
     await p.recv(`${name}-arrive`);
@@ -21,19 +20,23 @@ export const barrier = durable("barrier", { version: 1 }, (p, { name, parties, r
   }),
 );
 
-export const party = durable("party", { version: 1 }, async (p, { name, rounds, pace }: Meeting & { pace: string }) => {
-  for (let round = 0; round < rounds; round++) {
-    await p.sleep(pace);
-    await p.step("arrive", () => void seen.push(`arrives in ${round}`));
-    await p.send(`${name}-arrive`, p.info.key);
-    // A closed channel also lets parties through that come later.
-    await p.select({ open: p.recv(`${name}-gate-${round}`) });
-    await p.step("go on", () => void seen.push(`goes on from ${round}`));
-  }
-});
+export const party = workflow(
+  "party",
+  { version: 1 },
+  async (p, { name, rounds, pace }: Meeting & { pace: string }) => {
+    for (let round = 0; round < rounds; round++) {
+      await p.sleep(pace);
+      await p.step("arrive", () => void seen.push(`arrives in ${round}`));
+      await p.send(`${name}-arrive`, p.info.key);
+      // A closed channel also lets parties through that come later.
+      await p.select({ open: p.recv(`${name}-gate-${round}`) });
+      await p.step("go on", () => void seen.push(`goes on from ${round}`));
+    }
+  },
+);
 
 export const seen: string[] = [];
-export const processes = [barrier, party];
+export const workflows = [barrier, party];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const name = `barrier-${crypto.randomUUID().slice(0, 8)}`;
@@ -41,7 +44,7 @@ export async function* demo(client: Client): AsyncGenerator<string> {
   const gate = await client.start(barrier, meeting);
   const paces = ["100ms", "500ms", "1s"];
   const parties = await Promise.all(paces.map((pace) => client.start(party, { ...meeting, pace })));
-  for (const one of [gate, ...parties]) await client.result(one);
+  for (const one of [gate, ...parties]) await one.result();
   for (const round of [0, 1]) {
     const last = seen.lastIndexOf(`arrives in ${round}`);
     const first = seen.indexOf(`goes on from ${round}`);

@@ -1,34 +1,33 @@
 /**
- * Debounce and batches: "after 1 s without a change", "3 items, or after 2 s". And a session that its first message starts.
+ * Debounce and batches: "after 1 s without a change", "3 items, or after 2 s". And a session that its first signal starts.
  */
-import type { Client } from "slct/client";
-import { batch, debounce, process as durable } from "slct/sdk";
+import { batch, debounce, typed, workflow, type Client } from "slct/sdk";
 
-const index = durable("index", { version: 1 }, (p, edit: { doc: string; text: string }) =>
+const index = workflow("index", { version: 1 }, (p, edit: { doc: string; text: string }) =>
   p.step("index", () => report(`index ${edit.doc}: ${edit.text}`)),
 );
 export const edits = debounce("edits", index, { quiet: "1s", maxWait: "1m" });
 
-const insert = durable("insert", { version: 1 }, (p, rows: number[]) =>
+const insert = workflow("insert", { version: 1 }, (p, rows: number[]) =>
   p.step("insert", () => report(`insert ${rows.join(" ")}`)),
 );
 export const rows = batch("rows", insert, { maxSize: 3, maxWait: "2s" });
 
-const digest = durable("digest", { version: 1 }, (p, comments: string[]) =>
+const digest = workflow("digest", { version: 1 }, (p, comments: string[]) =>
   p.step("mail", () => report(`mail ${comments.join(", ")}`)),
 );
 export const comments = batch("comments", digest, { quiet: "1s", maxWait: "1h", maxSize: 100 });
 
-export const cart = durable("cart", { version: 1 }, async (p) => {
+export const cart = workflow("cart", { version: 1, signals: { item: typed<string>() } }, async (p) => {
   const items: string[] = [];
   for (;;) {
-    const r = await p.select({ item: p.inbox<string>("item"), quiet: p.idle("1s") });
+    const r = await p.select({ item: p.inbox("item"), quiet: p.idle("1s") });
     if (r.tag === "quiet") return items;
     items.push(r.value);
   }
 });
 
-export const processes = [edits, index, rows, insert, comments, digest, cart];
+export const workflows = [edits, index, rows, insert, comments, digest, cart];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   for (const text of ["a", "ab", "abc"]) await edits.add(client, "doc-17", { doc: "doc-17", text });
@@ -43,7 +42,8 @@ export async function* demo(client: Client): AsyncGenerator<string> {
 
   const put = (item: string) => client.startAndTell(cart, null, "item", item, { id: "ada", ifEnded: "restart" });
   await put("tea");
-  yield `cart: ${(await client.result(await put("milk"))).join(", ")}`;
+  const run = await put("milk");
+  yield `cart: ${(await run.result()).join(", ")}`;
 }
 
 const lines: string[] = [];

@@ -3,7 +3,7 @@
  */
 import { readFile } from "node:fs/promises";
 import type { StateOut } from "slct/client";
-import { process, replay } from "slct/sdk";
+import { replay, workflow } from "slct/sdk";
 import { order } from "./order.js";
 
 export async function trace(file: string): Promise<string[]> {
@@ -14,7 +14,7 @@ export async function trace(file: string): Promise<string[]> {
   return error === undefined ? lines : [...lines, error.message];
 }
 
-export const review = process("review", { version: 1 }, (p) =>
+export const review = workflow("review", { version: 1 }, (p) =>
   p.step("rate", () => ({ score: 0.93, trace: "…", usage: { inputTokens: 812, outputTokens: 40 } }), {
     notes: ({ usage }) => ({ summary: { path: ["score"] }, counts: usage }),
   }),

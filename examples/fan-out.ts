@@ -19,7 +19,7 @@ export const archive = workflow("archive", { version: 1 }, (p) =>
   }),
 );
 
-export const processes = [billing, archive];
+export const workflows = [billing, archive];
 
 export async function* demo(client: Client): AsyncIterable<string> {
   yield `total: ${await (await client.start(billing, readRows(0))).result()}`;

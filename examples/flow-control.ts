@@ -2,13 +2,12 @@
  * Limits for a service that many tenants share: for each tenant and for all, by tokens, after a 429, and at a full limit.
  * queues.ts shows priorities and time limits.
  */
-import type { Client } from "slct/client";
-import { activity, implement, process as durable } from "slct/sdk";
+import { activity, implement, workflow, type Client } from "slct/sdk";
 
 type Report = { tenant: string; pages: number };
 type Prompt = { text: string; tokens: number };
 
-export const report = durable(
+export const report = workflow(
   "report",
   { version: 1, concurrency: [{ key: (job: Report) => job.tenant, limit: 2 }, 3] },
   async (p, { tenant, pages }: Report) => {
@@ -30,10 +29,10 @@ const summarising = implement(summarise, async (prompt, step) => {
 
 const byName = (name: string) => name;
 
-export const sync = durable("sync", { version: 1, concurrency: { key: byName, limit: 1, full: "drop" } }, (p) =>
+export const sync = workflow("sync", { version: 1, concurrency: { key: byName, limit: 1, full: "drop" } }, (p) =>
   p.sleep("2s"),
 );
-export const build = durable("build", { version: 1, concurrency: { key: byName, limit: 1, full: "replace" } }, (p) =>
+export const build = workflow("build", { version: 1, concurrency: { key: byName, limit: 1, full: "replace" } }, (p) =>
   p.sleep("2s"),
 );
 
@@ -42,23 +41,25 @@ export const outside = {
   model: ({ text }: Prompt) => Promise.resolve({ status: 200, retryAfter: 0, text: text.slice(0, 7) }),
 };
 
-export const processes = [report, sync, build];
+export const workflows = [report, sync, build];
 export const activities = [summarising, implement(translate, async (prompt) => (await outside.model(prompt)).text)];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
-  yield await client.result(await client.start(report, { tenant: "shop", pages: 3 }));
+  const reported = await client.start(report, { tenant: "shop", pages: 3 });
+  yield await reported.result();
   await client.setLimit("report", { concurrency: 10 });
   await client.setLimit("report", { concurrency: 5, key: "shop" });
   for (const { Name, Keyed, Value, Keys } of await client.listLimits())
     if (Name === "report") yield Keyed ? `each tenant ${Value}, the shop ${Keys[0]?.Value ?? Value}` : `all ${Value}`;
-  yield await client.result(await client.start(summarise, { text: "A long text", tokens: 600 }));
-  for (const workflow of [sync, build]) {
-    const first = await client.start(workflow, "main");
-    const second = await client.start(workflow, "main");
+  const summary = await client.start(summarise, { text: "A long text", tokens: 600 });
+  yield await summary.result();
+  for (const job of [sync, build]) {
+    const first = await client.start(job, "main");
+    const second = await client.start(job, "main");
     for (const run of [first, second])
-      yield await client.result(run).then(
-        () => `${workflow.name}: done`,
-        (error: Error) => `${workflow.name}: ${error.message}`,
+      yield await run.result().then(
+        () => `${job.name}: done`,
+        (error: Error) => `${job.name}: ${error.message}`,
       );
   }
 }

@@ -1,7 +1,6 @@
 /**
  * The code in docs/sdk/guide.md and docs/upgrades.md.
  */
-import type { Client } from "slct/client";
 import {
   act,
   activity,
@@ -13,18 +12,20 @@ import {
   implement,
   machine,
   object,
-  process,
   recv,
+  typed,
   wait,
+  workflow,
+  type Client,
   type States,
 } from "slct/sdk";
 
-export const retrying = process("retrying", { version: 1 }, async (p, url: string) => {
+export const retrying = workflow("retrying", { version: 1 }, async (p, url: string) => {
   const options = { retry: { attempts: 5, first: "1s", max: "1m", never: ["EBADINPUT"] }, timeout: "30s" };
   return p.step("fetch", ({ idempotencyKey, signal }) => get(url, { idempotencyKey, signal }), options);
 });
 
-export const batch = process("batch", { version: 1 }, async (p, size: number) => {
+export const batch = workflow("batch", { version: 1 }, async (p, size: number) => {
   return p.loop<number[], number[]>([], async (seen, p) => {
     const r = await p.select({ item: p.recv<number>("items"), full: p.after("5s") });
     if (r.tag === "full" || !r.ok) return p.done(seen);
@@ -33,7 +34,7 @@ export const batch = process("batch", { version: 1 }, async (p, size: number) =>
   });
 });
 
-export const together = process("together", { version: 1 }, async (p) => {
+export const together = workflow("together", { version: 1 }, async (p) => {
   const results = p.chan<string>();
   for (const name of ["a", "b", "c"]) {
     void p.go(async (p) => {
@@ -44,7 +45,7 @@ export const together = process("together", { version: 1 }, async (p) => {
   return [await p.recv(results), await p.recv(results), await p.recv(results)];
 });
 
-export const film = process("film", { version: 1 }, async (p, name: string) => {
+export const film = workflow("film", { version: 1 }, async (p, name: string) => {
   const done = p.step("render", ({ idempotencyKey, signal }) => get(name, { idempotencyKey, signal }));
   const first = await p.select({ done, stop: p.recv(`stop-${name}`) });
   if (first.tag === "stop") return "stopped";
@@ -57,22 +58,26 @@ export const film = process("film", { version: 1 }, async (p, name: string) => {
   );
 });
 
-export const approval = process("approval", { version: 1 }, async (p, what: string) => {
-  const decision = p.promise<boolean>();
-  p.vars["what"] = what;
-  p.vars["decide"] = decision.id;
-  const r = await p.select({ decision, late: p.after("3 days") });
-  if (r.tag === "late") return "nobody decided";
-  return r.ok && r.value ? "approved" : "refused";
-});
+export const approval = workflow(
+  "approval",
+  { version: 1, vars: typed<{ what: string; decide: string }>() },
+  async (p, what: string) => {
+    const decision = p.promise<boolean>();
+    p.vars.what = what;
+    p.vars.decide = decision.id;
+    const r = await p.select({ decision, late: p.after("3 days") });
+    if (r.tag === "late") return "nobody decided";
+    return r.ok && r.value ? "approved" : "refused";
+  },
+);
 
-export const child = process("child", { version: 1 }, async (p, n: number) => {
+export const child = workflow("child", { version: 1 }, async (p, n: number) => {
   await p.sleep("1 minute");
   if (n < 0) throw new Failure("negative", { code: "negative", details: { n } });
   return n * 2;
 });
 
-export const parent = process("parent", { version: 1 }, async (p) => {
+export const parent = workflow("parent", { version: 1 }, async (p) => {
   const known = p.spawn(child, 5, { id: "five" });
   const doubled = await p.call(child, 4);
   const failed = await p.call(child, -1).then(
@@ -82,19 +87,23 @@ export const parent = process("parent", { version: 1 }, async (p) => {
   return { doubled, failed, known: await known.result };
 });
 
-export const saga = process("saga", { version: 1 }, async (p, hasRoom: boolean) => {
-  const undone: string[] = [];
-  p.vars["undone"] = undone;
-  const flight = await p.step("book the flight", () => "flight 7");
-  p.defer(async () => {
-    undone.push(await p.step("cancel the flight", () => flight));
-    p.vars["undone"] = undone;
-  });
-  await p.step("book a room", () => {
-    if (!hasRoom) throw new Failure("no room", { code: "sold_out" });
-  });
-  return "booked";
-});
+export const saga = workflow(
+  "saga",
+  { version: 1, vars: typed<{ undone: string[] }>() },
+  async (p, hasRoom: boolean) => {
+    const undone: string[] = [];
+    p.vars.undone = undone;
+    const flight = await p.step("book the flight", () => "flight 7");
+    p.defer(async () => {
+      undone.push(await p.step("cancel the flight", () => flight));
+      p.vars.undone = undone;
+    });
+    await p.step("book a room", () => {
+      if (!hasRoom) throw new Failure("no room", { code: "sold_out" });
+    });
+    return "booked";
+  },
+);
 
 type Door = States<{ closed: { knocks: number }; open: { guest: string } }>;
 
@@ -157,7 +166,7 @@ export const picking = implement(courier, ({ order }, a) => {
 /** The tokens that the couriers' phones get. */
 export const tokens = new Map<string, string>();
 
-export const delivery = process("delivery", { version: 1 }, async (p, id: string) => {
+export const delivery = workflow("delivery", { version: 1 }, async (p, id: string) => {
   const document = await p.call(render, { pages: 3 });
   const taken = await p.call(courier, { order: id });
   return `${document}, ${taken}`;

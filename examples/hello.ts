@@ -3,12 +3,11 @@
  * With `--worker` it only serves the workflow, for runs that others start.
  */
 import { parseArgs } from "node:util";
-import { createClient } from "slct/client";
-import { process as durable, worker } from "slct/sdk";
+import { createClient, typed, worker, workflow } from "slct/sdk";
 
-const refund = durable("refund", { version: 1 }, async (p, amount: number) => {
+const refund = workflow("refund", { version: 1, signals: { approve: typed<string>() } }, async (p, amount: number) => {
   // Wait for a signal or a timer. Exactly one of them wins.
-  const first = await p.select({ approved: p.inbox<string>("approve"), late: p.after("3 days") });
+  const first = await p.select({ approved: p.inbox("approve"), late: p.after("3 days") });
   if (first.tag === "late") return "nobody approved";
   // A step is retried if it fails. Its result is stored, so it does not run again after a crash.
   return p.step("pay", () => `paid ${amount} EUR, approved by ${first.value}`);
@@ -20,13 +19,13 @@ const { values, positionals } = parseArgs({ options: { worker: { type: "boolean"
 if (positionals.length > 0) endpoints.splice(0, endpoints.length, ...positionals);
 if (values.worker) {
   console.log("The worker for refund runs until Ctrl-C.");
-  await worker({ processes: [refund], endpoints, stopOn: ["SIGINT", "SIGTERM"] }).stopped;
+  await worker({ workflows: [refund], endpoints, stopOn: ["SIGINT", "SIGTERM"] }).stopped;
   process.exit();
 }
 
-const running = worker({ processes: [refund], endpoints });
+const running = worker({ workflows: [refund], endpoints });
 const client = createClient({ endpoints });
 const run = await client.start(refund, 30);
-await client.tell(run.id, "approve", "finance");
-console.log(await client.result(run));
+await run.tell("approve", "finance");
+console.log(await run.result());
 await running.stop();

@@ -1,8 +1,7 @@
 /**
  * A service and an object that are called by plain HTTP.
  */
-import type { Client } from "slct/client";
-import { Failure, ingress, nodeHandler, object, service } from "slct/sdk";
+import { Failure, ingress, nodeHandler, object, service, type Client } from "slct/sdk";
 
 const mail = service(
   "mail",
@@ -36,7 +35,7 @@ const account = object(
   },
 );
 
-export const processes = [...mail.processes, ...account.processes];
+export const workflows = [...mail.workflows, ...account.workflows];
 
 export const listener = (client: Client) => nodeHandler(ingress({ services: [mail], objects: [account], client }));
 

@@ -5,11 +5,10 @@
  * A run takes one place of the lock by a send into the buffer, and releases it by a receive. Blocked runs get places in
  * the order in which they came. After a crash the run continues on another worker and still releases its place.
  */
-import type { Client } from "slct/client";
-import { process as durable, type ProcessContext } from "slct/sdk";
+import { workflow, type Client, type WorkflowContext } from "slct/sdk";
 
 /** Runs `body` while holding one of `places`. With one place this is a mutex. */
-export async function holding<T>(p: ProcessContext, name: string, places: number, body: () => Promise<T>): Promise<T> {
+export async function holding<T>(p: WorkflowContext, name: string, places: number, body: () => Promise<T>): Promise<T> {
   p.make(name, places);
   await p.send(name, p.info.id);
   try {
@@ -24,7 +23,7 @@ export interface Work {
   readonly places: number;
 }
 
-export const careful = durable("careful", { version: 1 }, (p, { lock, places }: Work) =>
+export const careful = workflow("careful", { version: 1 }, (p, { lock, places }: Work) =>
   holding(p, lock, places, async () => {
     await p.step("enter", () => void seen.enter());
     await p.sleep("1s");
@@ -33,7 +32,7 @@ export const careful = durable("careful", { version: 1 }, (p, { lock, places }: 
 );
 
 /** Sends one token for each time `every`, and keeps up to `burst` of them. A caller receives a token before it acts. */
-export const limiter = durable(
+export const limiter = workflow(
   "limiter",
   { version: 1 },
   async (p, { tokens, every, burst }: { tokens: string; every: string; burst: number }) => {
@@ -46,7 +45,7 @@ export const limiter = durable(
   },
 );
 
-export const caller = durable("caller", { version: 1 }, async (p, tokens: string) => {
+export const caller = workflow("caller", { version: 1 }, async (p, tokens: string) => {
   await p.recv(tokens);
   return p.now();
 });
@@ -64,7 +63,7 @@ export const seen = {
   },
 };
 
-export const processes = [careful, limiter, caller];
+export const workflows = [careful, limiter, caller];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const run = crypto.randomUUID().slice(0, 8);
@@ -72,14 +71,14 @@ export async function* demo(client: Client): AsyncGenerator<string> {
     seen.most = 0;
     const work = { lock: `lock-${run}-${places}`, places };
     const all = await Promise.all(Array.from({ length: 6 }, () => client.start(careful, work)));
-    await Promise.all(all.map((one) => client.result(one)));
+    await Promise.all(all.map((one) => one.result()));
     yield `${places === 1 ? "mutex" : "semaphore of 3"}: at most ${seen.most} at once`;
   }
   const tokens = `tokens-${run}`;
   const limit = await client.start(limiter, { tokens, every: "500ms", burst: 2 });
   const calls = await Promise.all(Array.from({ length: 5 }, () => client.start(caller, tokens)));
-  const times = (await Promise.all(calls.map((one) => client.result(one)))).sort((a, b) => a - b);
-  await client.cancel(limit.id);
+  const times = (await Promise.all(calls.map((one) => one.result()))).sort((a, b) => a - b);
+  await limit.cancel();
   const isPaced = times.every((at, n) => n === 0 || at - (times[n - 1] ?? 0) >= 500);
   yield `rate limiter: ${times.length} calls, ${isPaced ? "half a second apart" : "too close"}`;
 }

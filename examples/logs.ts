@@ -4,10 +4,9 @@
 import { createServer } from "node:http";
 import { pino } from "pino";
 import { Registry } from "prom-client";
-import type { Client } from "slct/client";
-import { process, worker, type Logger } from "slct/sdk";
+import { worker, workflow, type Client, type Logger } from "slct/sdk";
 
-export const welcome = process("welcome", { version: 1 }, async (p, { to }: { to: string }) => {
+export const welcome = workflow("welcome", { version: 1 }, async (p, { to }: { to: string }) => {
   p.log.info("waiting for the address to be confirmed", { channel: `confirmed-${to}` });
   await p.recv(`confirmed-${to}`);
   await p.step("mail", (step) => step.log.debug("sending", { key: step.idempotencyKey }));
@@ -17,7 +16,7 @@ export const welcome = process("welcome", { version: 1 }, async (p, { to }: { to
 /** Prometheus reads the metrics at `port`. */
 export function observed(client: Client, port: number, logger: Logger = pino()) {
   const register = new Registry();
-  const running = worker({ processes: [welcome], client, logger, metrics: register });
+  const running = worker({ workflows: [welcome], client, logger, metrics: register });
   const page = createServer((_, answer) => {
     void register.metrics().then((text) => answer.setHeader("content-type", register.contentType).end(text));
   });

@@ -1,7 +1,7 @@
 /**
  * An order that waits for its payment, and refunds it if the order fails later.
  */
-import { channel, Failure, process } from "slct/sdk";
+import { channel, Failure, workflow } from "slct/sdk";
 
 export interface Order {
   readonly id: string;
@@ -10,7 +10,7 @@ export interface Order {
 
 export const paid = (id: string) => channel<{ amount: number }>(`paid-${id}`);
 
-export const order = process("order", { version: 1 }, async (p, { id, total }: Order) => {
+export const order = workflow("order", { version: 1 }, async (p, { id, total }: Order) => {
   const r = await p.select({ paid: p.recv(paid(id)), cancelled: p.recv(`cancel-${id}`), late: p.after("1 day") });
   if (r.tag !== "paid" || !r.ok) return `order ${id}: ${r.tag}`;
   const receipt = await p.step("charge", ({ idempotencyKey }) => charge(idempotencyKey, r.value.amount));

@@ -1,15 +1,14 @@
 /**
  * A payment that is made once, even if workers crash: the bank recognizes a retry by its reference.
  */
-import type { Client } from "slct/client";
-import { Failure, process as durable } from "slct/sdk";
+import { Failure, workflow, type Client } from "slct/sdk";
 
 export interface Payment {
   readonly account: string;
   readonly amount: number;
 }
 
-export const payment = durable("payment", { version: 1 }, async (p, { account, amount }: Payment) => {
+export const payment = workflow("payment", { version: 1 }, async (p, { account, amount }: Payment) => {
   // The same after retries and replays, so the bank can use it to recognize them.
   const reference = p.uuid();
   const receipt = await p.step("charge", () => bank.charge(reference, account, amount), {
@@ -39,7 +38,7 @@ class Bank {
 }
 
 export const bank = new Bank();
-export const processes = [payment];
+export const workflows = [payment];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   // The key makes the request idempotent: two starts are one payment.
@@ -49,6 +48,6 @@ export async function* demo(client: Client): AsyncGenerator<string> {
     await client.start(payment, { account: "ada", amount: 30 }, { id }),
   ];
   yield `started: ${first.created}, again: ${again.created}`;
-  const { receipt } = await client.result(first);
+  const { receipt } = await first.result();
   yield `${receipt}, after ${bank.calls} calls, charged ${bank.charges.size} time`;
 }

@@ -5,8 +5,7 @@
  * Each philosopher takes the fork with the lower number first, so they cannot all wait for each other in a cycle. `GET
  * /state?chan=fork-…` shows who waits for a fork.
  */
-import type { Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import { typed, workflow, type Client } from "slct/sdk";
 
 interface Seat {
   readonly table: string;
@@ -15,23 +14,27 @@ interface Seat {
   readonly meals: number;
 }
 
-export const philosopher = durable("philosopher", { version: 1 }, async (p, { table, seat, seats, meals }: Seat) => {
-  const forks = [seat, (seat + 1) % seats].sort((a, b) => a - b).map((fork) => `fork-${table}-${fork}`);
-  for (const fork of forks) p.make(fork, 1);
-  return p.loop<number, string>(0, async (eaten, p) => {
-    if (eaten === meals) return p.done(`philosopher ${seat} has eaten ${eaten} times`);
-    p.vars["doing"] = "thinking";
-    await p.sleep(100 + p.random() * 100);
-    p.vars["doing"] = "hungry";
-    for (const fork of forks) await p.send(fork, seat);
-    p.vars["doing"] = "eating";
-    await p.step("eat", () => observer.sit(seat, seats));
-    await p.sleep("100ms");
-    await p.step("rise", () => observer.rise(seat));
-    for (const fork of forks) await p.recv(fork);
-    return eaten + 1;
-  });
-});
+export const philosopher = workflow(
+  "philosopher",
+  { version: 1, vars: typed<{ doing: "thinking" | "hungry" | "eating" }>() },
+  async (p, { table, seat, seats, meals }: Seat) => {
+    const forks = [seat, (seat + 1) % seats].sort((a, b) => a - b).map((fork) => `fork-${table}-${fork}`);
+    for (const fork of forks) p.make(fork, 1);
+    return p.loop<number, string>(0, async (eaten, p) => {
+      if (eaten === meals) return p.done(`philosopher ${seat} has eaten ${eaten} times`);
+      p.vars.doing = "thinking";
+      await p.sleep(100 + p.random() * 100);
+      p.vars.doing = "hungry";
+      for (const fork of forks) await p.send(fork, seat);
+      p.vars.doing = "eating";
+      await p.step("eat", () => observer.sit(seat, seats));
+      await p.sleep("100ms");
+      await p.step("rise", () => observer.rise(seat));
+      for (const fork of forks) await p.recv(fork);
+      return eaten + 1;
+    });
+  },
+);
 
 /** Counts how often neighbours eat at the same time. */
 const observer = {
@@ -46,7 +49,7 @@ const observer = {
   },
 };
 
-export const processes = [philosopher];
+export const workflows = [philosopher];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const table = crypto.randomUUID().slice(0, 8);
@@ -54,6 +57,6 @@ export async function* demo(client: Client): AsyncGenerator<string> {
   const all = await Promise.all(
     seats.map((seat) => client.start(philosopher, { table, seat, seats: seats.length, meals: 3 })),
   );
-  for (const one of all) yield await client.result(one);
+  for (const one of all) yield await one.result();
   yield `neighbours who ate at the same time: ${observer.quarrels}`;
 }

@@ -2,8 +2,7 @@
  * A pool of workers: the first free one takes the next job from a channel. Another run collects the answers until a
  * deadline.
  */
-import type { Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import { workflow, type Client } from "slct/sdk";
 
 interface Job {
   readonly n: number;
@@ -11,7 +10,7 @@ interface Job {
 }
 
 /** A member of the pool. A received job is stored in its journal first, so a crash does not lose it. */
-export const member = durable("pool-member", { version: 1 }, (p, jobs: string) =>
+export const member = workflow("pool-member", { version: 1 }, (p, jobs: string) =>
   p.loop(0, async (done, p) => {
     const r = await p.select({ job: p.recv<Job>(jobs) });
     if (!r.ok) return p.done(done);
@@ -24,7 +23,7 @@ export const member = durable("pool-member", { version: 1 }, (p, jobs: string) =
 );
 
 /** Sends jobs and collects answers at the same time, until all are there or the time is over. */
-export const gather = durable(
+export const gather = workflow(
   "gather",
   { version: 1 },
   async (p, { jobs, count, withinMs }: { jobs: string; count: number; withinMs: number }) => {
@@ -43,15 +42,15 @@ export const gather = durable(
   },
 );
 
-export const processes = [member, gather];
+export const workflows = [member, gather];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const jobs = `jobs-${crypto.randomUUID().slice(0, 8)}`;
   const members = await Promise.all([1, 2, 3].map(() => client.start(member, jobs)));
   const all = await client.start(gather, { jobs, count: 6, withinMs: 60_000 });
-  yield `all: ${(await client.result(all)).join(" ")}`;
+  yield `all: ${(await all.result()).join(" ")}`;
   // Ends the members of the pool.
   await client.closeChannel(jobs);
-  const done = await Promise.all(members.map((one) => client.result(one)));
+  const done = await Promise.all(members.map((one) => one.result()));
   yield `done by the three: ${done.reduce((sum, n) => sum + n, 0)}`;
 }

@@ -2,32 +2,36 @@
  * Queue patterns: each tenant has one export at a time, urgent ones go first, and all share the rate of a mail service.
  * collecting.ts shows debouncing.
  */
-import type { Client } from "slct/client";
-import { activity, implement, process as durable } from "slct/sdk";
+import { activity, implement, typed, workflow, type Client } from "slct/sdk";
 
 type Job = { tenant: string; file: string };
 
 const mail = activity<string>("mail", "send", { rate: "2/s", within: "1h" });
 
-export const exporting = durable(
+export const exporting = workflow(
   "export",
-  { version: 1, concurrency: { key: (job: Job) => job.tenant, limit: 1 }, timeout: "1 day" },
+  {
+    version: 1,
+    concurrency: { key: (job: Job) => job.tenant, limit: 1 },
+    timeout: "1 day",
+    vars: typed<{ begun: boolean }>(),
+  },
   async (p, { tenant, file }: Job) => {
-    p.vars["begun"] = true;
+    p.vars.begun = true;
     await p.sleep("1s");
     await p.call(mail, `${tenant}: ${file}`);
   },
 );
 
 const sent: string[] = [];
-export const processes = [exporting];
+export const workflows = [exporting];
 export const activities = [implement(mail, (text) => void sent.push(text))];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const first = await client.start(exporting, { tenant: "shop", file: "orders" });
-  await client.vars(first.id, { until: (vars) => vars["begun"] });
+  await first.vars({ until: "begun" });
   const usual = await client.start(exporting, { tenant: "shop", file: "archive" });
   await client.start(exporting, { tenant: "shop", file: "taxes" }, { priority: 10 });
-  await client.result(usual);
+  await usual.result();
   yield* sent;
 }

@@ -1,15 +1,14 @@
 /**
  * Runs an example against a cluster: `npm start`, and in another terminal `npm run example payment`.
  *
- * An example is a module with processes and a `demo` that reports what happens. Here the worker and the demo run in one
+ * An example is a module with workflows and a `demo` that reports what happens. Here the worker and the demo run in one
  * program; they could run in two. An example in a folder is an application, which runs until you end it.
  */
 import { existsSync } from "node:fs";
-import { createClient, type Client } from "slct/client";
-import { worker, type Implementation, type Interceptor, type ProcessDefinition } from "slct/sdk";
+import { createClient, worker, type Client, type Implementation, type Interceptor, type Runnable } from "slct/sdk";
 
 export interface Example {
-  readonly processes: readonly ProcessDefinition<never, unknown>[];
+  readonly workflows: readonly Runnable[];
   readonly activities?: readonly Implementation[];
   readonly interceptors?: readonly Interceptor[];
   readonly demo: (client: Client, endpoints: readonly string[]) => AsyncIterable<string>;
@@ -27,8 +26,8 @@ const orLocal = (given: readonly string[]) => (given.length > 0 ? given : local)
 
 async function run(name: string, given: readonly string[]): Promise<void> {
   const endpoints = orLocal(given);
-  const { processes, activities = [], interceptors = [], demo } = (await import(`./${name}.js`)) as Example;
-  const running = worker({ processes, activities, interceptors, endpoints });
+  const { workflows, activities = [], interceptors = [], demo } = (await import(`./${name}.js`)) as Example;
+  const running = worker({ workflows, activities, interceptors, endpoints });
   for await (const line of demo(createClient({ endpoints, interceptors }), endpoints)) console.log(line);
   await running.stop();
 }

@@ -1,10 +1,9 @@
 /**
  * Finds runs by their labels, and keeps them in a namespace: docs/sdk/search.md, docs/sdk/namespaces.md.
  */
-import { createClient, type Client } from "slct/client";
-import { Failure, process as durable, worker } from "slct/sdk";
+import { createClient, Failure, worker, workflow, type Client } from "slct/sdk";
 
-export const invoice = durable("invoice", { version: 1 }, async (p, total: number) => {
+export const invoice = workflow("invoice", { version: 1 }, async (p, total: number) => {
   await p.sleep("1 min");
   if (total <= 0) throw new Failure("nothing to bill");
   return total;
@@ -22,5 +21,5 @@ export async function overview(client: Client, tenant: string) {
 
 export function openShop(endpoints: string) {
   const client = createClient({ endpoints, namespace: "shop" });
-  return { client, running: worker({ processes: [invoice], client }) };
+  return { client, running: worker({ workflows: [invoice], client }) };
 }

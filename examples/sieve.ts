@@ -6,8 +6,7 @@
  */
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import type { Client } from "slct/client";
-import { process as durable } from "slct/sdk";
+import { workflow, type Client } from "slct/sdk";
 
 interface Filter {
   readonly sieve: string;
@@ -19,7 +18,7 @@ interface Found {
   readonly by: string;
 }
 
-export const filter = durable("sieve-filter", { version: 1 }, async (p, { sieve, k }: Filter) => {
+export const filter = workflow("sieve-filter", { version: 1 }, async (p, { sieve, k }: Filter) => {
   const next = `${sieve}-${k + 1}`;
   await p.loop<number | null>(null, async (prime, p) => {
     const received = await p.select({ number: p.recv<number>(`${sieve}-${k}`) });
@@ -32,7 +31,7 @@ export const filter = durable("sieve-filter", { version: 1 }, async (p, { sieve,
   p.close(next);
 });
 
-export const processes = [filter];
+export const workflows = [filter];
 
 /** The numbers go up to this. There is one filter for each prime. */
 const largest = 30;

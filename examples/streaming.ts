@@ -1,14 +1,14 @@
 /**
  * A step publishes the words of an answer while a model writes them. One reader follows live, another one continues after a pause.
  */
-import { supersedes, type Client, type Published } from "slct/client";
-import { channel, process as durable } from "slct/sdk";
+import { supersedes, type Published } from "slct/client";
+import { channel, workflow, type Client } from "slct/sdk";
 
 const model = (topic: string) => ReadableStream.from(`All is well with ${topic}`.split(" "));
 
 const words = channel<string>("words");
 
-export const answer = durable("answer", { version: 1 }, (p, topic: string) =>
+export const answer = workflow("answer", { version: 1 }, (p, topic: string) =>
   p.step("ask", async (step) => {
     for await (const word of model(topic)) await step.publish(words, word, { buffered: true });
   }),
@@ -24,7 +24,7 @@ async function read(client: Client, id: string, valid: Published<string>[] = [])
 
 const textOf = (values: Published<string>[]) => values.map(({ value }) => value).join(" ");
 
-export const processes = [answer];
+export const workflows = [answer];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   const { id } = await client.start(answer, "the cluster");

@@ -1,8 +1,7 @@
 /**
  * Takes: a database slot and 800 tokens, or a timeout. See docs/sdk/take.md.
  */
-import { take, type Client } from "slct/client";
-import { process } from "slct/sdk";
+import { take, workflow, type Client } from "slct/sdk";
 
 const summarize = (doc: string) => doc.slice(0, 6);
 
@@ -11,7 +10,7 @@ async function createLimits(client: Client): Promise<void> {
   await client.putLimit("tokens", "1000/m");
 }
 
-export const summary = process("summary", { version: 1 }, async (p, doc: string) => {
+export const summary = workflow("summary", { version: 1 }, async (p, doc: string) => {
   const got = await p.select({ go: p.take("db", { limit: "tokens", weight: 800 }), late: p.after("30s") });
   if (got.tag === "late") return "busy";
   const text = await p.step("summarize", () => summarize(doc));
@@ -29,10 +28,11 @@ async function summarizeNow(client: Client, doc: string): Promise<string> {
   }
 }
 
-export const processes = [summary];
+export const workflows = [summary];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
   await createLimits(client);
-  yield `workflow: ${await client.result(await client.start(summary, "A long text"))}`;
+  const run = await client.start(summary, "A long text");
+  yield `workflow: ${await run.result()}`;
   yield `client: ${await summarizeNow(client, "A long text")}`;
 }

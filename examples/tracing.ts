@@ -2,9 +2,8 @@
  * One trace follows an order through a child workflow and its step. So does the name of the tenant.
  */
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
-import type { Client } from "slct/client";
 import { tracing } from "slct/otel";
-import { Failure, process as durable, type Interceptor } from "slct/sdk";
+import { Failure, workflow, type Client, type Interceptor } from "slct/sdk";
 
 const exporter = new InMemorySpanExporter();
 new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
@@ -22,12 +21,13 @@ const tenants: Interceptor = {
 
 export const interceptors = [tracing(), tenants];
 
-const parcel = durable("parcel", { version: 1 }, (p) => p.step("pack", ({ headers }) => `for ${headers["tenant"]}`));
-const purchase = durable("purchase", { version: 1 }, (p) => p.call(parcel));
-export const processes = [purchase, parcel];
+const parcel = workflow("parcel", { version: 1 }, (p) => p.step("pack", ({ headers }) => `for ${headers["tenant"]}`));
+const purchase = workflow("purchase", { version: 1 }, (p) => p.call(parcel));
+export const workflows = [purchase, parcel];
 
 export async function* demo(client: Client): AsyncGenerator<string> {
-  yield await client.result(await client.start(purchase));
+  const run = await client.start(purchase);
+  yield await run.result();
   const spans = exporter.getFinishedSpans();
   const traces = new Set(spans.map((span) => span.spanContext().traceId));
   const names = spans.map(({ name }) => name).sort();

@@ -1,8 +1,7 @@
 /**
  * A trip: a flight, a room, and a mail. If no room is free, the flight is cancelled.
  */
-import type { Client } from "slct/client";
-import { activity, Failure, flow, flowProcesses, flows, implement, step, type StepInput } from "slct/sdk";
+import { activity, Failure, flow, flows, flowWorkflows, implement, step, type Client, type StepInput } from "slct/sdk";
 
 interface Trip {
   readonly to: string;
@@ -26,7 +25,7 @@ const mail = step("mail", { endpoint: "travel.mail", requires: [flight, hotel] }
 
 export const trip = flow("trip", [flight, hotel, hostel, mail]);
 
-export const processes = flowProcesses();
+export const workflows = flowWorkflows();
 
 export const activities = [
   implement(bookFlight, ({ request }, a) => booking(a.idempotencyKey, `flight to ${request.body.to}`)),

@@ -19,6 +19,7 @@ export type { ScheduleOptions, Timetable };
 /** A schedule, as {@link schedules} lists it. Times are RFC 3339. */
 export interface ScheduleView extends Timetable {
   readonly name: string;
+  /** The name of the workflow that it starts. */
   readonly process: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly paused?: true;
@@ -41,7 +42,7 @@ export interface Schedules {
    * With `wait: false` it needs no worker.
    * @throws TypeError or RangeError for a wrong option
    */
-  set<Input>(name: string, process: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
+  set<Input>(name: string, workflow: ProcessRef<Input, unknown>, input: Input, options: ScheduleOptions): Promise<void>;
   pause(name: string): Promise<void>;
   /** Goes on with the next time from now. */
   resume(name: string): Promise<void>;
@@ -59,7 +60,7 @@ const prefix = `${scheduleName}/`;
 /**
  * The schedules of a cluster.
  * ```ts
- * worker({ processes: [report, ...scheduler.processes], endpoints });
+ * worker({ workflows: [report, ...scheduler.workflows], endpoints });
  * await schedules(client).set("nightly", report, "eu", { cron: "0 2 * * *", timeZone: "Europe/Berlin" });
  * ```
  */
@@ -135,7 +136,7 @@ async function ask<T>(client: Client, name: string, verb: Verb, plan: Plan | nul
     if (codeOf(error) === "not_found") await deleteIfEmpty(client, name).catch(() => undefined);
     if (!isSlctError(error, "not_ready")) throw error;
     const what = `\`${verb}\` of the schedule ${name} got no answer within ${answerWait}, and stays in its queue`;
-    const advice = "Does a worker have `...scheduler.processes`?";
+    const advice = "Does a worker have `...scheduler.workflows`?";
     const option = verb === "set" ? " To go on without a worker, give `wait: false`." : "";
     throw new SlctError("not_ready", `${what}. ${advice}${option} (${error.message})`, {
       details: error.details,

@@ -3,10 +3,10 @@
  */
 import type { LanguageModel, ToolSet, UIMessage } from "ai";
 import { runAgent } from "slct/ai";
-import { process as durable } from "slct/sdk";
+import { workflow } from "slct/sdk";
 
 export const supportAgent = (model: Exclude<LanguageModel, string>, tools: ToolSet) =>
-  durable("support", { version: 1 }, async (p, messages: UIMessage[]) => {
+  workflow("support", { version: 1 }, async (p, messages: UIMessage[]) => {
     const { text } = await runAgent(p, {
       model,
       instructions: "You help the customers of a shop. Look an order up before you refund it. Be brief.",

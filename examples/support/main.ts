@@ -3,8 +3,7 @@
  *
  * With `worker` or `web` after the name, it runs only that part. Settings: `PORT`, `MODEL` and `MODEL_KEY`.
  */
-import { createClient } from "slct/client";
-import { worker } from "slct/sdk";
+import { createClient, worker } from "slct/sdk";
 import { supportAgent } from "./agent.js";
 import { chooseModel } from "./model.js";
 import { tools } from "./tools.js";
@@ -20,7 +19,7 @@ export async function main(endpoints: readonly string[], part?: string): Promise
   });
   if (part !== "web") {
     const model = chooseModel(MODEL, MODEL_KEY);
-    worker({ processes: [supportAgent(model, tools)], endpoints });
+    worker({ workflows: [supportAgent(model, tools)], endpoints });
     console.log(
       `The worker runs with ${MODEL ? model.modelId : "the mock model"}. To crash it: kill -9 ${process.pid}`,
     );

@@ -1,7 +1,7 @@
 /**
  * The names of the steps and inboxes of an agent. Runs that are under way replay them, so they must not change.
  *
- * `slct why` uses this file too, so it must not import the optional package `ai`.
+ * `slct run why` uses this file too, so it must not import the optional package `ai`.
  */
 import type { RecordOut } from "../../protocol/runs.js";
 

@@ -3,15 +3,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "../../../sdk/client.js";
-import {
-  activity,
-  Failure,
-  implement,
-  otherwise,
-  process as durable,
-  worker,
-  type ProcessDefinition,
-} from "../../../sdk/sdk.js";
+import { activity, Failure, implement, otherwise, typed, worker, workflow, type Workflow } from "../../../sdk/sdk.js";
 
 type Card = "good" | "slow bank" | "bank down" | "declined";
 type Order = { customer: string; total: number; card: Card };
@@ -26,7 +18,7 @@ const customers = ["acme", "globex", "initech"] as const;
 /** Stands for a request to another service, which takes about `ms`. */
 const ask = <T>(ms: number, answer: T) => pause(ms * (0.8 + 0.4 * Math.random()), answer);
 
-const payment = durable("payment", { version: 1 }, async (p, { total, card }: Order) => {
+const payment = workflow("payment", { version: 1 }, async (p, { total, card }: Order) => {
   await p.step("look up card", () => ask(70, { brand: "Visa", last4: "4242" }));
   const retry = { attempts: 100, first: "250ms", max: "1m" };
   return p.step(
@@ -45,31 +37,35 @@ const payment = durable("payment", { version: 1 }, async (p, { total, card }: Or
 const pack = activity<string, { parcel: string }>("warehouse", "pack", { timeout: "1m" });
 const packing = implement(pack, (key) => ask(320, { parcel: `parcel ${key}` }));
 
-const delivery = durable("delivery", { version: 1 }, async (p, parcel: string) => {
+const delivery = workflow("delivery", { version: 1 }, async (p, parcel: string) => {
   const truck = await p.recv<string>(trucks);
   return p.step("load", () => ask(200, `${parcel} is on ${truck}`));
 });
 
-const order = durable("order", { version: 3 }, async (p, input: Order) => {
-  const { key } = p.info;
-  const [shelf] = await Promise.all([
-    p.step("reserve stock", () => ask(180, "shelf 4")),
-    p.step("check for fraud", () => ask(340, { risk: 0.02 })),
-  ]);
-  p.vars["reserved"] = shelf;
-  p.vars["receipt"] = (await p.call(payment, input, { id: key })).receipt;
-  if (input.total > approvalAbove) {
-    const answer = await p.select({ approve: p.inbox("approve"), late: p.after("2 days") });
-    if (answer.tag === "late" || !answer.value) throw new Failure("the order was not approved", { code: "refused" });
-  }
-  const { parcel } = await p.call(pack, key);
-  p.spawn(delivery, parcel, { id: key });
-  await p.step("send confirmation", () => ask(110, `mail to ${input.customer}`));
-  return parcel;
-});
+const order = workflow(
+  "order",
+  { version: 3, signals: { approve: typed<boolean>() }, vars: typed<{ reserved: string; receipt: string }>() },
+  async (p, input: Order) => {
+    const { key } = p.info;
+    const [shelf] = await Promise.all([
+      p.step("reserve stock", () => ask(180, "shelf 4")),
+      p.step("check for fraud", () => ask(340, { risk: 0.02 })),
+    ]);
+    p.vars.reserved = shelf;
+    p.vars.receipt = (await p.call(payment, input, { id: key })).receipt;
+    if (input.total > approvalAbove) {
+      const answer = await p.select({ approve: p.inbox("approve"), late: p.after("2 days") });
+      if (answer.tag === "late" || !answer.value) throw new Failure("the order was not approved", { code: "refused" });
+    }
+    const { parcel } = await p.call(pack, key);
+    p.spawn(delivery, parcel, { id: key });
+    await p.step("send confirmation", () => ask(110, `mail to ${input.customer}`));
+    return parcel;
+  },
+);
 
 /** Each order brings one truck, so the line of deliveries keeps its length. */
-const shop = durable("shop", { version: 1 }, (p) =>
+const shop = workflow("shop", { version: 1 }, (p) =>
   p.loop(1050, async (n, p) => {
     await p.sleep("8s");
     const customer = customers[n % customers.length] ?? "acme";
@@ -82,7 +78,7 @@ const shop = durable("shop", { version: 1 }, (p) =>
 
 /** Each customer gets two exports at once. One has asked for many, and each that ends asks for the next. */
 const exportsAtOnce = { limit: 2, key: ({ customer }: Export) => customer };
-const exporting: ProcessDefinition<Export, string> = durable(
+const exporting: Workflow<Export, string> = workflow(
   "export",
   { version: 1, concurrency: exportsAtOnce },
   async (p, { customer, n }: Export) => {
@@ -93,24 +89,24 @@ const exporting: ProcessDefinition<Export, string> = durable(
   },
 );
 
-const report = (version: number) => durable("report", { version }, (p) => p.step("sum up", () => ask(90, "report")));
+const report = (version: number) => workflow("report", { version }, (p) => p.step("sum up", () => ask(90, "report")));
 
 /** A release has changed the first step, and has kept the version. */
 const invoice = (first: string) =>
-  durable("invoice", { version: 1 }, async (p) => {
+  workflow("invoice", { version: 1, signals: { paid: typed<boolean>() } }, async (p) => {
     await p.step(first, () => ask(60, 19));
     await p.inbox("paid");
     return p.step("book", () => ask(60, "booked"));
   });
 
-const refund = durable("refund", { version: 1 }, async (p) => {
+const refund = workflow("refund", { version: 1 }, async (p) => {
   const found = await p.step("find order", () => ask(50, JSON.parse("{}") as { lines: string[] }));
   return found.lines.length;
 });
 
 /** Each of the two waits for the result of the other. */
 const waitingFor = (name: string, other: string) =>
-  durable(name, { version: 1 }, async (p) => {
+  workflow(name, { version: 1 }, async (p) => {
     await p.step("read the books", () => ask(80, true));
     await p.result(`${other}/${p.info.key}`);
   });
@@ -123,21 +119,21 @@ export const largeOrder = "order/1042";
 export async function openShop(client: Client): Promise<() => Promise<unknown>> {
   // The failures are a part of the show.
   const common = { client, warn: () => undefined };
-  const processes = [shop, order, payment, delivery, exporting, report(5), report(6), refund, ledger, audit];
-  const lastRelease = worker({ ...common, name: "billing-1", processes: [invoice("add tax")], linger: 0 });
+  const workflows = [shop, order, payment, delivery, exporting, report(5), report(6), refund, ledger, audit];
+  const lastRelease = worker({ ...common, name: "billing-1", workflows: [invoice("add tax")], linger: 0 });
   const workers = [
     lastRelease,
-    worker({ ...common, name: "shop-1", processes }),
+    worker({ ...common, name: "shop-1", workflows }),
     worker({ ...common, name: "warehouse-1", activities: [packing] }),
   ];
   const close = () => Promise.all(workers.map((one) => one.stop()));
   try {
-    const { id } = await client.start(invoice("add tax"), null, { id: "88" });
+    const run = await client.start(invoice("add tax"), null, { id: "88" });
     await startRuns(client);
-    await client.getState(id, { until: "waiting", wait: "10s" });
+    await client.getState(run.id, { until: "waiting", wait: "10s" });
     await lastRelease.stop();
-    workers.push(worker({ ...common, name: "billing-2", processes: [invoice("add discount")] }));
-    await client.tell(id, "paid", true);
+    workers.push(worker({ ...common, name: "billing-2", workflows: [invoice("add discount")] }));
+    await run.tell("paid", true);
     return close;
   } catch (error) {
     await close();

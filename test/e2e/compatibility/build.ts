@@ -90,9 +90,15 @@ export function demosOf(root: string): string[] {
   return files.map((file) => file.slice(0, -3));
 }
 
+/** The examples of releases up to 0.3.0 export `processes`. */
+export function workflowsOf(example: Example & { readonly processes?: Example["workflows"] }): Example["workflows"] {
+  return example.processes ?? example.workflows;
+}
+
 /** What an example prints on a test cluster, without its random IDs. */
 export async function play({ createTestCluster }: typeof testing, example: Example): Promise<string[]> {
-  const { processes, activities = [], interceptors, demo } = example;
+  const { activities = [], interceptors, demo } = example;
+  const processes = workflowsOf(example);
   const cluster = createTestCluster();
   cluster.worker({ processes, activities, newsAfter: 0, warn: () => undefined, ...(interceptors && { interceptors }) });
   const lines: string[] = [];

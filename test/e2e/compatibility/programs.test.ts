@@ -14,7 +14,7 @@ import * as testing from "../../../testkit/testing.js";
 import { TestCluster } from "../harness.js";
 import { needs } from "../../needs.js";
 import { listOf } from "../../sdk/cluster-fixture.js";
-import { load, play } from "./build.js";
+import { load, play, workflowsOf } from "./build.js";
 
 const released = join(projectDir, "test/released");
 
@@ -45,11 +45,11 @@ describe.for(readdirSync(released).filter((name) => /^\d/.test(name)))("release 
   });
 
   test.runIf(needs("bash", "curl", "python3"))("the sieve in three languages, with a real node", async () => {
-    const { processes, demo } = await example("sieve");
+    const sieve = await example("sieve");
     const endpoints = [cluster.member("n1").api];
-    const running = worker({ processes, endpoints });
+    const running = worker({ processes: workflowsOf(sieve), endpoints });
     onTestFinished(() => running.stop());
-    const lines = await listOf(demo(createClient({ endpoints }), endpoints));
+    const lines = await listOf(sieve.demo(createClient({ endpoints }), endpoints));
     expect(lines.map((line) => parseInt(line))).toEqual([2, 3, 5, 7, 11, 13, 17, 19, 23, 29]);
   });
 });

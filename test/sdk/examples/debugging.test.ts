@@ -13,7 +13,7 @@ import { order } from "../../../examples/order.js";
 
 test("`slct run why` prints what the page shows", async () => {
   const cluster = createTestCluster();
-  cluster.worker({ processes: [order] });
+  cluster.worker({ workflows: [order] });
   await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });
   await cluster.advance("41 min");
   const facts = await readFacts(cluster.client, "order/17");
@@ -26,7 +26,7 @@ test("`slct run why` prints what the page shows", async () => {
 
 test("a saved run shows what it waits for", async () => {
   const cluster = createTestCluster();
-  cluster.worker({ processes: [order] });
+  cluster.worker({ workflows: [order] });
   await cluster.client.start(order, { id: "17", total: 30 }, { id: "17" });
   await cluster.untilQuiescent();
   const folder = await mkdtemp(join(tmpdir(), "slct-"));

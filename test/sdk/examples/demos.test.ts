@@ -7,6 +7,7 @@ import * as approval from "../../../examples/approval.js";
 import * as asking from "../../../examples/asking.js";
 import * as fanOut from "../../../examples/fan-out.js";
 import * as barrier from "../../../examples/barrier.js";
+import * as broadcast from "../../../examples/broadcast.js";
 import * as collecting from "../../../examples/collecting.js";
 import * as cron from "../../../examples/cron.js";
 import * as delivery from "../../../examples/delivery.js";
@@ -29,8 +30,8 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 
 useTestCluster();
 
-async function play({ processes, activities = [], interceptors = [], demo }: Example): Promise<string[]> {
-  cluster.worker({ processes, activities, interceptors, newsAfter: 0 });
+async function play({ workflows, activities = [], interceptors = [], demo }: Example): Promise<string[]> {
+  cluster.worker({ workflows, activities, interceptors, newsAfter: 0 });
   const lines: string[] = [];
   const told = async () => {
     for await (const line of demo(cluster.newClient({ interceptors }), [])) lines.push(line);
@@ -46,6 +47,14 @@ test("asking", async () => {
     "seat 6",
     "it ends with 6 seats",
   ]);
+});
+
+test("broadcast", async () => {
+  const [ordered, stopped] = ["ordered for 900 EUR", "stopped: unpaid invoice"];
+  expect(await play(broadcast)).toEqual([ordered, ordered, ordered, stopped, stopped, "shipped"]);
+  const afterDeletion = await cluster.client.start(broadcast.preorder, "piano");
+  await cluster.advance("90 days");
+  expect(await afterDeletion.result()).toBe("no launch");
 });
 
 test("fan-out", async () => {

@@ -23,7 +23,7 @@ import { cluster, useTestCluster } from "../cluster-fixture.js";
 useTestCluster();
 beforeEach(() => {
   cluster.worker({
-    processes: [approval, batch, child, delivery, door, film, parent, retrying, saga, together, ...counter.processes],
+    workflows: [approval, batch, child, delivery, door, film, parent, retrying, saga, together, ...counter.processes],
     activities: [picking, rendering],
   });
 });
@@ -65,7 +65,7 @@ test("a promise is settled from outside, or not", async () => {
   expect([what, await client.result(first), await client.result(second)]).toEqual(["a", "approved", "nobody decided"]);
 });
 
-test("a process calls others", async () => {
+test("a run calls others", async () => {
   const started = await cluster.client.start(parent, null);
   await cluster.advance("2 minutes");
   expect(await cluster.client.result(started)).toEqual({ doubled: 8, failed: "negative", known: 10 });

@@ -16,9 +16,9 @@ test("a worker with a log and a page of metrics", async () => {
   const write = (...line: unknown[]) => lines.push(line[0]);
   const { running, page } = observed(cluster.client, 0, { debug: write, info: write, warn: write, error: write });
   await once(page, "listening");
-  const started = await cluster.client.start(welcome, { to: "ada" });
+  const run = await cluster.client.start(welcome, { to: "ada" });
   await cluster.client.send("confirmed-ada", true, { wait: "1m" });
-  await cluster.client.result(started, { wait: "1m" });
+  await run.result({ wait: "1m" });
   expect(lines).toEqual(["waiting for the address to be confirmed", "sending", "welcomed"]);
   const answer = await fetch(`http://127.0.0.1:${(page.address() as AddressInfo).port}`);
   expect(answer.headers.get("content-type")).toMatch(/^text\/plain; version=0\.0\.4/);

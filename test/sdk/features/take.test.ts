@@ -275,6 +275,6 @@ test.for<[Need[], string]>([
 });
 
 test("the example of the manual", async () => {
-  cluster.worker({ processes: taking.processes });
+  cluster.worker({ workflows: taking.workflows });
   expect(await cluster.complete(listOf(taking.demo(cluster.client)))).toEqual(["workflow: A long", "client: A long"]);
 });
