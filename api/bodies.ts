@@ -240,7 +240,7 @@ const PatchBody = Type.Object({
   Force: maybe(["boolean"], { description: "Needs no lock. Ends the lease and the pause, and removes all selects." }),
   Amend: maybe(["boolean"], {
     description:
-      "The change needs no lock. It ends the pause, and keeps the selects. With Data or Journal it ends the lease.",
+      "It needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the lease.",
   }),
   Nest: maybe(["string"], { description: "The old Data becomes the member with this name of the new Data." }),
 });

@@ -206,7 +206,7 @@ export interface PatchBody extends ContentBody, ExtrasBody {
   readonly Add?: readonly SelectBody[] | null | undefined;
   /** The change needs no lock. It ends the lease and the pause, and removes all selects before `Add`. */
   readonly Force?: boolean | null | undefined;
-  /** The change needs no lock. It ends the pause, and keeps the selects. With Data or Journal it ends the lease. */
+  /** It needs no lock, ends the pause, and keeps the selects. Data, Journal, Callback or Priority ends the lease. */
   readonly Amend?: boolean | null | undefined;
   /** The old `Data` becomes the member with this name of the new `Data`. */
   readonly Nest?: string | null | undefined;

@@ -145,7 +145,7 @@ export interface PatchCommand extends Mutation, Extras, Traits {
   readonly if?: Condition;
   /** It needs no lock. The lease, the pause and all selects end. */
   readonly force?: true;
-  /** It needs no lock. The pause ends, and the selects stay. New data or a new journal also ends the lease. */
+  /** It needs no lock. The pause ends, and the selects stay. With data, a journal, a callback or a priority, the lease ends too. */
   readonly amend?: true;
   /** The old data becomes the member with this name of `data`, which is an object. */
   readonly nest?: string;

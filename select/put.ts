@@ -127,11 +127,12 @@ function takeOver(txn: Txn, draft: Draft): void {
 }
 
 /** The holder would overwrite new data, so it loses its lease. The next one gets the same results, and its details. */
-function amend(txn: Txn, draft: Draft, { data, journal }: PutBack): void {
+function amend(txn: Txn, draft: Draft, { data, journal, callback, priority }: PutBack): void {
   touch(draft, "state.changed");
   if (draft.now.paused) resume(txn, draft);
   else note(txn, draft, "changed");
-  if (data === undefined && journal === undefined) return;
+  // The place among the pending states depends on the callback and the priority.
+  if ([data, journal, callback, priority].every((field) => field === undefined)) return;
   if (draft.now.lock) confirmPlaces(draft);
   abandonLease(txn, draft);
   clearDelay(txn, draft);

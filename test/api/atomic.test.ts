@@ -28,6 +28,15 @@ test("an amendment keeps selects and results, and ends the lease only with new d
   expect(await read()).toMatchObject({ Status: "pending", Data: 1, Selects: { length: 3 }, Results: { length: 1 } });
 });
 
+test("an amended priority moves a pending state ahead", async () => {
+  api.use({});
+  for (const id of ["job-1", "job-2"])
+    await api.ask("ops", `PUT /state/${id}`, { Selects: [{ ID: "now", Cases: [{ Op: "default" }] }] });
+  await api.ask("ops", "PATCH /state/job-2", { Amend: true, Priority: 5 });
+  await api.ask("ops", "GET /state/poll?prefix=job-&max=1");
+  expect((await api.ask("ops", "GET /state/job-2")).body).toMatchObject({ Status: "running" });
+});
+
 test("data cannot be nested without end", async () => {
   api.use({});
   await api.ask("ops", "PUT /state/deep", { Data: ['"[{\\'] });

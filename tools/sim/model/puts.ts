@@ -88,10 +88,10 @@ function confirmPlaces(world: World, state: ModelState): void {
   for (const place of placesOf(world, state)) if (place.phase === "delivered") place.phase = undefined;
 }
 
-/** All results stay. Only new data or a change of the journal ends the lease and the delay. */
-function amend(world: World, state: ModelState, { data, journal }: PatchCommand): void {
+/** All results stay. Only a change of the data, the journal or the callback ends the lease and the delay. */
+function amend(world: World, state: ModelState, { data, journal, callback }: PatchCommand): void {
   resume(world, state);
-  if (data === undefined && journal === undefined) return;
+  if (data === undefined && journal === undefined && callback === undefined) return;
   if (state.lock) {
     confirmPlaces(world, state);
     endLease(world, state, true);
