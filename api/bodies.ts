@@ -277,6 +277,7 @@ const selection = {
   Prefix: Type.Optional(Type.String({ description: "Only runs whose ID begins with this." })),
   Labels: json("Only runs with all of these labels: an object of strings."),
   Status: Type.Optional(Type.String({ description: "Only runs of this status, or those that are retrying." })),
+  CodeVersion: maybe(["string", "integer"], { description: "Only runs with this version of their workflow." }),
   DryRun: dryRun,
   Limit: maybe(["integer"], { description: "Runs to look at, 1–1000; default 100." }),
   Cursor: maybe(["string"], { description: "From the answer before." }),

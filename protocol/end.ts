@@ -14,11 +14,12 @@ export interface End {
   readonly forRetry?: DoneData["run"] | undefined;
   readonly forTimeline?: DoneData["ran"] | undefined;
   readonly owed?: DoneData["owed"] | undefined;
+  readonly undone?: boolean;
 }
 
 export function endOf(
   run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
-  { status, result, forRetry, forTimeline, owed }: End,
+  { status, result, forRetry, forTimeline, owed, undone }: End,
 ): DoneData {
   return {
     ...endedFormat,
@@ -30,6 +31,7 @@ export function endOf(
     ...((status === "cancelled" || status === "terminated") && { end: status }),
     ...(forRetry && { run: forRetry }),
     ...(forTimeline && { ran: forTimeline }),
+    ...(undone && { undone }),
     ...(owed !== undefined && { owed }),
   };
 }

@@ -5,19 +5,19 @@
  */
 import type { ResultOut } from "./answers.js";
 import { names, placeholdersOf } from "./fork.js";
-import { factsOf, readAs, withFacts } from "./format.js";
+import { errorOf, factsOf, readAs, withFacts } from "./format.js";
 import { isInboxOf, isMessage, inboxChannel } from "./names.js";
 import { caseOps, nameIn, parseLabel, stepNameIn } from "./operation.js";
 import { isOwedMark, owedBy } from "./owed.js";
-import { againOf, noSuchPoint, type RetryPlan } from "./retry.js";
+import { noSuchPoint, type RetryPlan } from "./retry.js";
 import { endOp, rollBack, type Rollback } from "./rollback.js";
 import { cancelSelect, marks, startSelect, type JournalEntry, type RunningData, type StoredData } from "./run.js";
 import type { AgainOut } from "./runs.js";
 import type { Seen } from "./summary.js";
 
 export interface ResetPlan extends RetryPlan {
-  /** The work that runs again, with the steps that have not ended. */
-  readonly again: readonly AgainOut[];
+  /** The steps that have not ended, and run again. */
+  readonly running: readonly AgainOut[];
   /** The run has ended, or has begun to. */
   readonly isEnding: boolean;
   readonly warnings: readonly string[];
@@ -60,12 +60,12 @@ export function inVersion<Data extends StoredData>(data: Data, old: StoredData, 
 export function planReset(seen: Seen, old: RunningData, from: string): ResetPlan | string {
   const { state, ownId: id, done } = seen;
   const open = new Set(placeholdersOf(seen, old));
-  const whole = { ...old, journal: [...old.journal, ...open] };
+  const whole = { ...old, journal: [...withAbortedFirst(old.journal, from), ...open] };
   const objection = objectionTo(seen, whole);
   if (objection !== undefined) return `${state.ID} cannot be reset: ${objection}.`;
   const point = rollBack(whole, error, from) ?? (from === startSelect ? toStart(whole) : undefined);
   if (point ? point.journal.length < point.at : whole.journal.some(({ op, is }) => op === from || nameIn(is) === from))
-    return `${state.ID} had failed or was cancelled before ${JSON.stringify(from)}. Choose an earlier step.`;
+    return `${state.ID} had failed or was cancelled before ${JSON.stringify(from)} ended. Choose an earlier step.`;
   if (point === undefined) return noSuchPoint(state.ID, whole, from);
   const isStored = (entry: JournalEntry) => !open.has(entry);
   const journal = point.journal.filter(isStored);
@@ -88,11 +88,40 @@ export function planReset(seen: Seen, old: RunningData, from: string): ResetPlan
   const hasUndone = whole.journal.slice(0, -1).some(({ op }) => op === marks.undo);
   return {
     ...plan,
-    again: [...againOf(plan, seen).again, ...running],
+    running,
     step: named ?? from,
     isEnding: done !== undefined || old.journal.some(({ op }) => op === marks.failed || op === cancelSelect),
-    warnings: hasUndone && journal.length > 1 ? [compensatesNothing, keepsUndone] : [compensatesNothing],
+    warnings: [
+      compensatesNothing,
+      ...(hasUndone && journal.length > 1 ? [keepsUndone] : []),
+      ...parallelWarning(point),
+    ],
   };
+}
+
+/** A step that was open when the run was cancelled has its entry behind the cancellation. If it is `from`, it moves before that. */
+function withAbortedFirst(journal: readonly JournalEntry[], from: string): readonly JournalEntry[] {
+  const cancelAt = journal.findIndex(({ op }) => op === cancelSelect);
+  const at = journal.findIndex(({ op, is }) => op === from || nameIn(is) === from || op === marks.undo);
+  const [cancellation, step] = [readAs(journal[cancelAt], "wait"), journal[at]];
+  if (cancellation === undefined || step === undefined || at < cancelAt || !readAs(step, "step")) return journal;
+  // A step that was aborted in its backoff has only the time of its end.
+  const wasOpen = ["cancelled", "timeout"].includes(errorOf(step)?.code ?? "") || beganMs(step) < cancellation.firedAt;
+  return wasOpen ? journal.toSpliced(at, 1).toSpliced(cancelAt, 0, step) : journal;
+}
+
+function beganMs({ tries, t }: JournalEntry): number {
+  return tries?.[0]?.t ?? t ?? Infinity;
+}
+
+/** The journal has the steps in the order of their ends, and a reset drops all behind its point. */
+function parallelWarning({ removed: [first, ...later] }: Rollback): string[] {
+  const endMs = (first?.t ?? -Infinity) + (first?.ms ?? 0);
+  const step = later.find((entry) => readAs(entry, "step")?.result && beganMs(entry) < endMs);
+  if (step === undefined) return [];
+  return [
+    `Steps of other items or branches that have ended later run again too, such as ${stepNameIn(step.is)} (${step.op}).`,
+  ];
 }
 
 function toStart(data: RunningData): Rollback | undefined {

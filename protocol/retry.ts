@@ -117,6 +117,7 @@ export function retriedData(
     ...withFacts(old, { isExtended: true }),
     ...(undone && from === undefined && { seed: newSeed() }),
     ...((from ?? undone) && old.received && { received: old.received.filter(({ Op }) => Op === caseOps.recv) }),
+    ...((from ?? undone) && { childKeys: undefined }),
     // Steps that ran beside the failure get all their attempts again too.
     ...(isOwed && { minRelease: "0.4", retries: {}, moreRetries: undefined }),
     // The schema has refused the input, and a replay would not check it again.
@@ -138,8 +139,15 @@ export function retriedData(
   };
 }
 
+/** The children that have ended and start again, by their IDs with the namespace. */
+export type Restarts = ReadonlyMap<string, Pick<AgainOut, "Status" | "Keys">>;
+
 /** The work that a retry repeats, and finished work that may have followed from the failure. */
-export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<"again" | "maybe", AgainOut[]> {
+export function againOf(
+  { run, from, rollback }: RetryPlan,
+  seen: Seen,
+  restarts: Restarts,
+): Record<"again" | "maybe", AgainOut[]> {
   const { removed, journal, at } = rollback;
   const Keys = (from ?? run.undone) ? "new" : "same";
   const spawns = journal.flatMap((entry) => (entry.child === undefined ? [] : recordsOf(entry, seen)));
@@ -161,7 +169,18 @@ export function againOf({ run, from, rollback }: RetryPlan, seen: Seen): Record<
   // What began before the first failure ended did not follow from it.
   const { t = -Infinity, ms = 0 } = removed[0] ?? {};
   const later = journal.slice(at).filter((entry) => !readAs(entry, "wait") && (entry.t ?? Infinity) >= t + ms);
-  return { again: listed(removed), maybe: listed(later) };
+  const again = listed(removed);
+  const awaited = new Set(again.map(({ Child }) => Child));
+  const cancelled = listed(journal.filter(({ child }) => child !== undefined)).flatMap((start): AgainOut[] => {
+    const restart = awaited.has(start.Child) ? undefined : restarts.get(start.Child ?? "");
+    return restart ? [{ ...start, Kind: "call", Status: restart.Status }] : [];
+  });
+  const withKeys = (one: AgainOut): AgainOut =>
+    restarts.get(one.Child ?? "")?.Keys === "new" ? { ...one, Keys: "new" } : one;
+  return {
+    again: [...again, ...cancelled].map(withKeys),
+    maybe: listed(later).filter(({ Child = "" }) => !restarts.has(Child)),
+  };
 }
 
 /** Names of steps that an error offers. */

@@ -35,8 +35,9 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
-  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, or finishes a compensation. */
+  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, has `childKeys`, or finishes a compensation. */
   readonly minRelease?: "0.4" | undefined;
+  readonly childKeys?: ChildKeys | undefined;
   /**
    * The commit was a portion of what the code did in one turn, so a replay does more than the journal has. `selects` are the
    * IDs of the selects that the code still waited for.
@@ -159,6 +160,11 @@ export interface Retried {
   readonly isOwed?: true;
 }
 
+/** The children to which a retry has given other idempotency keys, by the operation that starts them. See child-keys.ts. */
+export interface ChildKeys {
+  readonly [op: string]: { readonly seed?: string; readonly below?: ChildKeys | undefined };
+}
+
 /** What the timeline shows besides the journal. No replay depends on it, and workers up to 0.2 drop it. */
 export interface RunNotes {
   /** The run keeps no timeline. */
@@ -224,6 +230,8 @@ export interface DoneData {
   readonly run?: StoredData & { readonly undone?: true };
   /** The same for the timeline, of a run that cannot be retried. A node that terminates an encoded run cannot decode it. */
   readonly ran?: StoredData;
+  /** It has compensated its work, and has kept no journal that shows this. */
+  readonly undone?: true;
   /** Why it has an error although it has not failed. SDKs up to 0.2 do not write it. */
   readonly end?: "cancelled" | "terminated";
   /**

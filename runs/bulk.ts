@@ -20,6 +20,7 @@ export interface Selection {
   readonly Prefix?: string | undefined;
   readonly Labels?: Readonly<Record<string, string>> | undefined;
   readonly Status?: RunStatusFilter | undefined;
+  readonly CodeVersion?: string | undefined;
   readonly DryRun?: boolean | undefined;
   readonly Cursor?: string | undefined;
   readonly Limit?: number | undefined;
@@ -61,6 +62,7 @@ export async function changeRuns(service: Service, action: Action, selection: Se
     type,
     prefix,
     label,
+    codeVersion: selection.CodeVersion,
     status: Status ?? defaultStatus(action, selection),
     cursor,
     limit,

@@ -3,18 +3,18 @@
  */
 import { begunSteps } from "../protocol/amend.js";
 import type { ResultOut } from "../protocol/answers.js";
-import { rejection, replyKeyIn } from "../protocol/ask.js";
+import { replyKeyIn } from "../protocol/ask.js";
 import { withMark } from "../protocol/labels.js";
-import { answerChannel, cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
-import type { PatchBody } from "../protocol/requests.js";
+import { cancelChannel, ownChannels, permitChannel } from "../protocol/names.js";
 import { inVersion, planReset, pointFor, signalIn, unreadValues, type ResetPlan } from "../protocol/reset.js";
-import { retriedData, retriedSelects } from "../protocol/retry.js";
+import { againOf, retriedData, retriedSelects } from "../protocol/retry.js";
 import { startSelect, type StoredData } from "../protocol/run.js";
 import type { RetryOut } from "../protocol/runs.js";
 import { shortError } from "../protocol/shorten.js";
 import type { Seen } from "../protocol/summary.js";
 import { isRepeated, requestIdFor } from "./change.js";
 import { checkRepeated, repeatedBy, unfinishedIn } from "./children.js";
+import { closedMax, closings } from "./dropped-requests.js";
 import { hidesSteps, originals, readOutline, storedLength } from "./outline.js";
 import {
   amend,
@@ -40,8 +40,6 @@ export interface ResetOptions extends RepairOptions {
 const missesMax = 6;
 /** Characters of the signals that return to the run. They are stored in its data, with one request. */
 const signalsLengthMax = 1024 * 1024;
-/** The service closes 1,024 channels in one request. One has the record of the repair. */
-const cancelledMax = 1023;
 
 /** @throws `not_found`, `not_ready`, `encoded`, `bad_request`, `too_large`, `busy` */
 export async function reset(service: Service, id: string, given: ResetOptions): Promise<RetryOut> {
@@ -76,12 +74,13 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
   const { state, done } = seen;
   const { ID: id } = state;
   const { version, requestId } = options;
-  const { signals, answers } = await laterMessages(service, seen, plan, options);
+  const signals = await laterSignals(service, seen, plan, options);
   const received = [...signals, ...(await unread(service, seen, plan))];
   const Cancelled = await laterChildren(service, seen, plan);
   const children = earlierChildren(seen, plan);
-  const inTheWay = await checkRepeated(service, seen, repeatedBy(plan, children));
-  const effects = { Again: plan.again, Cancelled, Signals: signals.length, Warnings: plan.warnings };
+  const { inTheWay, restarts } = await checkRepeated(service, seen, repeatedBy(plan, children));
+  const Again = [...againOf(plan, seen, restarts).again, ...plan.running];
+  const effects = { Again, Cancelled, Signals: signals.length, Warnings: plan.warnings };
   if (options.isDryRun) return effects;
   if (inTheWay.length > 0 && (await isRepeated(service, state, requestId))) return {};
   await makeWay(service, inTheWay);
@@ -89,29 +88,21 @@ async function goBack(service: Service, seen: Seen, plan: ResetPlan, options: Re
   const repair = { ...newRepair(service, "reset", options), step: plan.step, version, error };
   const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed() });
   const data = inVersion({ ...retried, received }, plan.run.data, version);
+  const cancels = Cancelled.map((child) => ({
+    Chan: cancelChannel(child),
+    Value: "its parent was reset",
+    IfOpen: true,
+  }));
   const body = {
     ...(await patchOf(service, state, data, plan.run.data)),
     Labels: withMark(state.Labels, undefined),
     Add: retriedSelects(id, data),
-    ...closings(id, Cancelled, answers),
+    ...(await closings(service, seen, plan, cancels)),
     Reopen: [permitChannel(id, plan.run.data), ...ownChannels(id)],
     // Its worker takes its places again, as after a retry.
     Free: [...new Set(state.Places?.map(({ As }) => As))],
   };
   return (await rewrite(service, state, body, { repair, requestId })) ? effects : {};
-}
-
-/** Only the last requests can still have a caller. A channel that loses its last owner goes after the retention time. */
-function closings(id: string, children: readonly string[], answers: readonly string[]): PatchBody {
-  const own = ownChannels(id);
-  const room = cancelledMax - Math.max(children.length, own.length);
-  const Disown = answers.slice(Math.max(0, answers.length - room));
-  const unanswered = rejection("unanswered", "The run was reset before it answered the request.");
-  const Close = [
-    ...children.map((child) => ({ Chan: cancelChannel(child), Value: "its parent was reset", IfOpen: true })),
-    ...Disown.map((Chan) => ({ Chan, Value: unanswered, IfOpen: true })),
-  ];
-  return { Close, Own: [...own, ...Disown], Disown };
 }
 
 /** Plans on the outline of the journal. The steps that the plan removes have entries of their own there. */
@@ -131,24 +122,19 @@ async function planOf(
   return planOf(service, seen, run, from, storedLength(plan.rollback.journal));
 }
 
-/**
- * A signal does not come twice, so those that the removed part has read return to the run. A request takes effect only once.
- * @returns also the channels for the answers to the requests
- */
-async function laterMessages(
+/** A signal does not come twice, so those that the removed part has read return to the run. A request takes effect only once. */
+async function laterSignals(
   service: Service,
   { state, ownId }: Seen,
   plan: ResetPlan,
   { dropsSignals }: ResetOptions,
-): Promise<{ signals: ResultOut[]; answers: string[] }> {
-  const answers = new Set<string>();
+): Promise<ResultOut[]> {
+  if (dropsSignals) return [];
   const signals: ResultOut[] = [];
   let length = 0;
   for await (const entry of originals(service, state, plan.rollback.removed)) {
     const signal = signalIn(entry, ownId);
-    const key = replyKeyIn(signal?.Data);
-    if (key !== undefined) answers.add(answerChannel(state.ID, key));
-    if (signal === undefined || key !== undefined || dropsSignals) continue;
+    if (signal === undefined || replyKeyIn(signal.Data) !== undefined) continue;
     length += JSON.stringify(signal).length;
     if (length > signalsLengthMax) {
       const why = `The signals that ${state.ID} has read since then are too large to return.`;
@@ -156,7 +142,7 @@ async function laterMessages(
     }
     signals.push(signal);
   }
-  return { signals, answers: [...answers] };
+  return signals;
 }
 
 /** The values that are on their way to the run. */
@@ -188,8 +174,8 @@ function earlierChildren(
 async function laterChildren(service: Service, { state, space }: Seen, plan: ResetPlan): Promise<string[]> {
   const later = unfinishedIn({ seed: plan.run.data.seed, journal: plan.rollback.removed });
   const ids = later.flatMap(({ id, isNamed }) => (isNamed ? [] : space + id));
-  if (ids.length > cancelledMax) {
-    const why = `${state.ID} has more than ${cancelledMax} unfinished children since then.`;
+  if (ids.length > closedMax) {
+    const why = `${state.ID} has more than ${closedMax} unfinished children since then.`;
     throw service.error("too_large", `${why} Choose a later step, or fork the run and terminate it.`);
   }
   const chans = await Promise.all(ids.map((id) => getChannel(service, cancelChannel(id)).catch(unless("forbidden"))));

@@ -2,6 +2,7 @@
  * Continues a failed run, in one entry for it and one for each failed child. protocol/retry.ts decides what a retry keeps.
  */
 import type { StateOut } from "../protocol/answers.js";
+import { withChildKeys } from "../protocol/child-keys.js";
 import { fingerprint } from "../protocol/fingerprint.js";
 import { journalChange, writeRun } from "../protocol/format.js";
 import { ownChannels } from "../protocol/names.js";
@@ -17,7 +18,8 @@ import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";
 import type { CloseItem, PatchBody } from "../protocol/requests.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
-import { checkRepeated, repeatedBy } from "./children.js";
+import { checkRepeated, repeatedBy, type Repeated } from "./children.js";
+import { closings } from "./dropped-requests.js";
 import { dropOutline, hidesSteps, originals, readOutline, storedLength } from "./outline.js";
 import { listedMax, newRepair, recorded, repairOut, type RepairOptions } from "./repair.js";
 import { forget } from "./restart.js";
@@ -60,7 +62,7 @@ const reopenedMax = 1024;
 const movedLengthMax = 20 * 1024 * 1024;
 
 /**
- * @throws `not_found`, `not_failed`, `encoded`, `too_large`; `bad_request` if it has kept no journal, if that does not have
+ * @throws `not_found`, `not_failed`, `encoded`, `too_large`, `busy`; `bad_request` if it has kept no journal, if that does not have
  *   `from`, if the retry would repeat nothing, or if it would repeat work that a failed compensation has not undone
  */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
@@ -73,7 +75,7 @@ export function retry(service: Service, id: string, options: RetryOptions = {}):
     // The run remembers its last retry, and the service remembers the earlier ones.
     const isLast = !isDryRun && request !== undefined && retried?.request === request;
     const acceptRepeated = async (error: unknown) => {
-      unless("not_failed", "bad_request")(error);
+      unless("not_failed", "bad_request", "busy")(error);
       if (isDryRun || !(await isRepeated(service, seen.state, requestId))) throw error;
     };
     const repair = { ...newRepair(service, "retry", options), step: from };
@@ -113,11 +115,11 @@ export async function revive(service: Service, seen: Seen, plan: RetryPlan, opti
   const { state } = seen;
   const { isDryRun, requestId, by, reason, lists, settled, top = seen } = options;
   if (plan.isOwed) lists.Owed.push(state.ID);
-  const { again, maybe } = againOf(plan, seen);
+  const { children, failed, inTheWay, restarts, keys } = await childrenOf(service, plan, top, settled?.child);
+  const { again, maybe } = againOf(plan, seen, restarts);
   // One more than is listed shows that the list is not complete.
   lists.Again.push(...again.slice(0, listedMax + 1 - lists.Again.length));
   lists.MaybeAgain.push(...maybe.slice(0, listedMax + 1 - lists.MaybeAgain.length));
-  const { children, failed, inTheWay } = await childrenOf(service, plan, top, settled?.child);
   const changesOthers = !isDryRun && failed.length + inTheWay.length > 0;
   if (changesOthers && (await isRepeated(service, state, requestId))) return false;
   const below = { isDryRun, by, reason, repair: newRepair(service, "retry", options), lists, top, parent: seen };
@@ -125,7 +127,7 @@ export async function revive(service: Service, seen: Seen, plan: RetryPlan, opti
     child.done && canContinue(child) && revive(service, child, await planFor(service, child, child.done), below);
   for (const id of failed) await withRun(service, id, act).catch(unless("not_found"));
   if (!isDryRun) await makeWay(service, inTheWay);
-  const isNew = isDryRun === true || (await store(service, seen, plan, { ...options, children }));
+  const isNew = isDryRun === true || (await store(service, seen, plan, { ...options, children, keys }));
   await dropOutline(service, state);
   return isNew;
 }
@@ -138,12 +140,14 @@ export async function makeWay(service: Service, ids: readonly string[]): Promise
 /** @returns false for a repeated request */
 async function store(
   service: Service,
-  { state, space }: Seen,
+  seen: Seen,
   plan: RetryPlan,
-  options: Revival & { readonly children: Readonly<Record<string, boolean>> },
+  options: Revival & { readonly children: Readonly<Record<string, boolean>> } & Pick<Repeated, "keys">,
 ): Promise<boolean> {
-  const { requestId, request, repair, parent, children, settled } = options;
-  const data = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed(), request });
+  const { state, space } = seen;
+  const { requestId, request, repair, parent, children, keys, settled } = options;
+  const retried = retriedData(plan, children, { nowMs: repair.t, newSeed: () => service.newSeed(), request });
+  const data = (plan.from ?? plan.run.undone) ? retried : withChildKeys(retried, keys);
   // The end of a terminated parent is still closed, and would cancel the task at once.
   const isCalled = data.task && parent?.ownId === data.parent && parent?.status !== "terminated";
   const body = {
@@ -154,8 +158,7 @@ async function store(
       ...ownChannels(state.ID),
       ...(settled ? [settled.result.Chan] : []),
     ],
-    ...(settled && { Close: [settled.result] }),
-    Own: ownChannels(state.ID),
+    ...(await closings(service, seen, plan, settled ? [settled.result] : [])),
   };
   try {
     if (!(await service.has("atomicChanges"))) return await retryInSteps(service, state, body);
@@ -245,7 +248,7 @@ function movesTooMuch(service: Service, { ID }: StateOut): Error {
 
 /**
  * Finds the called runs that have failed and can continue. The code starts the others again.
- * @returns `gaps.children` for the worker, those runs, and the runs whose IDs the new children need
+ * @returns `gaps.children` for the worker, those runs, and what the new children need
  */
 async function childrenOf(service: Service, plan: RetryPlan, top: Seen, settled: string | undefined) {
   const children: Record<string, boolean> = settled === undefined ? {} : { [settled]: true };
@@ -259,8 +262,7 @@ async function childrenOf(service: Service, plan: RetryPlan, top: Seen, settled:
     if (!goesOn || plan.children.includes(id)) children[id] = goesOn;
     if (seen !== undefined && canContinue(seen)) failed.push(top.space + id);
   }
-  const inTheWay = await checkRepeated(service, top, repeatedBy(plan, children));
-  return { children, failed, inTheWay };
+  return { children, failed, ...(await checkRepeated(service, top, repeatedBy(plan, children))) };
 }
 
 function canContinue({ done }: Seen): boolean {

@@ -61,8 +61,8 @@ export async function listData(service: Service, prefix: string): Promise<unknow
   return all;
 }
 
-export function getChannel(service: Service, chan: string): Promise<ChannelOut | undefined> {
-  return get<ChannelOut>(service, channelPath(chan)).catch(unless("not_found"));
+export function getChannel(service: Service, chan: string, query?: Request["query"]): Promise<ChannelOut | undefined> {
+  return get<ChannelOut>(service, channelPath(chan), query).catch(unless("not_found"));
 }
 
 export function patchState(service: Service, id: string, body: PatchBody): Promise<PutAnswerOut> {

@@ -66,13 +66,15 @@ export type SelectionBody = Partial<BodyOf<"EndRunsBody"> & BodyOf<"RetryRunsBod
 export function selectionOf(body: SelectionBody, idBytesMax: number): Selection {
   const { Type, Prefix, Status, DryRun, Cursor, Limit } = body;
   const Labels = labelsOf(body.Labels);
-  for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels }))
+  const CodeVersion = versionOf(body.CodeVersion);
+  for (const [name, value] of Object.entries({ Type, Prefix, Status, Labels, CodeVersion }))
     if (name in body && !value) refuse(`${name} is empty. Give it a value, or leave it out.`);
   return {
     Type: Type && namePrefix(Type, "Type", idBytesMax),
     Prefix: Prefix && namePrefix(Prefix, "Prefix", idBytesMax),
     Labels,
     Status: oneOf(statusFilters, Status, "Status"),
+    CodeVersion,
     DryRun,
     Cursor: Cursor ?? undefined,
     Limit: clamp(Limit ?? ranges.limit.default, ranges.limit),

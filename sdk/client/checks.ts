@@ -256,7 +256,7 @@ function strictly(kinds: Kinds, stepKind = anything): NonNullable<Check["first"]
 function actionOf(where: string, action: unknown, options: unknown, which: unknown): unknown {
   if (!isFilter(which)) throw refusal(where, `needs a filter, not ${shown(which)}`);
   const kinds: KindsOf<RunFilter> = withValues(
-    { type: text, prefix: text, labels: someLabels, status: runStatus },
+    { type: text, prefix: text, labels: someLabels, status: runStatus, codeVersion: runs.codeVersion },
     which,
   );
   const own = problemsOf({ action }, { action: required(oneOf(...actions)) });

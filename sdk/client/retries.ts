@@ -47,7 +47,7 @@ export function retryCalls(access: Access) {
    * If a compensation has failed, the retry only finishes that, also for a cancelled process.
    * @returns false if the run has not failed, and with `now` has no step in backoff either
    * @throws SlctError `not_found`; `bad_request` if it has kept no journal, if that does not have `from`, or if the retry would
-   *   repeat nothing
+   *   repeat nothing; `busy` while a child that it would start again may still compensate
    */
   function retry(run: string | { readonly id: string }, options?: RetryRunOptions): Promise<boolean>;
   /**
@@ -72,7 +72,7 @@ export function retryCalls(access: Access) {
       const data: unknown = await decode(access.codecs, state.Data);
       const run = isDoneData(data) ? retriedRun(data) : undefined;
       if (run === undefined || retried.has(state.ID) || (run.task && !which.prefix && !which.type)) continue;
-      if (await one(state.ID, options).catch(unless("not_found", "bad_request"))) retried.add(state.ID);
+      if (await one(state.ID, options).catch(unless("not_found", "bad_request", "busy"))) retried.add(state.ID);
     }
     return retried.size;
   }

@@ -81,6 +81,8 @@ export interface RunFilter {
   readonly prefix?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly status?: RunStatusFilter;
+  /** Only runs with this version of their workflow. */
+  readonly codeVersion?: string | number;
 }
 
 /** Options of `client.changeRuns`. */
@@ -225,12 +227,14 @@ async function changeAll(
   const { dryRun: DryRun = false, reason: Reason, from: From, now: Now, ...others } = given;
   const { name: inbox = "", value = null, headers = {}, ...options } = others;
   const signal = { inbox, letter: { ...store(value, "a signal"), ...storedHeaders(headers) } };
-  // A node cannot rewrite encoded data, and a signal by HTTP would lose its dates.
-  const isLocal = action === "tell" || ((action === "retry" || action === "resume") && access.codecs.length > 0);
+  const CodeVersion = filter.codeVersion?.toString();
+  const needsData = action === "retry" || action === "resume" || CodeVersion !== undefined;
+  // A node cannot read encoded data, and a signal by HTTP would lose its dates.
+  const isLocal = action === "tell" || (needsData && access.codecs.length > 0);
   const by = isLocal ? await access.tokenName(options) : undefined;
   const requestId = options.requestId ?? access.newSeed();
   const ask = ({ cursor: Cursor }: Page) => {
-    const body = { Type, Prefix, Labels, Status, DryRun, Reason, From, Now, Cursor, Limit: changedMax };
+    const body = { Type, Prefix, Labels, Status, CodeVersion, DryRun, Reason, From, Now, Cursor, Limit: changedMax };
     if (isLocal) return changeRuns(serviceOf(access, options), action, { ...body, signal, by, requestId });
     return access.requester.call<RunsChangedOut>("POST", `/run/${action}`, options, { body });
   };

@@ -146,7 +146,12 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     const status = endStatusOf(result, isCancelled(run));
     return {
       ...common,
-      data: endOf(headOf(run), { status, result, ...kept, owed: owedOf(run, result) }),
+      data: endOf(headOf(run), {
+        status,
+        result,
+        ...(kept ?? { undone: "error" in result && hasUndone(run) }),
+        owed: owedOf(run, result),
+      }),
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],
@@ -205,13 +210,17 @@ function withStreams(data: RunningData, { streams, lastAttempt = 0, publishing }
 
 /** What the end keeps for a retry, or only for the timeline. Older clients retry only what is in `run`. */
 function keptOf(run: Run, outgoing: Outgoing): Pick<End, "forRetry" | "forTimeline"> | undefined {
-  const { origin, data, journal, keeps } = run;
+  const { origin, data, keeps } = run;
   const mayRetry = (hasFailed(run) || run.owed !== undefined) && canBeRetried(run);
   if (keeps === "nothing" || (!mayRetry && origin.keep === "result")) return undefined;
   const last = withStreams(dataOf(run, []), outgoing);
   const stored = { ...writeEndedRun(last), ...(data.raw && { raw: data.raw }) };
-  const undone = run.hasDeferred && journal.entries.at(-1)?.op !== marks.undo && { undone: true as const };
+  const undone = hasUndone(run) && { undone: true as const };
   return mayRetry && !run.owed ? { forRetry: { ...stored, ...undone } } : { forTimeline: stored };
+}
+
+function hasUndone(run: Run): boolean {
+  return run.hasDeferred && run.journal.entries.at(-1)?.op !== marks.undo;
 }
 
 /** An object and its messages cannot. */

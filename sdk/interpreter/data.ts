@@ -18,11 +18,11 @@ export function headOf({ origin, data: { request } }: Run): Pick<RunningData, "p
 export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const { journal, loops, ended } = run;
   const { received } = run.takeover;
-  const { seed, task, callers, input, none, dates, timeoutMs, retried, needs } = run.data;
+  const { seed, task, callers, input, none, dates, timeoutMs, retried, needs, childKeys } = run.data;
   const { isApart } = journal;
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
-  const isBeyondOld = run.needsNewWorker || run.isWide || retries?.moreRetries !== undefined;
+  const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
   return {
     ...formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined }),
     ...headOf(run),
@@ -38,6 +38,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(timeoutMs !== undefined && { timeoutMs }),
     ...(retried && { retried }),
     ...(run.older.length > 0 && { older: run.older }),
+    ...(childKeys && { childKeys }),
     ...(needs && { needs }),
     ...storedHeaders(run.headers),
     turn: run.turns + 1,

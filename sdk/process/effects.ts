@@ -10,6 +10,7 @@ import { channel, nameOf, type Channel, type ChannelLike, type StandardSchema } 
 import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
+import { usualKeySeed } from "../../protocol/child-keys.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
 import { restore } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
@@ -22,7 +23,7 @@ import type { AnyProcess } from "./definition.js";
 import type { Instance } from "./instance.js";
 import { deadlockWarning } from "./limits.js";
 import { spawnKinds } from "./options.js";
-import { childKey, inRound, keySeed, Random } from "../../protocol/random.js";
+import { childKey, inRound, Random } from "../../protocol/random.js";
 import { awaitable } from "./waiting.js";
 
 type Processes = Pick<ProcessContext, "spawn" | "call" | "result" | "cancel">;
@@ -39,13 +40,13 @@ function begin<Input, Output>(
 ): Child<Output> & { readonly op: string } {
   const { run, values, settings } = instance;
   const { id: key, keys } = options;
-  const { seed, retried } = run.data;
+  const { seed, retried, childKeys } = run.data;
   for (const warning of warningsAbout(`the start of ${process.name}`, options, spawnKinds)) settings.warn(warning);
   for (const warning of carriedBy(process)) settings.warn(warning);
   const prefix = key === undefined ? undefined : process.to?.prefix;
   const idOf = (op: string, before: string | undefined, round: number | undefined) =>
     processId(process.name, key ?? childKey(seed, op, round), before);
-  const keysOf = (op: string) => keys ?? secret(keySeed(seed), "seed", inRound(op, retried?.keys));
+  const keysOf = (op: string) => childKeys?.[op]?.seed ?? keys ?? usualKeySeed(run.data, op);
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
@@ -54,6 +55,7 @@ function begin<Input, Output>(
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
     const data = Object.assign({}, spawn.data, {
       seed: keysOf(op) === fresh ? fresh : fresh + keysOf(op),
+      ...(childKeys?.[op]?.below && { childKeys: childKeys[op].below }),
       ...(callers.length > 0 && { callers }),
       // An object outlives the message that has made it.
       ...(!("eager" in process) && { parent: settings.id }),

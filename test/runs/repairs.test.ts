@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { beforeEach, describe, expect, test } from "vitest";
 import { repairsMax, repairText } from "../../protocol/repair.js";
 import type { Client, Fetch } from "../../sdk/client.js";
-import { activity, encrypted, Failure, implement, typed, workflow, type ProcessContext } from "../../sdk/sdk.js";
+import { activity, encrypted, Failure, implement, typed, workflow } from "../../sdk/sdk.js";
+import type { ProcessContext, StepContext } from "../../sdk/sdk.js";
 import { cluster, failureOf, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
 import { pass, recordsOf, startWorker } from "./fixture.js";
 
@@ -155,6 +156,19 @@ describe("settle", () => {
     await expect(client.settle(id, "charge", { value: 1 })).rejects.toThrow("has compensated");
   });
 
+  test("of a failed run repeats the steps that its failure has aborted, as a retry does", async () => {
+    trouble = new Failure("declined");
+    const wait = ({ signal }: StepContext) => trouble && once(signal, "abort").then(() => signal.throwIfAborted());
+    const items: Code[] = [(p) => p.step("upload", wait, { retry: { attempts: 1 } }), (p) => bank(p)];
+    await beginSlow((p) => p.map(items, (item, p) => item(p)));
+    trouble = undefined;
+    const upload = { Name: "upload", Keys: "same" };
+    expect((await client.previewRetry(id)).Again).toMatchObject([{ Name: "charge" }, upload]);
+    expect((await client.settle(id, "charge", { value: 7 }, { dryRun: true })).Again).toMatchObject([upload]);
+    await client.settle(id, "charge", { value: 7 });
+    expect(await result()).toEqual([null, 7]);
+  });
+
   test("needs the operation if several steps have the name", async () => {
     await begin((p) => Promise.race([bank(p), bank(p), p.call(child, null, { id: "1" })]));
     await expect(client.settle(id, "charge", { value: 7 })).rejects.toThrow("charge (1), charge (2)");
@@ -189,6 +203,25 @@ describe("reset", () => {
     [ran, trouble] = [[], undefined];
     expect(await client.reset(id, "b")).toMatchObject({ Signals: 1 });
     expect([await result(), ran]).toEqual([7, ["b", "charge"]]);
+  });
+
+  test("goes to a step that a cancellation has aborted, and to no later one", async () => {
+    await begin((p) => (p.defer(() => step(p, "refund")), bank(p)));
+    await client.cancel(id);
+    await cluster.untilQuiescent();
+    await expect(client.reset(id, "refund")).rejects.toThrow("Choose an earlier step");
+    trouble = undefined;
+    await client.reset(id, "charge");
+    expect(await result()).toBe("charge");
+  });
+
+  test("warns that it repeats a parallel step that has ended later", async () => {
+    await begin((p) => Promise.all([bank(p), p.sleep("1s").then(() => step(p, "mail"))]));
+    trouble = undefined;
+    await cluster.advance("2h");
+    const { Again, Warnings } = await client.reset(id, "mail", { dryRun: true });
+    expect(Again.map(({ Name }) => Name)).toEqual(["mail", "charge"]);
+    expect(Warnings?.at(-1)).toContain("such as charge (1)");
   });
 
   test("can drop signals, and tells later children why they end", async () => {
@@ -237,6 +270,22 @@ describe("reset", () => {
   });
 });
 
+test.for([{}, { from: "a" }])("a retry with %o that drops a request tells its caller", async (options) => {
+  const requests = { plan: { input: typed<number>(), output: typed<number>() } };
+  const main = workflow("main", { version: 1, requests }, async (p) => {
+    await p.step("a", () => null);
+    if (!options.from) p.defer(() => p.step("undo", () => null));
+    await p.request("plan");
+    throw new Failure("no");
+  });
+  quietWorker({ workflows: [main] });
+  const run = await cluster.client.start(main, null);
+  const ask = () => failureOf(run.ask("plan", 1, { requestId: "same" }));
+  await ask();
+  await run.retry(options);
+  expect((await ask()).code).toBe("unanswered");
+});
+
 describe("the timeline", () => {
   test("keeps each repair with its author through later ones, and after the end", async () => {
     await begin((p) => bank(p), secret);
@@ -279,6 +328,13 @@ describe("a filter", () => {
     expect(await client.changeRuns("resume", { type: "main" }, { reason: "up" })).toMatchObject({ Changed: [id] });
     expect(await client.changeRuns("retry", { type: "main" }, { now: true })).toMatchObject({ Changed: [id] });
     expect([await result(), await repairs()]).toEqual(["pay", ["resumed by test: up", "tried now by test"]]);
+  });
+
+  test.for([{}, secret])("takes a version, also with a codec (%#)", async (options) => {
+    await begin((p) => bank(p), options);
+    const terminate = (codeVersion: number) => client.changeRuns("terminate", { type: "main", codeVersion });
+    expect([await terminate(0), await terminate(1)]).toMatchObject([{ Changed: [] }, { Changed: [id] }]);
+    await expect(result()).rejects.toMatchObject({ code: "terminated" });
   });
 
   test("gives each run one signal if an interrupted tell is repeated", async () => {

@@ -2,6 +2,7 @@
  * The check before a deployment: replays the runs of a cluster with new code. This file chooses the runs.
  */
 import type { StateOut } from "../../../protocol/answers.js";
+import { markLabel } from "../../../protocol/labels.js";
 import type { Client } from "../../client.js";
 import { codecKind } from "../../client/checks.js";
 import { queuesOf, type Implementation } from "../../library/activity.js";
@@ -100,7 +101,10 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
     await each(completedRuns(reader, { type, usage, samples }), (state) => survey.completed(state, usage));
   for (const filter of filters) {
     const failed = reader.newest({ ...filter, status: "failed" }, (count) => count < failedMax);
-    await each(failed, (state) => survey.failed(state));
+    await each(failed, async (state) => (state.Labels?.[markLabel] === "owed" ? undefined : survey.failed(state)));
+    // All runs that owe a compensation count, and some of them were cancelled.
+    const owing = reader.newest({ ...filter, labels: { [markLabel]: "owed" } }, () => true);
+    await each(owing, (state) => survey.failed(state));
   }
 
   const { findings } = survey.problems;

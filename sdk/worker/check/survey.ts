@@ -95,7 +95,8 @@ export class Survey {
     if (!read || !retry) return;
     const { problem, need } = await this.#judge(read.state, retry.data, (one) => rehearseRetry(one, retry.failed));
     this.#note(read, "failed", problem);
-    this.usages.get(read.data.process)?.failed.add(need);
+    const usage = this.usages.get(read.data.process);
+    (retry.data.retried?.isOwed ? usage?.owing : usage?.failed)?.add(need);
   }
 
   /** Another deployment may run the SDK's own workflows. */

@@ -44,6 +44,8 @@ class Needs {
 export class Usage {
   readonly open = new Needs();
   readonly failed = new Needs();
+  /** Of the runs that owe a compensation. Only their code can finish it. */
+  readonly owing = new Needs();
   /** Of the runs that schedules and windows will start. */
   readonly planned = new Needs();
   /** The versions that open runs have now. */
@@ -73,9 +75,11 @@ export class Usage {
 
   #ofVersion(version: string): CheckFinding {
     const [open, planned] = [this.open.versions.get(version), this.planned.versions.get(version)];
-    const finding = (why: string) => this.#finding({ code: "version", version }, open ?? planned, why);
+    const owing = this.owing.versions.get(version);
+    const finding = (why: string) => this.#finding({ code: "version", version }, open ?? planned ?? owing, why);
     if (open) return finding(`${counted(open.count, "open run")} ${open.count === 1 ? "needs" : "need"} it`);
     if (planned) return finding(`${planned.runs[0]} starts runs with it`);
+    if (owing) return finding(owedText(owing));
     return finding(`no open run has it${lostRetries(this.failed.versions.get(version))}`);
   }
 
@@ -83,10 +87,12 @@ export class Usage {
     const isEarlier = (one: string) => !hasChangesOf(one, version);
     const older = this.open.older.get(version);
     const [from, unmoved] = [...this.open.unmoved].find(([one]) => isEarlier(one)) ?? [];
-    const finding = (why: string) => this.#finding({ code: "since", version }, older ?? unmoved, why);
+    const owing = this.owing.older.get(version);
+    const finding = (why: string) => this.#finding({ code: "since", version }, older ?? unmoved ?? owing, why);
     if (older)
       return finding(`${counted(older.count, "open run")} ${older.count === 1 ? "needs" : "need"} the old way`);
     if (unmoved) return finding(`${counted(unmoved.count, "open run")} of version ${from} can still take the old way`);
+    if (owing) return finding(owedText(owing));
     const running = served.find((one) => isEarlier(one) && !this.#versions.includes(one));
     const wait = running === undefined ? "" : `. First stop the workers of version ${running}, and check again`;
     return finding(`no open run needs the old way${lostRetries(this.failed.older.get(version))}${wait}`);
@@ -100,6 +106,10 @@ export class Usage {
     const verdict = users ? "keep" : "remove";
     return { verdict, code, workflow: this.#name, version, count, runs, ...(place && { place }), message };
   }
+}
+
+function owedText({ count }: Tally): string {
+  return `it is needed for the failed compensations of ${counted(count, "run")}`;
 }
 
 function lostRetries(failed: Tally | undefined): string {

@@ -16,6 +16,7 @@ export interface FilterOptions {
   readonly type?: string;
   readonly prefix?: string;
   readonly status?: RunStatusFilter;
+  readonly codeVersion?: string;
   readonly label?: Readonly<Record<string, string>>;
   readonly dryRun?: true;
   readonly yes?: true;
@@ -42,13 +43,14 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command.option("--type <name>", "in place of IDs: the runs of this workflow", key);
   command.option("--prefix <text>", "in place of IDs: the runs whose IDs begin like this", key);
   command.addOption(statusOption());
+  command.option("--code-version <version>", "only runs with this version of their code", key);
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
   command.option("--dry-run", "change nothing, and print what would happen");
   command.option("-y, --yes", "do not ask before a filter is applied");
 }
 
-export function hasFilter({ type, prefix, status, label }: FilterOptions): boolean {
-  return (type ?? prefix ?? status ?? label) !== undefined;
+export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {
+  return (type ?? prefix ?? status ?? codeVersion ?? label) !== undefined;
 }
 
 export function report({ out }: Shell, verb: Verb, id: string, isDryRun: boolean): Promise<void> {
@@ -66,12 +68,13 @@ interface Change extends ChangeRunsOptions {
 /** @returns the exit code */
 export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions, change: Change): Promise<number> {
   const { client, out, signal } = shell;
-  const { type, prefix, status, label: labels, dryRun = false, yes } = options;
+  const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes } = options;
   const { onEffect, afterRefusals, ...given } = change;
   const filter = {
     ...(type && { type }),
     ...(prefix && { prefix }),
     ...(status && { status }),
+    ...(codeVersion && { codeVersion }),
     ...(labels && { labels }),
   };
   // A page of changes can take longer than other requests.

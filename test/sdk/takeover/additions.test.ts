@@ -360,6 +360,22 @@ test("a loop that has spared the channels of a child continues with a worker of 
   expect(await cluster.client.result("job/1")).toBe("child/1");
 });
 
+test("the keys of a child that has compensated are stored so", async () => {
+  const child = workflow("child", { version: 1, keep: "result" }, async (p) => {
+    p.defer(() => p.step("refund", () => null));
+    await p.sleep("1h");
+  });
+  const job = workflow("job", { version: 1, timeout: "1m" }, (p) => p.scope((p) => p.call(child, null, { id: "1" })));
+  quietWorker({ workflows: [job, child] });
+  const run = await cluster.client.start(job, null, { id: "1" });
+  await cluster.advance("2m");
+  expect(await dataOf("child/1")).toMatchObject({ undone: true });
+  await run.retry();
+  await cluster.untilQuiescent();
+  const seed = (await dataOf("child/1")).seed.slice(32);
+  expect(await dataOf(run.id)).toMatchObject({ slct: 7, childKeys: { "1.1": { seed } } });
+});
+
 test("a map, a request and its answer are stored so, and a replay reads them", async () => {
   const requests = { size: { input: typed<string>(), output: typed<number>() } };
   const job = workflow("job", { version: 1, requests, keep: "result" }, async (p) => {

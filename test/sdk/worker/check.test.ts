@@ -144,6 +144,26 @@ test("a call stays while a run needs it or can come to need it, and deleting it 
   expect(await cluster.client.getRun("order/2")).toMatchObject({ Status: "completed" });
 });
 
+test.for(["failed", "cancelled"])("a %s run that owes a compensation keeps its code", async (status) => {
+  const owing = (version: number) =>
+    process("order", { version, migrate: version > 1 }, async (p) => {
+      if (version > 1) await perform(p, "+screen");
+      p.defer(() => perform(p, "refund"));
+      await perform(p, "charge");
+      await perform(p, "wait");
+      throw new Failure("no");
+    });
+  const [first, second] = [owing(1), owing(2)];
+  quietWorker({ processes: [first] });
+  const { id } = await cluster.client.start(first, null, { id: "fail-refund" });
+  await cluster.advance("2s");
+  await (status === "failed" ? tell("fail-refund") : cluster.client.cancel(id));
+  await cluster.advance("2s");
+  const why = "it is needed for the failed compensations of 1 run";
+  expect(await lines([second])).toEqual([`keep p.since(2) in order: ${why}`]);
+  expect(await lines([first, second])).toContain(`keep version 1 of order: ${why}`);
+});
+
 test("a call that no run reaches is found, and old workers are named", async () => {
   await begin({});
   await cluster.advance("1s");

@@ -1,0 +1,115 @@
+/** A retry starts the calls again that the failure of a sibling has cancelled. */
+import { beforeEach, expect, test } from "vitest";
+import { Failure, workflow, type ProcessContext } from "../../sdk/sdk.js";
+import { cluster, quietWorker, useTestCluster } from "../sdk/cluster-fixture.js";
+
+useTestCluster({ clusterVersion: 3 });
+
+type Code = (p: ProcessContext) => PromiseLike<unknown>;
+const id = "main/1";
+let keys: Record<string, string[]> = {};
+/** What the next order does to compensate. */
+let refund: "at once" | "soon" | "late" | "fails" | "none";
+beforeEach(() => void ([keys, refund] = [{}, "at once"]));
+
+const charge = (p: ProcessContext, name: string) =>
+  p.step("charge", ({ idempotencyKey }) => {
+    (keys[name] ??= []).push(idempotencyKey);
+    return refund;
+  });
+const decline = (p: ProcessContext) => p.step("bank", () => Promise.reject(new Failure("declined")));
+const fail: Code = (p) => p.sleep("1s").then(() => p.step("ship", shipLate, { retry: { attempts: 2, first: "1s" } }));
+const shipLate = () => Promise.reject(new Error("no truck"));
+
+const ordering: Code = async (p) => {
+  const how = await charge(p, "order");
+  if (how !== "none") p.defer(() => (how === "fails" ? decline(p) : p.step("refund", () => null)));
+  if (how === "soon" || how === "late") p.defer(() => p.sleep(how === "soon" ? "2s" : "1h"));
+  await p.sleep("1 day");
+};
+const order = workflow("order", { version: 1 }, ordering);
+const brief = workflow("brief", { version: 1, keep: "result" }, ordering);
+const scoped = workflow("scoped", { version: 1 }, async (p) => {
+  await charge(p, "scoped");
+  await p.scope((p) => p.call(order, null));
+});
+const inMap =
+  (call: Code): Code =>
+  (p) =>
+    p.map([call, fail], (item, p) => item(p));
+
+async function begin(code = inMap((p) => p.call(order, null))): Promise<void> {
+  const main = workflow("main", { version: 1 }, code);
+  quietWorker({ workflows: [main, order, brief, scoped] });
+  await cluster.client.start(main, null, { id: "1" });
+  await expect(cluster.complete(cluster.client.result(id))).rejects.toThrow("no truck");
+}
+
+async function retry(): Promise<void> {
+  await cluster.client.retry(id);
+  await cluster.advance("1m");
+}
+
+/** For each charge, the first one with its key. */
+const charges = (name = "order") => keys[name]?.map((key, _, all) => all.indexOf(key));
+const previewed = async () => (await cluster.client.previewRetry(id)).Again.filter(({ Kind }) => Kind === "call");
+
+test.for<[string, Code]>([
+  ["in a map", inMap((p) => p.call(order, null))],
+  ["in a scope", (p) => p.scope((p) => Promise.all([p.call(order, null), fail(p)]))],
+  ["in a loop", (p) => p.loop(0, (_, p) => inMap((p) => p.call(order, null))(p).then(() => 0))],
+  ["with an ID", inMap((p) => p.call(order, null, { id: "7" }))],
+  ["without a timeline", inMap((p) => p.call(brief, null))],
+])("a child %s gets new keys only if it has compensated", async ([, code]) => {
+  await begin(code);
+  for (const [next, Keys] of [
+    ["at once", "new"],
+    ["none", "new"],
+    ["none", "same"],
+  ] as const) {
+    refund = next;
+    expect(await previewed()).toMatchObject([{ ID: id, Status: "cancelled", Keys }]);
+    await retry();
+  }
+  expect(charges()).toEqual([0, 1, 2, 2]);
+});
+
+test("a run further down gets new keys, and its caller keeps its own", async () => {
+  await begin(inMap((p) => p.call(scoped, null)));
+  refund = "none";
+  await retry();
+  await retry();
+  expect(charges()).toEqual([0, 1, 1]);
+  expect(charges("scoped")).toEqual([0, 0, 0]);
+});
+
+test("a retry waits for a short compensation, and is refused during a long one", async () => {
+  refund = "soon";
+  await begin();
+  refund = "late";
+  await Promise.all([cluster.client.retry(id), cluster.advance("1m")]);
+  const refused = expect(cluster.client.retry(id)).rejects.toMatchObject({ code: "busy" });
+  await Promise.all([refused, cluster.advance("2h")]);
+  await retry();
+  expect(charges()).toEqual([0, 1, 2]);
+});
+
+test("a retry is refused while the child owes its compensation", async () => {
+  refund = "fails";
+  await begin();
+  await expect(retry()).rejects.toThrow("whose compensation has failed");
+  const [owing] = (await cluster.client.listRuns({ status: "owed" })).Runs;
+  await cluster.client.settle(String(owing?.ID), "bank", { value: null });
+  await retry();
+  expect(charges()).toEqual([0, 1]);
+});
+
+test("children that the failure has not cancelled do not count", async () => {
+  refund = "late";
+  await begin(async (p) => {
+    p.spawn(order, null);
+    await p.scope((p) => Promise.race([p.call(order, null), p.sleep("1s")]));
+    await fail(p);
+  });
+  expect(await previewed()).toEqual([]);
+});
