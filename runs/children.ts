@@ -166,7 +166,7 @@ async function stoppedRun(service: Service, { retried, untilMs }: Inquiry, child
       const why = `A retry of ${retried.state.ID} would repeat the work of ${id}, which was cancelled and may still compensate.`;
       throw service.error("busy", `${why} Wait for its end, or terminate it.`);
     }
-    const query = { after: seen.state.Version, wait: Math.ceil(leftMs) / 1000 };
+    const query: Record<string, number> = { after: seen.state.Version, wait: Math.ceil(leftMs) / 1000 };
     seen = await seeRun(service, id, query).catch(unless("not_found"));
   }
   return seen;
