@@ -124,6 +124,7 @@ function noteStep(run: Run, { step, version, hasFailed, isRepeat, atMs }: StepFa
   run.version = version;
   if (step !== "enter") run.steps.add(step);
   if (step === "charge") run.chargedMs = atMs;
+  if (step === "end") run.lastStepMs = atMs;
   if (hasFailed) run.hasFailedStep = true;
   const begins = run.beganMs === undefined ? step === "begin" || run.hasPast : step === "begin" && !isRepeat;
   if (begins) run.beganMs = atMs;

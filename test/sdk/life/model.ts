@@ -63,6 +63,8 @@ export interface Run extends Origin {
   mayStayPaused?: boolean;
   /** An operator has paused it while a worker held it. That worker may have stored its start, and died before its step. */
   pausedInLeaseMs?: number;
+  /** When its last step was executed. */
+  lastStepMs?: number;
   /** It was paused, or a worker without its version may have given it back. It then loses its turn. */
   mayLoseTurn?: boolean;
   /** Released workers do not follow all rules, whatever the cluster version. */

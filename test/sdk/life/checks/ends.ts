@@ -18,7 +18,9 @@ export function* checkEnds(model: Model, { ended }: News): Iterable<Violation> {
 
 function mayEnd(model: Model, run: Run): boolean {
   if (run.status === "terminated") return run.isTerminated === true;
-  if (run.status === "completed") return run.steps.has("end") || run.hasPast;
+  // A worker of 0.2.0 does not mark a cancelled run, and a codec hides its error from the list.
+  const mayLookCompleted = run.hasMetRelease === true && run.cancelledMs !== undefined;
+  if (run.status === "completed") return run.steps.has("end") || run.hasPast || mayLookCompleted;
   if (run.status !== "failed" || run.errorCode === "timeout") return true;
   return run.hasFailedStep === true || hasLostChild(model, run);
 }

@@ -30,7 +30,9 @@ export function* checkLimits(model: Model, { begun }: News): Iterable<Violation>
 function* checkRoom(model: Model, run: Run, later: readonly Run[]): Iterable<Violation> {
   const atMs = run.beganMs as number;
   const recentMs = atMs - (model.upsetMs + graceMs >= atMs ? graceMs : staleMs);
-  const fromMs = Math.min(recentMs, (run.pausedInLeaseMs ?? Infinity) - graceMs);
+  // A released worker passes the limits one by one, so it may have passed one long ago.
+  const passedMs = run.hasMetRelease && model.slotsOf(run).length > 1 ? run.sinceMs : Infinity;
+  const fromMs = Math.min(recentMs, passedMs, (run.pausedInLeaseMs ?? Infinity) - graceMs);
   for (const slot of model.slotsOf(run)) {
     const holders = rivalsOf(model, run, slot).filter(
       (other) => !later.includes(other) && surelyUses(other, slot, atMs),
@@ -78,6 +80,8 @@ function mayBeFull(model: Model, run: Run, slot: Slot): boolean {
     (other.status === "paused" && other.hasMetRelease === true) ||
     (other.mayLoseTurn === true && slot.limit.periodSeconds !== undefined);
   const rivals = [...rivalsOf(model, run, slot), run].filter(mayHold);
+  // A worker of 0.2.0 ignores the place that a start has taken at a rate, and takes a second one.
+  if (slot.limit.periodSeconds !== undefined) rivals.push(...rivals.filter(({ hasMetRelease }) => hasMetRelease));
   const isFull = (limit: Limit) => {
     const holders = rivals.filter((other) => mayUse(other, { ...slot, limit }, span));
     return !fits({ load: totalWeight(holders, slot), weight: weightOf(run, slot), value: limit.value });

@@ -35,7 +35,9 @@ export function hasSurelyBegun(run: Run): boolean {
 
 /** Whether the run certainly counts for the slot at this time. */
 export function surelyUses(run: Run, { limit }: Slot, atMs: number): boolean {
-  const { beganMs = Infinity, endedMs = Infinity } = run;
+  const { beganMs = Infinity, lastStepMs = Infinity } = run;
+  // A late lock can move the time that lists show as its end.
+  const endedMs = Math.min(run.endedMs ?? Infinity, lastStepMs);
   const untilMs = limit.periodSeconds === undefined ? endedMs : beganMs + limit.periodSeconds * 1000;
   return hasSurelyBegun(run) && beganMs <= atMs && atMs < untilMs;
 }

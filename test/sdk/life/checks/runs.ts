@@ -24,9 +24,10 @@ export function* checkRuns(model: Model, { facts, begun }: News): Iterable<Viola
   }
 }
 
-/** A released worker adds nothing to a run that was started without its definition. */
-function mayLackDefinition({ way, hasMetRelease }: Run): boolean {
-  return isFromOutside(way) && hasMetRelease === true;
+/** A released worker adds nothing to a run that was started without its definition, and no worker gets a paused one. */
+function mayLackDefinition({ way, hasMetRelease, hasCalmStart, status, version }: Run): boolean {
+  const isUnseen = status === "paused" && version === undefined && !hasCalmStart;
+  return isFromOutside(way) && (hasMetRelease === true || isUnseen);
 }
 
 function* checkInput(run: Run | undefined, input: unknown): Iterable<Violation> {
