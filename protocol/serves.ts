@@ -28,6 +28,12 @@ export function isServed(serves: readonly string[], wanted: string): boolean {
   );
 }
 
+/** Whether a worker with this list can move the runs of `version` to another one. */
+export function isMoved(serves: readonly string[], version: string): boolean {
+  const others = serves.filter((one) => one !== version && one !== upTo(version));
+  return isServed(others, version);
+}
+
 /** Only versions of the same form have an order: 2 and 10, 1.9 and 1.10, or two dates. */
 export function isOlder(version: string, than: string): boolean {
   const formOf = (one: string) => one.replace(/\d+/g, "0");

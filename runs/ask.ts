@@ -5,11 +5,15 @@ import type { ChannelOut, ResultOut } from "../protocol/answers.js";
 import { answerIn, endedText, notTakenText, type Answer, type Question } from "../protocol/ask.js";
 import { explainBriefly } from "../protocol/explanation.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
-import { answerChannel, requestChannel, resultChannel } from "../protocol/names.js";
+import { answerChannel, prefixOf, requestChannel, requestNameIn, resultChannel, typeOf } from "../protocol/names.js";
 import { caseOps } from "../protocol/operation.js";
 import { channelPath } from "../protocol/paths.js";
 import type { CaseBody } from "../protocol/requests.js";
-import { isEnvelope } from "../protocol/run.js";
+import { isEnvelope, retrySelect, startSelect } from "../protocol/run.js";
+import type { WorkersOut } from "../protocol/runs.js";
+import { isMoved } from "../protocol/serves.js";
+import type { Seen } from "../protocol/summary.js";
+import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
 import { apart, checkReadable, decode, encode, get, seeRun, unless } from "./states.js";
 import { stamped, type Message } from "./tell.js";
@@ -27,7 +31,7 @@ const legMs = 40_000;
 export async function ask(service: Service, id: string, asking: Asking): Promise<Answer> {
   const { name, requestId = service.newSeed() } = asking;
   const endMs = service.nowMs() + asking.waitMs;
-  await apart(service, async (own) => checkReadable(own, await seeRun(own, id)));
+  const createdAt = await apart(service, (own) => prepare(own, id, name));
   const reply = longFingerprint(JSON.stringify([name, requestId]));
   const answers = answerChannel(id, reply);
   // The answer is the first case, so a repetition gets it also after the end of the run.
@@ -40,6 +44,8 @@ export async function ask(service: Service, id: string, asking: Asking): Promise
     if (first === undefined) throw await notTaken(service, id, name);
     if (first.Error) throw service.error("closed", `${requestChannel(id, name)} is closed.`);
     if (first.Op === caseOps.recv) return answerOf(service, first, endedText(id, name));
+    if (first.At < Math.floor(createdAt))
+      throw service.error("ended", `An earlier run with the ID ${id} has taken this request. Use a new request ID.`);
   }
   const result = await selectUntil(service, ends, endMs);
   if (result) return answerOf(service, result, endedText(id, name));
@@ -48,6 +54,35 @@ export async function ask(service: Service, id: string, asking: Asking): Promise
   const advice = `Repeat it with the request ID ${requestId} to get the answer.`;
   const message = `${id} has taken the request ${name}, but has not answered yet. ${advice}`;
   throw service.error("timeout", message, { reason: "taken", RequestID: requestId });
+}
+
+/** @returns when the run was created. @throws `not_found`, `encoded` */
+async function prepare(service: Service, id: string, name: string): Promise<number> {
+  const seen = await seeRun(service, id);
+  const { state } = seen;
+  checkReadable(service, seen);
+  if (await mustMoveFirst(service, seen, requestChannel(id, name))) {
+    // Workers of all releases ignore the result of a timer that no step waits for.
+    const Add = [{ ID: retrySelect(startSelect, 0), Cases: [{ Op: caseOps.default }] }];
+    await writeChange(service, state, { Amend: true, Add }, { ifVersion: state.Version }).catch(
+      unless("version_mismatch", "too_many", "forbidden"),
+    );
+  }
+  return state.CreatedAt;
+}
+
+/** A run moves to new code only when it wakes up, and that code may have added the request. */
+async function mustMoveFirst(service: Service, { state, run }: Seen, chan: string): Promise<boolean> {
+  const willListen = state.Selects.some(
+    ({ ID, Cases }) => ID === startSelect || Cases.some(({ Chan }) => Chan === chan),
+  );
+  if (state.Status !== "waiting" || run === undefined || run.task || willListen) return false;
+  if (!(await service.has("atomicChanges"))) return false;
+  const prefix = prefixOf(typeOf(state.ID));
+  const asked = service.workers?.(prefix) ?? get<WorkersOut>(service, "/workers", { prefix });
+  const { Workers = [] } = (await asked.catch(unless("forbidden"))) ?? {};
+  const types = Workers.flatMap(({ Active, Types }) => (Active ? Types : []));
+  return types.some(({ Type, Serves = [] }) => prefixOf(Type) === prefix && isMoved(Serves, run.version));
 }
 
 /** Undefined if no case was ready in time. */
@@ -79,12 +114,18 @@ async function wasTaken(service: Service, answers: string): Promise<boolean> {
 
 async function notTaken(service: Service, id: string, name: string): Promise<Error> {
   const { state } = await seeRun(service, id);
-  return service.error("not_ready", `${notTakenText(id, name)} The run ${explainBriefly(state, [])}`);
+  const cases = state.Selects.flatMap(({ Cases }) => Cases).filter(({ Op }) => Op === caseOps.recv);
+  const names = cases.flatMap(({ Chan }) => requestNameIn(Chan) ?? []);
+  const waits = names.length > 0 ? `It waits for the request ${names.join(" or ")}` : "It waits for no request now";
+  const why = state.Status === "waiting" ? waits : explainBriefly(state, []);
+  return service.error("not_ready", `${notTakenText(id, name)} ${why}.`);
 }
 
 async function answerOf(service: Service, { Case, Data }: ResultOut, ended: string): Promise<Answer> {
   if (Case > 0) throw service.error("ended", ended);
   const answer = await decode(service, Data);
   if (!isEnvelope(answer)) return answerIn(answer);
-  throw service.error("encoded", `The run has answered, but the codec ${answer.codec} hides its answer.`);
+  throw service.error("encoded", `The run has answered, but the codec ${answer.codec} hides its answer.`, {
+    reason: "taken",
+  });
 }

@@ -24,8 +24,8 @@ export function relabel({ origin, vars, stored }: Run, before: Labels): Relabell
     const skip = (why: string) =>
       skipped.push(`workflow ${origin.process.name}: the label ${name} is skipped, because ${why}`);
     if (!isLabelValue(value)) {
-      // A label of the start stays. One that came from the variable goes with its value.
-      if (labels[name] === stored.vars[name]) delete labels[name];
+      // A label of the start stays. One that came from the variable goes with its value, and a fork has copied that.
+      if (labels[name] === stored.vars[name] || origin.data.retried?.forkOf !== undefined) delete labels[name];
       if (value !== undefined) skip(`p.vars.${name} is not one line of text with at most ${labelBytesMax.value} bytes`);
     } else if (name in labels || Object.keys(withoutMark(labels)).length < ownMax) labels[name] = value;
     else skip(`the run has ${ownMax} other labels`);

@@ -15,9 +15,13 @@ import { newScope, type Scope } from "./scope.js";
 const notedMax = 50;
 
 /** @param scope that of the map, in which its items are numbered */
-export function beginMap(run: Run, scope: Scope, given: { total: number; concurrency: number }): OpenMap {
+export function beginMap(
+  run: Run,
+  scope: Scope,
+  given: { total: number; concurrency: number; fingerprint: string },
+): OpenMap {
   const named = { op: scope.path, is: "map", thread: scope.thread };
-  const concurrency = recorded(run, named, given.concurrency);
+  const concurrency = recorded(run, named, given.concurrency, given.fingerprint);
   const map: OpenMap = { scope, concurrency, counts: { total: given.total, completed: 0, failed: 0, running: 0 } };
   // Calls end with the map, and spawned runs do not.
   scope.isMap = true;
@@ -52,12 +56,12 @@ export function endMap(run: Run, { scope, counts }: OpenMap): void {
   counts.endedAt ??= (run.isReplay ? run.data.maps?.[scope.path]?.endedAt : undefined) ?? run.clockMs;
 }
 
-function recorded(run: Run, { op, is }: Named, concurrency: number): number {
+function recorded(run: Run, { op, is }: Named, concurrency: number, given?: string): number {
   run.needsNewWorker = true;
   const known = run.journal.get(op);
   if (known) return known.concurrency ?? concurrency;
   makeRoom(run);
-  const entry = { op, is, did: true as const, concurrency, ...nowNotes(run) };
+  const entry = { op, is, did: true as const, concurrency, ...(given !== undefined && { given }), ...nowNotes(run) };
   run.journal.push(entry);
   addLoad(run, entry);
   run.unstored.hasOther = true;

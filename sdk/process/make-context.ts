@@ -32,7 +32,7 @@ import { channels, processes } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance, OwnContext } from "./instance.js";
 import { loopDone, runLoop } from "./loop.js";
-import { checkedItems, defaultConcurrency, runMap } from "./map.js";
+import { checkedItems, defaultConcurrency, fingerprintOf, refusedAfterAbort, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
 import { request } from "./requests.js";
@@ -49,6 +49,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     request: (name) => request(scope, instance, name),
     run: otherRun.bind(undefined, scope, instance) as ProcessContext["run"],
     ...work(scope, instance),
+    map: mapping(scope, instance),
     ...chance(scope, instance),
     since: (version) => since(scope, instance, String(version)),
     done: <R>(value?: R) => loopDone(value as R),
@@ -81,8 +82,9 @@ function branching(scope: Scope, instance: Instance) {
     kind: "go" | "scope" | "map",
     part: Cancellation,
     code: (p: ProcessContext, own: Scope) => PromiseLike<T>,
+    given?: string,
   ) => {
-    const { op, is } = instance.name(scope, { kind });
+    const { op, is } = instance.name(scope, { kind }, { given });
     const own = newScope(op, part.newThread(), scope);
     const isLate = part.reason !== undefined;
     const isCancelled = () => !isLate && part.tellsLater && own.thread.knowsOfEnd;
@@ -94,10 +96,7 @@ function branching(scope: Scope, instance: Instance) {
   };
 }
 
-function work(
-  scope: Scope,
-  instance: Instance,
-): Pick<ProcessContext, "go" | "idle" | "scope" | "map" | "step" | "loop"> {
+function work(scope: Scope, instance: Instance): Pick<ProcessContext, "go" | "idle" | "scope" | "step" | "loop"> {
   const { run } = instance;
   const { thread: outer } = scope;
 
@@ -129,21 +128,6 @@ function work(
         }
       });
     },
-    map: (given, each, options = {}) => {
-      const { concurrency = defaultConcurrency } = options;
-      const items = checkedItems(given, concurrency);
-      check(instance, "p.map", options, mapKinds);
-      const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
-      const part = outer.cancellation.part(false);
-      return begin("map", part, async (_, own) => {
-        try {
-          tell(run, outer);
-          return await runMap(own, instance, { total: items.length, concurrency, runItem });
-        } finally {
-          outer.cancellation.leave(part);
-        }
-      });
-    },
     step: (name, code, options = {}) => {
       const label = labelOf({ kind: "step", name });
       check(instance, label, options, notedStepKinds);
@@ -154,6 +138,28 @@ function work(
     },
     loop: (carry, body) =>
       runLoop(scope, instance, carry, (next, iteration) => body(next, makeContext(iteration, instance))),
+  };
+}
+
+function mapping(scope: Scope, instance: Instance): ProcessContext["map"] {
+  return (given, each, options = {}) => {
+    const { concurrency = defaultConcurrency } = options;
+    const items = checkedItems(given, concurrency);
+    check(instance, "p.map", options, mapKinds);
+    const fingerprint = fingerprintOf(items);
+    const runItem = (index: number, own: Scope) => each(items[index] as never, makeContext(own, instance), index);
+    const part = scope.thread.cancellation.part(false);
+    let isOpen = true;
+    const runAll = async (_: ProcessContext, own: Scope) => {
+      try {
+        tell(instance.run, scope.thread);
+        return await runMap(own, instance, { total: items.length, concurrency, fingerprint, runItem });
+      } finally {
+        isOpen = false;
+        scope.thread.cancellation.leave(part);
+      }
+    };
+    return refusedAfterAbort(branching(scope, instance)("map", part, runAll, fingerprint), () => isOpen);
   };
 }
 

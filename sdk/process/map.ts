@@ -3,8 +3,10 @@
  */
 import { beginMap, completeItem, endMap, endScope, lastOp, mustStop, newScope } from "../interpreter/for-code.js";
 import type { OpenMap, Scope } from "../interpreter/for-code.js";
+import { fingerprint, hashOf } from "../../protocol/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
 import { Failure } from "../values/errors.js";
+import type { Running } from "./context.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf, isOutcome } from "./thrown.js";
 
@@ -17,6 +19,7 @@ const itemsMax = 1_000_000;
 export interface Mapping<R> {
   readonly total: number;
   readonly concurrency: number;
+  readonly fingerprint: string;
   readonly runItem: (index: number, scope: Scope) => PromiseLike<R>;
 }
 
@@ -29,6 +32,33 @@ export function checkedItems<T>(items: Iterable<T>, concurrency: number): T[] {
     if (list.push(item) > itemsMax)
       throw new RangeError(`p.map takes at most ${itemsMax} items. Put it into a p.loop over pages`);
   return list;
+}
+
+/** A replay with other items would give the results of some items to others. */
+export function fingerprintOf(items: readonly unknown[]): string {
+  const hash = items.reduce<number>((last, item) => hashOf(`${textOf(item)},`, last), 0);
+  return `${items.length} items ${fingerprint("", hash)}`;
+}
+
+/** An item is not stored, so it need not be JSON. */
+function textOf(item: unknown): string | undefined {
+  try {
+    return JSON.stringify(item);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A map that has lost a select never ends, so waiting for it again is a bug. */
+export function refusedAfterAbort<T>(map: Running<T>, isOpen: () => boolean): Running<T> {
+  let outcome: PromiseLike<T> = map;
+  const abort = () => {
+    const advice = "To answer requests or read signals while it runs, wait for those in p.go";
+    const error = new Error(`p.map has lost a select, which has stopped it. ${advice}`);
+    if (isOpen()) outcome = { then: (onValue, onError) => Promise.reject(error).then(onValue, onError) };
+    map["~abort"]();
+  };
+  return { ...map, then: (onValue, onError) => outcome.then(onValue, onError), "~abort": abort };
 }
 
 /** @param scope that of the map, with a cancellation of its own */

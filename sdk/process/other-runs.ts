@@ -1,7 +1,7 @@
 /**
  * `p.run`: the handle through which a workflow signals, asks, awaits and cancels another run.
  */
-import type { Scope } from "../interpreter/for-code.js";
+import { lastOp, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import { answerIn, askWaitMs, endedText, notTakenText, type Question } from "../../protocol/ask.js";
 import { answerChannel, requestChannel, resultChannel } from "../../protocol/names.js";
@@ -19,6 +19,7 @@ import type { OtherRun } from "./context.js";
 import { processes, secret } from "./effects.js";
 import { inboxes } from "./inboxes.js";
 import type { Instance } from "./instance.js";
+import { causedBy, causesOf } from "./thrown.js";
 import { selectIn, synchronous } from "./waiting.js";
 
 export function otherRun(
@@ -62,7 +63,9 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   const ended = failing(recv(resultChannel(to)), "ended", endedText(to, name));
   const timer = limitMs(wait) < Infinity ? after(wait) : recv(null);
   const late = failing(timer, "not_ready", notTakenText(to, name));
-  const offer = await selectIn(scope, instance, { ended, sent: send(Chan, question), late }, { choice: "order" });
+  const offered = selectIn(scope, instance, { ended, sent: send(Chan, question), late }, { choice: "order" });
+  const offerOp = lastOp(scope);
+  const offer = await offered;
   if (offer.tag !== "sent") throw offer.error;
 
   const read = ({ Data }: ResultOut): { readonly error: Error } | { readonly value: unknown } => {
@@ -71,7 +74,9 @@ async function ask(scope: Scope, instance: Instance, { to, topic, value, wait }:
   };
   const answered = { ...recv(answerChannel(to, reply)), read };
   const outcome = await selectIn(scope, instance, { answered, ended }, { choice: "order" });
-  if ("error" in outcome) throw outcome.error;
+  if (outcome.tag === "ended") throw outcome.error;
+  // This answer is final, so a retry sends a new request.
+  if ("error" in outcome) throw causedBy(outcome.error, op, offerOp, ...causesOf(outcome.error));
   return outcome.value;
 }
 

@@ -119,6 +119,22 @@ test("a wrong concurrency or a bug in an item pauses the run, and corrected code
   expect(await cluster.complete((await start(body(2, "1"))).run.result())).toEqual([1, 1]);
 });
 
+test("other items in a replay pause the run, and so does a wait for a map that has lost a select", async () => {
+  const body = (items: string[]) => async (p: WorkflowContext) => {
+    const all = p.map(items, (_, p) => p.sleep("1h"));
+    for (;;) await p.select({ all, tick: p.after("1m") });
+  };
+  const reasons = [];
+  for (const items of ["ab", "ba", "ab"]) {
+    const { run, worker } = await start(body([...items]));
+    await run.resume();
+    await cluster.advance("40s");
+    reasons.push((await run.get()).PausedReason);
+    await cluster.complete(worker.stop());
+  }
+  expect(reasons).toEqual([undefined, expect.stringContaining("2 items"), expect.stringContaining("lost a select")]);
+});
+
 test("thousands of items are one row from either end, unless the reader asks for them", async () => {
   const { run } = await start(async (p) => {
     await p.map(upTo(3500), (n, p) => p.step("book", () => n), { concurrency: 500 });

@@ -92,6 +92,40 @@ describe("with plain data", () => {
     await cluster.complete(one.result());
   });
 
+  test.for(["client", "HTTP"])("a request by %s reaches a sleeping run of a version that lacks it", async (way) => {
+    const before = workflow("counter", { version: 0 }, (p) =>
+      p.loop(5, (sum, p) => p.sleep("30 days").then(() => sum)),
+    );
+    const old = quietWorker({ workflows: [before] });
+    await cluster.client.start(before, null, { id: "1" });
+    await cluster.advance("1 day");
+    await cluster.complete(old.stop());
+    quietWorker({ workflows: [workflow("counter", { version: 1, migrate: true, requests }, counter.run)] });
+    await cluster.untilQuiescent();
+    if (way === "HTTP") expect((await post(2)).body).toMatchObject({ Data: 7 });
+    else expect(await cluster.complete(cluster.client.run(counter, "1").ask("add", 2))).toBe(7);
+  });
+
+  test("a request that an earlier run has taken does not reach the next one", async () => {
+    const one = await started();
+    await one.ask("add", 1, { requestId: "a" });
+    await one.terminate();
+    await cluster.advance("1s");
+    await cluster.client.start(counter, null, { id: "1", ifEnded: "restart" });
+    expect(await codeOf(one.ask("add", 1, { requestId: "a" }))).toBe("ended");
+  });
+
+  test("the retry of a workflow whose request was dropped sends a new one", async () => {
+    const one = await started();
+    const caller = await cluster.client.start(asker, 100);
+    await cluster.advance("5s");
+    await one.reset("start");
+    expect(await codeOf(caller.result())).toBe("unanswered");
+    await caller.retry();
+    await cluster.advance("3 days");
+    expect(await caller.result()).toBe(100);
+  });
+
   test("a termination ends the wait for an answer", async () => {
     const one = await started();
     const asked = failureOf(one.ask("add", 100));

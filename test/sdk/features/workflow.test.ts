@@ -50,7 +50,7 @@ test("a workflow has a handle of another run", async () => {
   expect(await (await cluster.client.start(clerk)).result()).toBe("B");
 });
 
-test("a label follows its variable through a loop, a retry and the end", async () => {
+test("a label follows its variable through a loop, a retry, the end, a fork and a reset", async () => {
   quietWorker({ workflows: [order] });
   const run = cluster.client.run(order, "1");
   expect(await labelAfter(cluster.client.start(order, null, { id: "1", labels: { invoice: "none" } }))).toBe("none");
@@ -62,6 +62,9 @@ test("a label follows its variable through a loop, a retry and the end", async (
   await labelAfter(run.tell("invoice", "end"));
   const { Runs } = await cluster.client.listRuns({ labels: { invoice: "C" } });
   expect(Runs).toMatchObject([{ ID: "order/1", Status: "completed" }]);
+  const fork = await cluster.client.fork(run);
+  expect(await labelAfter(run.reset("begin", { dropSignals: true }))).toBeUndefined();
+  expect((await cluster.client.getRun(fork)).Labels?.["invoice"]).toBeUndefined();
 });
 
 test.for([

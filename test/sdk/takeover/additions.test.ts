@@ -396,7 +396,7 @@ test("a map, a request and its answer are stored so, and a replay reads them", a
       { op: "start" },
       { op: "1", is: "recv job/1/~in/?size", data: { reply, value: "four" } },
       { op: "1.2.1", is: `close job/1/~re/${reply}`, did: true, answer: { name: "size" } },
-      { op: "2", is: "map", did: true, concurrency: 3 },
+      { op: "2", is: "map", did: true, concurrency: 3, given: "1 items 4e88853b" },
     ],
   });
   expect(await cluster.complete(run.result())).toEqual([7]);
