@@ -34,15 +34,15 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   [" for broken/1, which is paused: .*TypeError: a bug", (p) => p.call(broken, null, { id: "1" })],
   ["$", (p) => p.call(nap)],
   ["$", (p) => p.recv("nobody/1/result")],
-])("W17 not_ready: process caller/1 is waiting%s", async (why, run) => {
-  const message = expect.stringMatching(`^process caller/1 is waiting${why}`) as string;
+])("W17 not_ready: run caller/1 is waiting%s", async (why, run) => {
+  const message = expect.stringMatching(`^run caller/1 is waiting${why}`) as string;
   expect(await errorAfter(15_000, run)).toMatchObject({ code: "not_ready", message, details: { Status: "waiting" } });
 });
 
 test("a process that no worker takes", async () => {
   const started = await cluster.client.start(nap, null, { id: "1" });
   await expect(cluster.client.result(started, { wait: 0 })).rejects.toThrow(
-    'process nap/1 is pending: no worker for "nap" has taken it',
+    'run nap/1 is pending: no worker for "nap" has taken it',
   );
 });
 
@@ -50,7 +50,7 @@ test("without a wait, or if the other state cannot be read, the error is plain",
   const asked: string[] = [];
   cluster.onRequest = ({ method, path }) =>
     method === "GET" && path.startsWith("/state/app:office") ? (asked.push(path), "drop") : undefined;
-  const plain = { code: "not_ready", message: "process caller/1 is waiting" };
+  const plain = { code: "not_ready", message: "run caller/1 is waiting" };
   expect(await errorAfter(0, (p) => p.call(stamp))).toMatchObject(plain);
   expect(asked).toEqual([]);
   expect(await errorOfResult(1000)).toMatchObject(plain);

@@ -16,7 +16,7 @@ async function runTwice(definition: AnyProcess): Promise<void> {
 }
 
 test.each<[object, string]>([
-  [{ concurency: 1 }, "process job: unknown option `concurency` (did you mean `concurrency`?)"],
+  [{ concurency: 1 }, "workflow job: unknown option `concurency` (did you mean `concurrency`?)"],
   [{ debounce: "5s" }, "`debounce` (known: version, "],
   [{ version: undefined }, "`version` must be a number or a text, not undefined"],
   [{ priority: NaN }, "`priority` must be a whole number, not NaN"],
@@ -58,7 +58,7 @@ test("machines, their steps, services and scopes", async () => {
   await runTwice(machine("door", { version: 1 }, { start: () => goto("one", null), states, ...{ canceled: 1 } }));
   const mail = service("mail", { version: 1, ...slip }, { send: (p) => p.scope(() => Promise.resolve(), slip) });
   await runTwice(mail.handlers.send);
-  const places = ["machine door", "step one of door", "process mail.send", "p.scope of mail.send"];
+  const places = ["machine door", "step one of door", "workflow mail.send", "p.scope of mail.send"];
   expect(warnings.map((warning) => warning.split(":")[0])).toEqual(places);
 });
 
@@ -82,7 +82,7 @@ test("a client and its calls, without the values of secrets", async () => {
     "createClient: unknown option `tokn` (did you mean `token`?)",
     "createClient: `batch` must be true or false, not a text",
     "client.start: unknown option `ID` (did you mean `id`?)",
-    "process job: unknown option `timout` (did you mean `timeout`?)",
+    "workflow job: unknown option `timout` (did you mean `timeout`?)",
     "client.listStates: unknown option `label` (did you mean `labels`?)",
   ]);
 });

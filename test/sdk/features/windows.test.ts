@@ -230,7 +230,7 @@ test.for([
   expect(await startedRuns()).toEqual([...started, expect.stringContaining(JSON.stringify(nested(levels)))]);
   expect((await cluster.client.listRuns({ status: "failed" })).Runs).toMatchObject([
     {
-      Error: { Message: expect.stringContaining("cannot start a: the input of a process is nested deeper") as string },
+      Error: { Message: expect.stringContaining("cannot start a: the input of a run is nested deeper") as string },
     },
   ]);
 });

@@ -118,7 +118,7 @@ test.each<[string, (p: ProcessContext) => PromiseLike<unknown>]>([
   const twice = async (p: ProcessContext) => (await run(p), await p.sleep("1s"), run(p));
   const { result } = await start(twice, { warn: (message) => void warnings.push(message) });
   await cluster.complete(result());
-  expect(warnings).toEqual([`process test: ${warning}, which comes back as its JSON, whatever its type says`]);
+  expect(warnings).toEqual([`workflow test: ${warning}, which comes back as its JSON, whatever its type says`]);
 });
 
 const values = (() => {

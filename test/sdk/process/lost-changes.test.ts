@@ -95,7 +95,7 @@ test.each<[string, WorkerOptions["processes"]]>([
   ["box", object("box", options, { initial: () => 0, handlers }).processes],
 ])("a test cluster reads methods and handlers, and warns once: %s", (name, processes = []) => {
   expect(warningsOf({ processes })).toEqual([
-    `process ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
+    `workflow ${name}: "sum" is changed in a loop and declared outside of it. A crash loses the change: keep the value in the carry`,
   ]);
 });
 

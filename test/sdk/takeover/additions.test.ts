@@ -401,3 +401,16 @@ test("a map, a request and its answer are stored so, and a replay reads them", a
   });
   expect(await cluster.complete(run.result())).toEqual([7]);
 });
+
+test("a run of 0.3.0 that moves past p.since stores `older`, and a replay reads it", async () => {
+  const waits: Code = (p) => p.sleep("1m").then(() => p.sleep("1m"));
+  const old = deploy("0.3.0", waits);
+  const run = await start("1");
+  await cluster.advance("5s");
+  await cluster.complete(old.stop());
+  const marked: Code = async (p) => [p.since(2), await waits(p, null)][0];
+  deploy("today", marked, {}, { version: 2, migrate: true });
+  await cluster.advance("1m");
+  expect(await dataOf(run.id)).toMatchObject({ version: "2", older: [{ version: "2", at: "0" }] });
+  expect(await cluster.complete(run.result())).toBe(false);
+});

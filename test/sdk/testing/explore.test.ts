@@ -138,7 +138,7 @@ const planted: readonly Planted[] = [
     },
     isRight: () => outside.count === 0,
     options: { cancel: true },
-    finds: /plan: "0!\dc".*\n\dc: the process is cancelled after "time" of planted\/1\n/,
+    finds: /plan: "0!\dc".*\n\dc: the run is cancelled after "time" of planted\/1\n/,
   },
   {
     bug: "looks whether it has paid, then pays",
@@ -161,7 +161,7 @@ const planted: readonly Planted[] = [
       void p.step("tell", () => undefined);
     },
     isRight: () => true,
-    finds: /plan: "0".*\n.*"step tell" is not awaited: the process ends without it/,
+    finds: /plan: "0".*\n.*"step tell" is not awaited: the run ends without it/,
   },
   {
     bug: "does not await a send",
@@ -170,7 +170,7 @@ const planted: readonly Planted[] = [
       await p.sleep("1s");
     },
     isRight: () => true,
-    finds: /plan: "0".*\n.*"send told" is not awaited: the process ends without it/,
+    finds: /plan: "0".*\n.*"send told" is not awaited: the run ends without it/,
   },
 ];
 

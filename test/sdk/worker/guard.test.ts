@@ -27,7 +27,7 @@ test.each<[string, () => unknown]>([
     },
     { warn: () => undefined },
   );
-  await expect(result()).rejects.toThrow(`${call} in the code of a process`);
+  await expect(result()).rejects.toThrow(`${call} in the code of a workflow`);
   expect(await cluster.client.vars("test/1")).toEqual({ step: "done" });
 });
 

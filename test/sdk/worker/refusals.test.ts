@@ -132,7 +132,7 @@ describe("a state whose Data names another process than its ID is not run", () =
     quietWorker({ processes: [pay, report] });
     await cluster.untilQuiescent();
     const { PausedReason } = await cluster.client.getState("pay.report/1");
-    expect([PausedReason, paid]).toEqual([expect.stringContaining("names the process pay"), []]);
+    expect([PausedReason, paid]).toEqual([expect.stringContaining("names the workflow pay"), []]);
   });
 });
 
