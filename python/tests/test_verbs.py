@@ -89,4 +89,5 @@ def test_a_filter_tells_each_run_once_over_several_pages(client, name, monkeypat
     for wrong in ({}, {"type": name, "labels": {}}):
         with raises(slct.SlctError, "bad_request"):
             client.change_runs("terminate", **wrong)
+    assert client.change_runs("terminate", type=name, version=99).changed == []
     assert len(client.change_runs("terminate", type=name).changed) == 4

@@ -245,7 +245,7 @@ test("with wait: false, set needs no worker, and takes effect when one starts", 
 });
 
 test("without a worker, a call says what is missing", async () => {
-  const refused = expect(plans().set("s", job, "ends", { every: "1h" })).rejects.toThrow("scheduler.processes");
+  const refused = expect(plans().set("s", job, "ends", { every: "1h" })).rejects.toThrow("scheduler.workflows");
   for (let n = 0; n < 10; n++) await cluster.advance("10s");
   await refused;
 });
