@@ -75,7 +75,7 @@ test.concurrent("slct dev runs from the package, the lines that it prints work, 
   dev.stdout.on("data", (piece: Buffer) => (printed += piece.toString()));
   try {
     const lines = await waitFor("the lines to copy", () => printed.match(/(?<=^ +(npx )?)slct .+$/gm) ?? undefined);
-    expect(lines).toHaveLength(3);
+    expect(lines).toHaveLength(6);
     expect(await inApp("slct", "npx", "--call", lines.join(" && "))).toContain('{"n":1}');
     const program = `
       import { createClient } from "slct-sdk/client";

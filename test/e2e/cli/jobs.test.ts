@@ -121,7 +121,7 @@ test.concurrent("did my message arrive?", async () => {
   await until("claim/1", ({ Now }) => Now.some(({ Name }) => Name === "pay"));
   const text = await outputOf("run show claim/1");
   expect(text).toMatch(/\n1 signal approve received T from boss\/1.* → true\n2 signal pay waiting T\n/);
-  expect(text).toContain("\n message pya unread T → 30\n");
+  expect(text).toContain("\n signal pya unread T → 30\n");
   expect(await outputOf("why claim/1")).toContain(
     "Its inbox pya has 1 unread signal.\nNext: slct run tell claim/1 pay VALUE\n",
   );
