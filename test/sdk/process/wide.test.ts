@@ -28,7 +28,10 @@ async function withChildrenDone<T>(parent: ReturnType<typeof wide<T>>, ...childr
   const started = await cluster.client.start(parent, null);
   await cluster.untilQuiescent();
   first.kill();
+  const { Runs } = await cluster.client.listRuns({ type: "row", limit: 20 });
   cluster.worker({ processes: children });
+  // On a busy machine, 1,100 rows take longer than `untilQuiescent` waits. These are spread over the queue.
+  for (const { ID } of Runs) await cluster.client.getRun(ID, { until: "ended", wait: "10s" });
   await cluster.untilQuiescent();
   quietWorker({ processes: [parent] });
   return started;
