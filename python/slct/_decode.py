@@ -1,65 +1,120 @@
 """Turns JSON into the Python value that a type hint asks for."""
 
-import dataclasses
-import functools
+import inspect
 import json
 import re
 import types
-import typing
-from collections import abc
+from collections import abc, defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import MISSING
 from datetime import date, datetime
 from decimal import Decimal
-from enum import Enum
-from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin
+from enum import Enum, Flag
+from typing import Any, Literal, Union
 from uuid import UUID
 
-from ._encode import INTEGER_MAX, invalid, is_model, member_path
+from . import _pydantic
+from ._encode import DEPTH_MAX, INTEGER_MAX, encode, invalid, member_path
 from ._errors import SlctError
+from ._hints import cached, form_of, is_optional, is_subclass
+from ._matching import closest_first, find, for_pydantic
+from ._shapes import entry_hints, fields, is_named_tuple, is_record, item_hints
 
 _SHOWN_LENGTH_MAX = 60
-_LISTS = (list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable)
+_LISTS = (list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable, abc.Reversible)
 _DICTS = (dict, abc.Mapping, abc.MutableMapping)
+
+_Reader = Callable[[Any, Any, str], Any]
 
 
 def decode(value: Any, hint: Any, path: str) -> Any:
-    """Raises `invalid_value`, with `path` as the value's name. Members that a dataclass lacks are ignored."""
-    hint = _unwrapped(hint)
-    kind, args = get_origin(hint) or hint, get_args(hint)
-    if hint is Any or hint is object or isinstance(hint, TypeVar):
-        return value
-    if kind is Union or kind is types.UnionType:
-        return _union(value, args, path)
-    if kind is Literal:
-        return _choice(value, args, path)
-    if isinstance(kind, type) and issubclass(kind, Enum):
-        return _choice(value, tuple(kind), path)
-    if kind in _SCALARS:
-        return _scalar(value, kind, path)
-    if is_model(kind):
-        return _build(lambda: kind.model_validate_json(json.dumps(value)), kind, path)
-    if dataclasses.is_dataclass(kind) or typing.is_typeddict(kind):
-        return _record(value, kind, args, path)
-    if kind in _LISTS or kind is tuple:
-        return _list(value, kind, args, path)
-    if kind in _DICTS:
-        keys, members = args or (Any, Any)
-        return {
-            decode(key, keys, f"a key of {path}"): decode(member, members, member_path(path, key))
-            for key, member in _expect(value, dict, path).items()
-        }
-    raise invalid(path, f"cannot be read as {_name(hint)}: JSON has no form for this type")
+    """Raises `invalid_value`, with `path` as the value's name. Keys that a record lacks are ignored."""
+    try:
+        reader = _reader(hint)
+        read = reader(value, hint, path)
+    except NameError as error:
+        raise _unresolved(hint, error, path) from error
+    if reader is _by_pydantic or not _pydantic.rules(hint):
+        return read
+    return _build(lambda: _pydantic.check(read, hint), type(read), path)
 
 
-def _unwrapped(hint: Any) -> Any:
-    if get_origin(hint) is Annotated:
-        return _unwrapped(get_args(hint)[0])
-    if isinstance(hint, typing.NewType):
-        return _unwrapped(hint.__supertype__)
-    if type(hint).__name__ == "TypeAliasType":
-        return _unwrapped(hint.__value__)
-    return types.NoneType if hint is None else hint
+def check_readable(hint: Any) -> None:
+    """Raises `TypeError` if no input can fit the hint. `list[bytes]` passes, because the empty list fits."""
+    if problem := _obstacle(hint, "input", ()):
+        raise TypeError(problem.message)
+
+
+def _obstacle(hint: Any, path: str, parents: tuple[Any, ...]) -> SlctError | None:
+    if hint in parents or len(parents) == DEPTH_MAX:
+        return None
+    parents = (*parents, hint)
+    try:
+        reader = _reader(hint)
+        if reader is _refuse:
+            return _unreadable(hint, path)
+        if reader is _union:
+            choices = form_of(hint).args
+            if is_optional(hint) or not all(_obstacle(one, path, parents) for one in choices[1:]):
+                return None
+            return _obstacle(choices[0], path, parents)
+        needed = []
+        if reader is _record:
+            needed = [(one.hint, member_path(path, one.name)) for one in fields(hint) if one.is_required]
+        elif reader is _list:
+            needed = [(one, f"{path}[{at}]") for at, one in enumerate(item_hints(hint, 0))]
+    except NameError as error:
+        return _unresolved(hint, error, path)
+    return next(filter(None, (_obstacle(one, where, parents) for one, where in needed)), None)
+
+
+@cached
+def _reader(hint: Any) -> _Reader:
+    form = form_of(hint)
+    if _pydantic.is_record(form.kind):
+        return _by_pydantic
+    own = _own_reader(form.kind)
+    is_custom = _pydantic.knows(form.kind) and own not in (_record, _choice)
+    needs_help = own is _refuse and any(_pydantic.knows(one) for one in form.metadata)
+    if is_custom or needs_help or _pydantic.needs_json(hint):
+        try:
+            _pydantic.adapter(hint)
+        except Exception:
+            # Pydantic lacks some types that slct reads, such as `typing.TypedDict` before Python 3.12.
+            return own
+        return _by_pydantic
+    return own
+
+
+def _own_reader(kind: Any) -> _Reader:
+    if kind is Any:
+        return lambda value, hint, path: value
+    if kind is Union:
+        return _union
+    if kind is Literal or is_subclass(kind, Enum):
+        return _choice
+    if is_record(kind):
+        return _record
+    if is_subclass(kind, tuple(_SCALARS)):
+        return _scalar
+    if kind in _LISTS or is_subclass(kind, list | tuple):
+        return _list
+    if kind in _DICTS or (is_subclass(kind, abc.Mapping) and not inspect.isabstract(kind)):
+        return _dict
+    return _refuse
+
+
+def _refuse(value: Any, hint: Any, path: str) -> Any:
+    raise _unreadable(hint, path)
+
+
+def _by_pydantic(value: Any, hint: Any, path: str) -> Any:
+    given = for_pydantic(value, hint)
+    read = _build(lambda: _pydantic.read(given, hint), form_of(hint).bare, path)
+    if _pydantic.is_record(type(read)) and isinstance(given, dict):
+        _restore(read, given, type(read), path)
+    return read
 
 
 def _integer(value: int | float) -> int:
@@ -91,7 +146,13 @@ _SCALARS: dict[Any, tuple[tuple[type, ...], Callable[[Any], Any], str]] = {
 }
 
 
-def _scalar(value: Any, kind: Any, path: str) -> Any:
+def _scalar(value: Any, hint: Any, path: str) -> Any:
+    kind = form_of(hint).kind
+    if kind not in _SCALARS:
+        base = _scalar(value, next(one for one in kind.__mro__ if one in _SCALARS), path)
+        if isinstance(base, date):
+            return _build(lambda: kind.fromisoformat(base.isoformat()), kind, path)
+        return _build(lambda: kind(value if isinstance(base, UUID) else base), kind, path)
     forms, read, name = _SCALARS[kind]
     if type(value) in forms:
         with suppress(ValueError, ArithmeticError):
@@ -99,22 +160,45 @@ def _scalar(value: Any, kind: Any, path: str) -> Any:
     raise _mismatch(value, name, path)
 
 
-def _choice(value: Any, choices: tuple[Any, ...], path: str) -> Any:
-    written = [choice.value if isinstance(choice, Enum) else choice for choice in choices]
-    for choice, one in zip(choices, written, strict=True):
-        if one == value and isinstance(one, bool) == isinstance(value, bool):
+def _choice(value: Any, hint: Any, path: str) -> Any:
+    choices = _choices(hint)
+    for choice, written in choices:
+        is_equal = value == written or value == getattr(choice, "value", choice)
+        if is_equal and isinstance(written, bool) == isinstance(value, bool):
             return choice
-    raise _mismatch(value, f"one of {written}", path)
+    kind = form_of(hint).kind
+    if is_subclass(kind, Flag) and type(value) is int:
+        return _build(lambda: kind(value), kind, path)
+    raise _mismatch(value, f"one of {[written for _, written in choices]}", path)
 
 
-def _union(value: Any, hints: tuple[Any, ...], path: str) -> Any:
-    """Takes the first type that fits, and among dataclasses the one that ignores the fewest members."""
-    if value is None and types.NoneType in hints:
+@cached
+def _choices(hint: Any) -> list[tuple[Any, Any]]:
+    form = form_of(hint)
+    return [(one, _written(one)) for one in (form.args if form.kind is Literal else form.kind)]
+
+
+def _written(value: Any) -> Any:
+    """The JSON of a value, or the value itself if it has none."""
+    try:
+        return encode(value, "")
+    except SlctError:
+        return value
+
+
+def _union(value: Any, hint: Any, path: str) -> Any:
+    """Of the types that fit, takes the first one that ignores the fewest keys."""
+    form = form_of(hint)
+    if value is None and types.NoneType in form.args:
         return None
+    if _pydantic.is_union_of_records(hint):
+        # Pydantic gives up if a validator raises an unexpected error, although another type may fit.
+        with suppress(SlctError):
+            return _by_pydantic(value, form.bare, path)
     problems = []
-    for hint in sorted((one for one in hints if one is not types.NoneType), key=lambda one: _ignored(value, one)):
+    for one in closest_first(value, [one for one in form.args if one is not types.NoneType]):
         try:
-            return decode(value, hint, path)
+            return decode(value, one, path)
         except SlctError as error:
             problems.append(error)
     if len(problems) == 1:
@@ -122,62 +206,56 @@ def _union(value: Any, hints: tuple[Any, ...], path: str) -> Any:
     raise invalid(path, f"fits none of its types: {'; '.join(problem.message for problem in problems)}")
 
 
-def _ignored(value: Any, hint: Any) -> int:
-    if not (isinstance(value, dict) and dataclasses.is_dataclass(hint)):
-        return 0
-    return len(value.keys() - {field.name for field in dataclasses.fields(hint)})
-
-
-def _list(value: Any, kind: Any, args: tuple[Any, ...], path: str) -> Any:
-    items = _expect(value, list, path)
-    is_fixed = kind is tuple and args and args[-1] is not ...
-    hints = args if is_fixed else (args[0] if args else Any,) * len(items)
+def _list(value: Any, hint: Any, path: str) -> Any:
+    kind, items = form_of(hint).kind, _expect(value, list, path)
+    hints = item_hints(hint, len(items))
     if len(hints) != len(items):
         raise _mismatch(value, f"a list of {len(hints)} items", path)
     read = [decode(item, hints[at], f"{path}[{at}]") for at, item in enumerate(items)]
-    return tuple(read) if kind is tuple else read
+    if kind in _LISTS:
+        return read
+    return _build(lambda: kind(*read) if is_named_tuple(kind) else kind(read), kind, path)
 
 
-def _record(value: Any, kind: Any, args: tuple[Any, ...], path: str) -> Any:
-    given = _expect(value, dict, path)
-    try:
-        fields = _fields(kind)
-    except NameError as error:
-        raise invalid(path, f"cannot be read as {_name(kind)}: in its type hints, {error}") from error
+def _dict(value: Any, hint: Any, path: str) -> Any:
+    kind = form_of(hint).kind
+    keys, members = entry_hints(hint)
+    read = {
+        decode(key, keys, f"a key of {path}"): decode(member, members, member_path(path, key))
+        for key, member in _expect(value, dict, path).items()
+    }
+    if kind in _DICTS:
+        return read
+    return _build(lambda: kind(None, read) if is_subclass(kind, defaultdict) else kind(read), kind, path)
+
+
+def _record(value: Any, hint: Any, path: str) -> Any:
+    kind, given = form_of(hint).kind, _expect(value, dict, path)
     members = {}
-    variables = dict(zip(getattr(kind, "__parameters__", ()), args, strict=False))
-    for name, written, is_required in fields:
-        hint = _filled(written, variables)
-        if name in given:
-            members[name] = decode(given[name], hint, member_path(path, name))
-        elif is_required:
+    for field in fields(hint):
+        _, member = find(given, field)
+        if member is not MISSING and field.is_argument:
+            members[field.name] = decode(member, field.hint, member_path(path, field.name))
+        elif field.is_required:
             # JavaScript leaves out a member that is undefined.
-            if types.NoneType not in get_args(hint):
-                raise invalid(member_path(path, name), "is missing")
-            members[name] = None
-    return _build(lambda: kind(**members), kind, path)
+            if not is_optional(field.hint):
+                raise invalid(member_path(path, field.name), "is missing")
+            members[field.name] = None
+        elif field.make_default:
+            members[field.name] = _build(field.make_default, kind, path)
+    record = _build(lambda: kind(**members), kind, path)
+    _restore(record, given, hint, path)
+    return record
 
 
-def _filled(hint: Any, variables: dict[Any, Any]) -> Any:
-    """The hint of a field of a generic class, with the types that stand for its variables."""
-    if isinstance(hint, TypeVar):
-        return variables.get(hint, Any)
-    if get_origin(hint) and (parameters := getattr(hint, "__parameters__", ())):
-        return hint[tuple(variables.get(one, Any) for one in parameters)]
-    return hint
-
-
-@functools.lru_cache(maxsize=1024)
-def _fields(kind: Any) -> list[tuple[str, Any, bool]]:
-    """The name and the hint of each field, and whether it is required."""
-    hints = typing.get_type_hints(kind)
-    if typing.is_typeddict(kind):
-        return [(name, hint, name in kind.__required_keys__) for name, hint in hints.items()]
-    return [
-        (field.name, hints[field.name], field.default is field.default_factory is dataclasses.MISSING)
-        for field in dataclasses.fields(kind)
-        if field.init
-    ]
+def _restore(record: Any, given: dict[str, Any], hint: Any, path: str) -> None:
+    """Sets the fields with `init=False`. One keeps its value if the given JSON is the same, or does not fit."""
+    for field in fields(hint):
+        if field.is_argument or field.key not in given:
+            continue
+        with suppress(SlctError, AttributeError, ValueError):
+            if _written(getattr(record, field.name, MISSING)) != given[field.key]:
+                object.__setattr__(record, field.name, decode(given[field.key], field.hint, path))
 
 
 def _build(make: Callable[[], Any], kind: Any, path: str) -> Any:
@@ -198,6 +276,14 @@ def _mismatch(value: Any, expected: str, path: str) -> SlctError:
     text = json.dumps(value)
     shown = text if len(text) <= _SHOWN_LENGTH_MAX else text[:_SHOWN_LENGTH_MAX] + "…"
     return invalid(path, f"must be {expected}, and is {shown}")
+
+
+def _unreadable(hint: Any, path: str) -> SlctError:
+    return invalid(path, f"cannot be read as {_name(form_of(hint).bare)}: JSON has no form for this type")
+
+
+def _unresolved(hint: Any, error: NameError, path: str) -> SlctError:
+    return invalid(path, f"cannot be read as {_name(hint)}: in its type hints, {error}")
 
 
 def _name(hint: Any) -> str:

@@ -5,8 +5,8 @@ import json
 import math
 import numbers
 import re
-import sys
-from collections.abc import Mapping
+from collections import deque
+from collections.abc import Iterator, Mapping
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from enum import Enum
@@ -14,6 +14,7 @@ from typing import Any
 from uuid import UUID
 
 from ._errors import SlctError
+from ._pydantic import adapter, is_model
 
 INTEGER_MAX = 2**53 - 1
 # The service takes 64 levels in a request, and a run needs some of them around its values.
@@ -38,12 +39,6 @@ def invalid(path: str, problem: str) -> SlctError:
 
 def member_path(path: str, key: str) -> str:
     return f"{path}.{key}" if key.isidentifier() else f"{path}[{json.dumps(key)}]"
-
-
-def is_model(kind: object) -> bool:
-    """Whether this is a class of pydantic 2. A program that has one has imported pydantic already."""
-    base = getattr(sys.modules.get("pydantic"), "BaseModel", None)
-    return base is not None and hasattr(kind, "model_dump") and isinstance(kind, type) and issubclass(kind, base)
 
 
 def _encode(value: Any, path: str, parents: tuple[int, ...]) -> Any:
@@ -71,11 +66,15 @@ def _text(value: str, path: str) -> str:
 
 
 def _time(value: datetime, path: str) -> str:
-    offset = value.utcoffset()
-    if offset is None:
+    if value.utcoffset() is None:
         raise invalid(path, "is a datetime without a time zone: give it a tzinfo")
-    # JavaScript cannot read an offset with seconds, as zones had them long ago.
-    return (value.astimezone(timezone.utc) if offset.total_seconds() % 60 else value).isoformat()
+    return (value if _has_plain_offset(value) else value.astimezone(timezone.utc)).isoformat()
+
+
+def _has_plain_offset(value: datetime) -> bool:
+    """JavaScript cannot read an offset with seconds, as zones had them long ago."""
+    offset = value.utcoffset()
+    return offset is not None and offset.total_seconds() % 60 == 0
 
 
 def _number(value: numbers.Integral | float | Decimal, path: str) -> int | float | str:
@@ -116,22 +115,50 @@ def _key(key: object, path: str) -> str:
 
 
 def _dump(model: Any, path: str) -> Any:
+    """The JSON of a model, under the same checks as other values."""
     try:
-        _refuse_losses(model.model_dump(by_alias=True), path)
-        return model.model_dump(mode="json", by_alias=True)
-    except ValueError as error:
+        times = {}
+        for leaf, where in _leaves(model.model_dump(by_alias=True), path):
+            _refuse_loss(leaf, where)
+            if isinstance(leaf, datetime) and not _has_plain_offset(leaf):
+                times[leaf.isoformat()] = times[adapter(datetime).dump_python(leaf, mode="json")] = leaf
+        written = model.model_dump(mode="json", by_alias=True)
+    except (ValueError, TypeError) as error:
         raise invalid(path, f"cannot be written as JSON: {error}") from error
+    return _with_times(written, times, path) if times else written
 
 
-def _refuse_losses(value: Any, path: str) -> None:
+def _leaves(value: Any, path: str) -> Iterator[tuple[Any, str]]:
+    if isinstance(value, Enum):
+        yield from _leaves(value.value, path)
+    elif isinstance(value, Mapping):
+        for key, member in value.items():
+            # A number as a key becomes a string, which can hold `inf`.
+            if not isinstance(key, float | Decimal):
+                yield key, f"a key of {path}"
+            yield from _leaves(member, member_path(path, str(key)))
+    elif isinstance(value, list | tuple | set | frozenset | deque):
+        for at, item in enumerate(value):
+            yield from _leaves(item, f"{path}[{at}]")
+    else:
+        yield value, path
+
+
+def _refuse_loss(value: Any, path: str) -> None:
     """Pydantic would write null for NaN, and asterisks for a secret."""
-    if isinstance(value, float):
+    if isinstance(value, float | Decimal):
         _number(value, path)
     elif hasattr(value, "get_secret_value"):
         raise invalid(path, "is a secret, which would arrive as asterisks")
-    elif isinstance(value, dict):
-        for key, member in value.items():
-            _refuse_losses(member, member_path(path, str(key)))
-    elif isinstance(value, list | tuple | set | frozenset):
-        for at, item in enumerate(value):
-            _refuse_losses(item, f"{path}[{at}]")
+
+
+def _with_times(value: Any, times: dict[str, datetime], path: str) -> Any:
+    """Refuses or rewrites these times. They are found by their strings, because a serializer may have added a zone."""
+    if isinstance(value, dict):
+        return {
+            _with_times(key, times, f"a key of {path}"): _with_times(member, times, member_path(path, key))
+            for key, member in value.items()
+        }
+    if isinstance(value, list):
+        return [_with_times(item, times, f"{path}[{at}]") for at, item in enumerate(value)]
+    return _time(times[value], path) if value in times else value

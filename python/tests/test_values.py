@@ -4,19 +4,26 @@ from __future__ import annotations
 
 import json
 import math
-from dataclasses import dataclass, field
+import subprocess
+import sys
+from collections import Counter, OrderedDict, defaultdict, deque, namedtuple
+from collections.abc import Callable
+from dataclasses import KW_ONLY, InitVar, dataclass, field
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
-from enum import Enum
-from typing import Annotated, Any, Generic, Literal, NewType, TypedDict, TypeVar
+from enum import Enum, Flag, IntFlag
+from typing import Annotated, Any, Final, Generic, Literal, NamedTuple, NewType, TypedDict, TypeVar
 from uuid import UUID
 
 import pydantic
 import pytest
+import typing_extensions
+from pydantic import AfterValidator, AliasPath, BeforeValidator, Field, PositiveInt
+from typing_extensions import LiteralString, NotRequired, ReadOnly, Required, TypeAliasType
 
 import slct
-from programs import PATIENCE
-from slct._decode import decode
+from programs import PATIENCE, ROOT
+from slct._decode import check_readable, decode
 from slct._encode import DEPTH_MAX, encode
 
 
@@ -64,11 +71,122 @@ class Model(pydantic.BaseModel):
     extra: Any = None
 
 
+class Refund(pydantic.BaseModel):
+    order: int
+
+
+class PartRefund(Refund):
+    amount: int = Field(alias="cents")
+
+
+class Renamed(pydantic.BaseModel, extra="forbid"):
+    read: int = Field(0, validation_alias="in")
+    written: int = Field(0, serialization_alias="out")
+    deep: int = Field(0, validation_alias=AliasPath("all", 1))
+    more: list[Renamed | Refund] = []
+
+
+class InUtc(pydantic.BaseModel):
+    at: Annotated[datetime, pydantic.PlainSerializer(lambda at: f"{at.isoformat()}Z", when_used="json")]
+
+
+class Times(pydantic.BaseModel):
+    all: deque[datetime]
+
+
+@pydantic.dataclasses.dataclass
+class Account:
+    since: datetime | None
+    user_id: int = Field(0, alias="userId")
+
+
+@pydantic.dataclasses.dataclass
+class Doubled:
+    n: int
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def double(cls, given):
+        return {"n": given.kwargs["n"] * 2}
+
+
+@dataclass
+class Stock:
+    count: Annotated[PositiveInt | None, Field(alias="inStock")]
+    limit: int = Field(9, alias="max")
+
+
+class Point2(Point):
+    y: float
+
+
+class Mail(TypedDict):
+    subject: NotRequired[str | None]
+
+
+class Draft(typing_extensions.TypedDict, Generic[T], total=False):
+    to: ReadOnly[Required[T]]
+    subject: str
+
+
+class PriceDraft(Draft[Decimal]):
+    pass
+
+
+@dataclass
+class Prices(Box[Decimal], Generic[T]):
+    tag: T
+
+
+class Line(NamedTuple):
+    price: Decimal
+    amount: int = 1
+
+
+@dataclass(frozen=True)
+class Ticket:
+    serial: int = field(init=False, default_factory=iter(range(1000)).__next__)
+    price: Any = field(init=False, default=Decimal(1))
+
+
+@dataclass
+class Scaled:
+    size: Final[float]
+    _: KW_ONLY
+    factor: InitVar[int] = 1
+
+    def __post_init__(self, factor):
+        self.size *= factor
+
+
+@dataclass
+class Unresolved:
+    part: Unknown  # noqa: F821
+
+
+class Name(str):
+    pass
+
+
+class Cards(list[Card]):
+    pass
+
+
+Access = IntFlag("Access", "READ WRITE")
+Side = Flag("Side", "LEFT RIGHT")
+Rate = Enum("Rate", {"LOW": Decimal("0.07"), "RANGE": (1, 2)})
+Span = namedtuple("Span", "start end")
+Many = TypeAliasType("Many", list[T], type_params=(T,))
+Tree = TypeAliasType("Tree", "Decimal | list[Tree]")
+MaybeInt = TypeAliasType("MaybeInt", int | None)
+
+
 def nested(levels):
     return [nested(levels - 1)] if levels else 0
 
 
 NOON = datetime(2026, 12, 24, 12, 0, 0, 123000, timezone.utc)
+NO_ZONE = datetime(2027, 1, 1, 9)
 CIRCLE: list[Any] = []
 CIRCLE.append(CIRCLE)
 
@@ -98,6 +216,50 @@ def test_a_value_has_its_json(value, hint, wire):
     assert json.loads(json.dumps(encode(value, "input"))) == wire
     assert decode(wire, hint, "input") == value
     assert type(decode(wire, hint, "input")) is type(value)
+
+
+@pytest.mark.parametrize(
+    ("value", "hint"),
+    [
+        (PartRefund(order=17, cents=500), Refund | PartRefund),
+        (PartRefund(order=17, cents=500), Refund | Card | PartRefund | None),
+        ([PartRefund(order=17, cents=500)], list[Refund] | list[PartRefund]),
+        ({"x": 1.0, "y": 2.0}, Point | Point2),
+        (Box(CardWithPin("4", 7), []), Box[Card | None] | Box[CardWithPin]),
+        (CardWithPin("4", 7), Annotated[Card, "a note"] | CardWithPin),
+        (Renamed(written=1, all=[0, 2], more=[{"in": 3}, {"order": 4}]), Renamed),
+        (Account(None, userId=7), Account),
+        (Stock(1, 2), Stock),
+        ({}, Mail),
+        ({"to": Decimal(1)}, PriceDraft),
+        (Prices(Decimal(1), [Decimal(2)], "3"), Prices[str]),
+        (Line(Decimal(1), 2), Line),
+        (Span(1, 2), Span),
+        ([Decimal(1)], Many[Decimal]),
+        ([[Decimal(1)]], Tree),
+        ([Access.READ | Access.WRITE, Access(0)], list[Access]),
+        (Side.LEFT | Side.RIGHT, Side),
+        (list(Rate), list[Rate]),
+        (Ticket(), Ticket),
+        (Name("a"), Name),
+        ("a", LiteralString),
+        (Cards([Card("4")]), Cards),
+        (OrderedDict(a=Decimal(1)), OrderedDict[str, Decimal]),
+        (defaultdict(None, a=1), defaultdict[str, int]),
+        (Counter("aa"), Counter[str]),
+    ],
+)
+def test_what_is_sent_is_read_back(value, hint):
+    check_readable(hint)
+    read = decode(json.loads(json.dumps(encode(value, "input"))), hint, "input")
+    assert (type(read), repr(read)) == (type(value), repr(value))
+
+
+def test_the_times_of_pydantic_arrive_with_a_zone():
+    assert encode(InUtc(at=NO_ZONE), "input") == {"at": "2027-01-01T09:00:00Z"}
+    assert encode(Account(NOON), "input") == {"since": NOON.isoformat(), "user_id": 0}
+    odd = NOON.astimezone(timezone(timedelta(seconds=3208)))
+    assert encode(Times(all=[odd]), "input") == {"all": [NOON.isoformat()]}
 
 
 def test_values_cross_the_border_four_times(call, serve):
@@ -147,6 +309,12 @@ def test_a_date_of_javascript_is_a_datetime_and_back(client, name, serve):
         (CIRCLE, "input[0] contains itself"),
         (nested(DEPTH_MAX + 1), f"is nested deeper than {DEPTH_MAX} levels"),
         (Model(dueAt=NOON, extra=[math.nan]), "input.extra[0] is nan"),
+        (Model(dueAt=NO_ZONE), "input.dueAt is a datetime without a time zone"),
+        (Times(all=[NOON, NO_ZONE]), "input.all[1] is a datetime without a time zone"),
+        (Model(dueAt=NOON, extra={NO_ZONE: 1}), "a key of input.extra is a datetime without a time zone"),
+        (Model(dueAt=NOON, extra={pydantic.SecretStr("x"): 1}), "a key of input.extra is a secret"),
+        (Model(dueAt=NOON, extra=Decimal("NaN")), "input.extra is NaN"),
+        (Model(dueAt=NOON, extra=Enum("Limit", {"NONE": math.inf}).NONE), "input.extra is inf"),
         (Model(dueAt=NOON, extra=2**60), "input.extra is an integer beyond"),
         (Model(dueAt=NOON, extra=pydantic.SecretStr("x")), "input.extra is a secret"),
         (Model(dueAt=NOON, extra=object()), "input cannot be written as JSON"),
@@ -173,6 +341,23 @@ def test_a_value_that_would_change_is_refused(value, message):
         ("b", Literal["a", "b"] | None, "b"),
         (1.5, int | float, 1.5),
         (7, Annotated[NewType("Id", int), "a note"], 7),
+        ({"userId": 7}, Account, Account(None, userId=7)),
+        ({"n": 1}, Doubled, Doubled(n=1)),
+        ({"inStock": 1, "max": 2}, Stock, Stock(1, 2)),
+        ({}, Stock, Stock(None, 9)),
+        ({"a": [1]}, pydantic.JsonValue, {"a": [1]}),
+        ({"rest": []}, Box[MaybeInt], Box(None, [])),
+        ({"size": 2, "factor": 3}, Scaled, Scaled(6.0)),
+        (["1"], Line, Line(Decimal(1))),
+        ("5", PositiveInt | str, "5"),
+        (None, Annotated[int | None, Field(gt=0)], None),
+        (None, Annotated[str | None, Field(pattern="a")], None),
+        ([{"price": 1}], pydantic.conlist(Item, min_length=1), [Item(Decimal(1), None)]),
+        ({"x": 1}, Annotated[Point, Field(description="a note", strict=True)], {"x": 1.0}),
+        ([1], pydantic.conlist(Annotated[int, AfterValidator(lambda n: n * 2)], min_length=1), [2]),
+        ("1 2", Annotated[list[int], BeforeValidator(str.split)], [1, 2]),
+        ([1], pydantic.conset(int, min_length=1), {1}),
+        ("https://example.com", pydantic.HttpUrl, pydantic.HttpUrl("https://example.com")),
     ],
 )
 def test_a_hint_reads_what_typescript_sends(wire, hint, value):
@@ -196,9 +381,51 @@ def test_a_hint_reads_what_typescript_sends(wire, hint, value):
         (None, int | str, "fits none of its types"),
         ({}, Model, "input is no valid Model"),
         ("eA==", bytes, "input cannot be read as bytes"),
+        ({"count": -5}, Stock, "input.count is no valid int"),
+        ("b", pydantic.constr(pattern="a"), "should match pattern"),
+        ({}, Refund | PartRefund, "fits none of its types"),
+        ({}, Draft[str], "input.to is missing"),
+        ([1, 2, 3], Line, "must be a list of 2 items"),
+        (4, Side, "input is no valid Side"),
+        (True, Access, "must be one of"),
     ],
 )
 def test_a_value_that_does_not_fit_its_hint_is_refused(wire, hint, message):
     with pytest.raises(slct.SlctError) as caught:
         decode(wire, hint, "input")
     assert message in caught.value.message
+
+
+@pytest.mark.parametrize(
+    ("hint", "message"),
+    [
+        (bytes, "input cannot be read as bytes"),
+        (set[int] | Callable[[], int], "input cannot be read as set"),
+        (Box[tuple[int, bytes]], "input.first[1] cannot be read as bytes"),
+        (Unresolved, "name 'Unknown' is not defined"),
+        (Annotated[slct.Client, Field(gt=0)], "input cannot be read as Client"),
+    ],
+)
+def test_a_hint_that_no_value_fits_is_refused(hint, message):
+    with pytest.raises(TypeError) as caught:
+        check_readable(hint)
+    assert message in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("wire", "hint"), [(None, bytes | None), ([], list[bytes]), ({}, dict[int, str]), (1, Unresolved | int), (1, T)]
+)
+def test_a_hint_that_some_value_fits_is_accepted(wire, hint):
+    check_readable(hint)
+    assert decode(wire, hint, "input") == wire
+
+
+def test_hints_are_read_without_pydantic():
+    program = """
+import sys, typing, annotated_types
+sys.modules["pydantic"] = None
+from slct._decode import decode
+Row = typing.TypedDict("Row", {"n": typing.Annotated[float, annotated_types.Gt(0)]})
+print(decode({"n": 1}, Row | str, "input"))
+"""
+    assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "python", text=True) == "{'n': 1.0}\n"

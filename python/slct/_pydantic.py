@@ -1,0 +1,129 @@
+"""Recognizes the types of pydantic 2, and has pydantic validate them. Other hints never import it."""
+
+import functools
+import importlib
+import json
+import sys
+from collections.abc import Callable
+from datetime import date, datetime
+from decimal import Decimal
+from typing import Annotated, Any, Union
+
+from ._hints import cached, form_of, is_subclass
+
+_PACKAGES = ("pydantic", "pydantic_core", "annotated_types")
+_CONSTRAINED = (int, float, str, Decimal, date, datetime, list, tuple, dict)
+# These add no check to the rules of slct, which are strict already.
+_WITHOUT_EFFECT = ("Strict", "SkipValidation", "PlainSerializer", "WrapSerializer", "SerializeAsAny", "WithJsonSchema")
+_READING = ("__get_pydantic_core_schema__", "union_mode", "coerce_numbers_to_str")
+
+
+def is_model(kind: object) -> bool:
+    """A program that has a model has imported pydantic already."""
+    base = getattr(sys.modules.get("pydantic"), "BaseModel", None)
+    return base is not None and hasattr(kind, "model_dump") and is_subclass(kind, base)
+
+
+def is_record(kind: Any) -> bool:
+    """Whether this is a model or a dataclass of pydantic."""
+    return is_model(kind) or (isinstance(kind, type) and "__pydantic_fields__" in vars(kind))
+
+
+def config(kind: Any) -> Any:
+    return kind.model_config if is_model(kind) else getattr(kind, "__pydantic_config__", {})
+
+
+def rewrites_input(kind: Any) -> bool:
+    """Whether a validator of this record gets the input before the fields do."""
+    return any(one.info.mode != "after" for one in kind.__pydantic_decorators__.model_validators.values())
+
+
+def field_infos(hint: Any) -> list[Any]:
+    """Each `Field(…)` in an `Annotated`."""
+    return [one for one in form_of(hint).metadata if is_field_info(one)]
+
+
+@cached
+def rules(hint: Any) -> list[Any]:
+    """The constraints and validators in an `Annotated`."""
+    found = []
+    for one in form_of(hint).metadata:
+        found += [*one.metadata, one.discriminator] if is_field_info(one) else [one]
+    return [one for one in found if knows(one) and type(one).__name__ not in _WITHOUT_EFFECT]
+
+
+@cached
+def needs_json(hint: Any) -> bool:
+    """Whether pydantic must read the JSON itself, and cannot just check a value that slct has read."""
+    form = form_of(hint)
+    if form.kind is Union and any(one.discriminator for one in field_infos(hint)) and is_union_of_records(hint):
+        return True
+    return is_record(form.kind) or not all(_is_check(one) for one in rules(hint))
+
+
+@cached
+def is_union_of_records(hint: Any) -> bool:
+    choices = [one for one in form_of(hint).args if one is not type(None)]
+    return len(choices) > 1 and all(is_record(form_of(one).kind) for one in choices)
+
+
+def knows(thing: Any) -> bool:
+    """Whether this class or annotation was made for pydantic, and pydantic 2 is installed."""
+    package = str(getattr(thing, "__module__", "")).partition(".")[0]
+    return (package in _PACKAGES or hasattr(thing, "__get_pydantic_core_schema__")) and _type_adapter() is not None
+
+
+def read(value: Any, hint: Any) -> Any:
+    form = form_of(hint)
+    if is_model(form.kind) and not rules(hint):
+        return form.kind.model_validate_json(json.dumps(value))
+    if is_record(form.kind) and not is_model(form.kind) and rewrites_input(form.kind) and isinstance(value, dict):
+        # Such a validator of a dataclass expects the arguments of a call.
+        return check(form.kind(**value), hint)
+    return adapter(hint).validate_json(json.dumps(value))
+
+
+def check(value: Any, hint: Any) -> Any:
+    """Applies only the outermost rules, so that the validators of the value's parts do not run twice."""
+    if not rules(hint):
+        return value
+    return _checkers(hint)(type(value)).validate_python(value)
+
+
+@cached
+def adapter(hint: Any) -> Any:
+    form = form_of(hint)
+    tags = [sys.modules["pydantic"].Field(discriminator=one.discriminator) for one in field_infos(hint)]
+    parts = (part for one in form.metadata for part in (one.metadata if is_field_info(one) else [one]))
+    return _adapter(form.bare, [*tags, *parts])
+
+
+@cached
+def _checkers(hint: Any) -> Callable[[type], Any]:
+    def make(kind: type) -> Any:
+        if kind is type(None):
+            return _adapter(Any, [one for one in rules(hint) if type(one).__name__ == "AfterValidator"])
+        return _adapter(kind if kind in _CONSTRAINED else Any, [one for one in rules(hint) if _is_check(one)])
+
+    return functools.cache(make)
+
+
+def _adapter(bare: Any, metadata: list[Any]) -> Any:
+    # The new object defeats the cache of `Annotated`, which takes `A | B` for `B | A`.
+    return _type_adapter()(Annotated[(bare, *metadata, object())] if metadata else bare)
+
+
+def _is_check(rule: Any) -> bool:
+    return type(rule).__name__ == "AfterValidator" or not any(hasattr(rule, name) for name in _READING)
+
+
+def is_field_info(thing: Any) -> bool:
+    return hasattr(thing, "validation_alias") and hasattr(thing, "metadata")
+
+
+@functools.cache
+def _type_adapter() -> Any:
+    try:
+        return getattr(importlib.import_module("pydantic"), "TypeAdapter", None)
+    except ImportError:
+        return None
