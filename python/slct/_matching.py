@@ -2,7 +2,7 @@
 
 import math
 from collections import abc
-from dataclasses import MISSING
+from dataclasses import MISSING, is_dataclass
 from enum import Enum
 from typing import Any, Literal, Union
 
@@ -21,7 +21,22 @@ def closest_first(value: Any, hints: list[Any]) -> list[Any]:
     if len(hints) == 1 or not isinstance(value, dict | list):
         return hints
     known: _Known = {}
-    return sorted(hints, key=lambda hint: _loss(value, hint, known))
+    losses: list[_Loss] = []
+    worst: _Loss = (0, 0)
+    for hint in hints:
+        loss = _loss(value, hint, known)
+        # In `Order | dict`, the dict is a fallback. As in release 0.3.0, it can overtake only a dataclass.
+        losses.append(loss if _has_record(hint) else max(loss, worst))
+        if loss != _NO_FIT and not is_dataclass(hint):
+            worst = max(worst, loss)
+    return [hints[at] for at in sorted(range(len(hints)), key=losses.__getitem__)]
+
+
+def _has_record(hint: Any, parents: tuple[Any, ...] = ()) -> bool:
+    form = form_of(hint)
+    if hint in parents or form.kind is Literal:
+        return False
+    return is_record(form.kind) or any(_has_record(one, (*parents, hint)) for one in form.args)
 
 
 def find(given: dict[str, Any], field: Field) -> tuple[Place, Any]:

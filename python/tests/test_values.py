@@ -429,3 +429,11 @@ Row = typing.TypedDict("Row", {"n": typing.Annotated[float, annotated_types.Gt(0
 print(decode({"n": 1}, Row | str, "input"))
 """
     assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT / "python", text=True) == "{'n': 1.0}\n"
+
+
+@pytest.mark.parametrize("fallback", [dict, dict[str, int], object])
+def test_a_fallback_does_not_overtake_a_model_that_fits(fallback):
+    model = pydantic.create_model("Refund", order=(int, ...))
+    assert decode({"order": 17, "other": 1}, model | fallback, "input") == model(order=17)
+    assert decode([{"order": 17, "other": 1}], list[model] | list[fallback], "input") == [model(order=17)]
+    assert decode({"other": 1}, model | fallback, "input") == {"other": 1}
