@@ -12,6 +12,8 @@ from collections.abc import Coroutine
 from concurrent.futures import Future
 from typing import Any, TypeVar
 
+from ._forks import close_in_children
+
 T = TypeVar("T")
 
 # By process ID, because a child of `fork` has the loop of its parent without the thread.
@@ -19,6 +21,10 @@ _loops: dict[int, asyncio.AbstractEventLoop] = {}
 
 
 class _Loop(asyncio.SelectorEventLoop):
+    async def sock_connect(self, sock: socket.socket, address: Any) -> None:
+        close_in_children(sock)
+        await super().sock_connect(sock, address)
+
     async def getaddrinfo(self, *args: Any, **kwargs: Any) -> Any:
         """The default executor refuses work once the main thread has ended, while other threads may go on."""
         found: Future[Any] = Future()

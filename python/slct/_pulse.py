@@ -10,6 +10,7 @@ import time
 import httpx
 
 from ._failover import Nodes
+from ._forks import close_in_children
 from ._transport import Transport
 
 # In seconds. A frozen node must leave time to reach the next one.
@@ -37,6 +38,7 @@ def send_pulses(transport: Transport, worker: str, until: threading.Event) -> No
 def _is_heard(connection: httpx.HTTPTransport, request: httpx.Request) -> bool:
     try:
         response = connection.handle_request(request)
+        close_in_children(response.extensions["network_stream"].get_extra_info("socket"))
         response.read()
     except (httpx.RequestError, OSError):
         return False

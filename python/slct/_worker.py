@@ -8,8 +8,7 @@ import secrets
 import signal
 import socket
 import threading
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
 from . import _background
@@ -17,6 +16,7 @@ from ._activity import Activity, Runner
 from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
+from ._forks import handling
 from ._pulse import send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, seconds
@@ -99,7 +99,9 @@ class Worker:
             pass
         else:
             raise RuntimeError("An event loop runs in this thread: use `await worker.run_async()`")
-        asyncio.run(self.run_async(stop_on=stop_on))
+        # This comes first, or a child of `fork` would get the handler that `asyncio.run` sets for SIGINT.
+        with handling(stop_on, self._on_signal):
+            asyncio.run(self.run_async())
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
         """As `run`, with the coroutines of activities in this event loop. Cancelling it stops the worker gently."""
@@ -119,7 +121,7 @@ class Worker:
         if self._lease is None:
             threading.Thread(target=send_pulses, args=(transport, name, ended), name="slct-pulse", daemon=True).start()
         try:
-            with _handling(stop_on, lambda: self.stop(at_once=self._is_stopped)):
+            with handling(stop_on, self._on_signal):
                 log.info("Worker %s serves %s", name, ", ".join(self._queues))
                 await self._until_stopped(asyncio.wrap_future(_background.submit(session.run(self._grace))))
         finally:
@@ -132,6 +134,9 @@ class Worker:
         if (session := self._session) is not None:
             _background.loop().call_soon_threadsafe(lambda: session.stop(at_once=at_once))
 
+    def _on_signal(self) -> None:
+        self.stop(at_once=self._is_stopped)
+
     async def _until_stopped(self, running: "asyncio.Future[None]") -> None:
         try:
             await asyncio.shield(running)
@@ -139,15 +144,3 @@ class Worker:
             self.stop()
             await asyncio.shield(running)
             raise
-
-
-@contextmanager
-def _handling(signals: Sequence[signal.Signals], stop: Callable[[], None]) -> Iterator[None]:
-    """Unlike a handler of the event loop, this one also runs while an `async def` blocks."""
-    is_main = threading.current_thread() is threading.main_thread()
-    before = {one: signal.signal(one, lambda *_: stop()) for one in signals if is_main}
-    try:
-        yield
-    finally:
-        for one, handler in before.items():
-            signal.signal(one, signal.SIG_DFL if handler is None else handler)

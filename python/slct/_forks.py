@@ -1,0 +1,74 @@
+"""The signal handlers and the sockets of this package, which a child of `fork` must not inherit.
+
+With a worker's handler, the child would ignore the SIGTERM that ends a `multiprocessing.Pool`. With a copy of a socket,
+it would hide from the node that its parent has crashed or has cancelled a wait.
+"""
+
+import os
+import signal
+import socket
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from typing import Any
+from weakref import WeakSet
+
+_sockets: WeakSet[socket.socket] = WeakSet()
+_forking = threading.local()
+
+
+@dataclass(frozen=True)
+class _Handler:
+    stop: Callable[[], None]
+    previous: Any
+
+    def __call__(self, *_: object) -> None:
+        self.stop()
+
+
+@contextmanager
+def handling(signals: Sequence[signal.Signals], stop: Callable[[], None]) -> Iterator[None]:
+    """Unlike a handler of the event loop, this one also runs while an `async def` blocks."""
+    is_main = threading.current_thread() is threading.main_thread()
+    before = {one: signal.getsignal(one) or signal.SIG_DFL for one in signals if is_main}
+    for one, previous in before.items():
+        signal.signal(one, _Handler(stop, previous))
+    try:
+        yield
+    finally:
+        for one, previous in before.items():
+            signal.signal(one, previous)
+
+
+def close_in_children(connection: socket.socket) -> None:
+    _sockets.add(connection)
+
+
+def _handled() -> set[int]:
+    return {one for one in signal.valid_signals() if isinstance(signal.getsignal(one), _Handler)}
+
+
+def _block_signals() -> None:
+    """Python would drop a signal that reaches the child before its handlers are restored."""
+    handled = _handled()
+    _forking.blocked = handled - signal.pthread_sigmask(signal.SIG_BLOCK, handled)
+
+
+def _unblock_signals() -> None:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, getattr(_forking, "blocked", ()))
+
+
+def _clean_child() -> None:
+    for one in _handled():
+        while isinstance(handler := signal.getsignal(one), _Handler):
+            signal.signal(one, handler.previous)
+    for connection in list(_sockets):
+        with suppress(OSError):
+            os.close(connection.detach())
+    _sockets.clear()
+    _unblock_signals()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_block_signals, after_in_parent=_unblock_signals, after_in_child=_clean_child)

@@ -1,0 +1,57 @@
+"""The package inside a program that forks, ends its event loop, blocks, or replaces its threads."""
+
+import os
+import subprocess
+import sys
+import textwrap
+
+import pytest
+
+from programs import PATIENCE, ROOT
+
+PRELUDE = """
+import asyncio, os, signal, sys, threading, slct
+client, queue = slct.Client(), sys.argv[1]
+"""
+
+
+@pytest.fixture
+def output_of(cluster, name):
+    """Runs a program to its end. It has a `client`, and `name` as its `queue`."""
+    env = {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "SLCT_NAMESPACE": "test", "PYTHONPATH": f"{ROOT}/python"}
+
+    def output_of(program, first=""):
+        command = sys.executable, "-uc", first + PRELUDE + textwrap.dedent(program), name
+        return subprocess.check_output(command, env=os.environ | env, text=True, timeout=PATIENCE).strip()
+
+    return output_of
+
+
+def test_a_child_has_neither_the_signal_handlers_nor_the_connections_of_the_worker(output_of):
+    program = """
+        import gc, multiprocessing, socket, time
+        # With one node and one slot, the worker opens no socket while it forks.
+        client = slct.Client(os.environ["SLCT_ENDPOINTS"].split(",")[0])
+        worker, forking = slct.Worker(client, lease=60, concurrency=1), multiprocessing.get_context("fork")
+
+        def look():
+            sockets = [one for one in gc.get_objects() if type(one) is socket.socket and one.fileno() >= 0]
+            print(any(one.family == socket.AF_INET for one in sockets))
+            print(signal.getsignal(signal.SIGINT) is signal.default_int_handler)
+
+        @worker.activity(queue)
+        def fork():
+            looking, sleeping = forking.Process(target=look), forking.Process(target=time.sleep, args=(20,))
+            looking.start()
+            looking.join()
+            sleeping.start()
+            sleeping.terminate()
+            sleeping.join()
+            print(sleeping.exitcode)
+            os.kill(os.getpid(), signal.SIGTERM)
+
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        client.start(queue, activity="fork")
+        worker.run()
+    """
+    assert output_of(program).split() == ["False", "True", "-15"]
