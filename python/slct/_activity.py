@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from dataclasses import dataclass
 from queue import SimpleQueue
-from types import SimpleNamespace
+from types import SimpleNamespace, UnionType
 from typing import Any
 
 from ._decode import decode
@@ -45,31 +45,17 @@ class Activity:
         self._function = function
         self.is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
         self._signature = _signature(function)
-        self._input: str | None = None
-        self._task: str | None = None
+        self._input, self._task = self._assign_parameters()
         self._hint: Any = Any
-        for name, parameter in self._signature.parameters.items():
-            if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
-                continue
-            is_required = parameter.default is parameter.empty
-            if self._task is None and (_is_task(parameter) or (self._input is not None and is_required)):
-                self._task = name
-            elif self._input is None:
-                self._input = name
-            elif is_required:
-                raise TypeError(f"{function!r} has the parameter {name}, but an activity gets only an input and a Task")
-        if self._task is not None and not _may_be_task(self._signature.parameters[self._task]):
-            raise TypeError(f"{function!r} has two inputs, but an activity gets one: make a dataclass of them")
 
-    def resolve_hint(self) -> None:
-        """Evaluates the hint of the input, which may name a class that was defined after the function."""
+    def resolve_hints(self) -> None:
+        """Evaluates the hints again, because they may name a class that was defined after the function."""
+        self._input, self._task = self._assign_parameters()
         written = self._signature.parameters[self._input].annotation if self._input else inspect.Parameter.empty
         if written is inspect.Parameter.empty:
             return
-        inner = inspect.unwrap(getattr(self._function, "func", self._function))
-        names = getattr(inner, "__globals__", None) or getattr(inspect.getmodule(inner), "__dict__", {})
         try:
-            self._hint = typing.get_type_hints(SimpleNamespace(__annotations__={"input": written}), names)["input"]
+            self._hint = _resolve(written, self._function, {})
         except NameError as error:
             raise TypeError(f"The input type of {self._function!r} must be known in its module: {error}") from None
 
@@ -81,6 +67,27 @@ class Activity:
         bound.arguments.update(values)
         bound.apply_defaults()
         return self._function(*bound.args, **bound.kwargs)
+
+    def _assign_parameters(self) -> tuple[str | None, str | None]:
+        """The names of the parameters for the input and for the task."""
+        function = self._function
+        hints = {
+            name: _resolve_if_possible(parameter.annotation, function)
+            for name, parameter in self._signature.parameters.items()
+            if parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
+        }
+        by_name = "task" if hints.get("task") is inspect.Parameter.empty else None
+        task = next((name for name, hint in hints.items() if _is_task(hint)), by_name)
+        others = [name for name in hints if name != task]
+        for name in others[1:]:
+            if self._has_default(name):
+                continue
+            if task is not None:
+                raise TypeError(f"{function!r} has the parameter {name}, but an activity gets only an input and a Task")
+            if not _may_be_task(hints[name]):
+                raise TypeError(f"{function!r} has two inputs, but an activity gets one: make a dataclass of them")
+            task = name
+        return (others[0] if others else None), task
 
     def _has_default(self, name: str) -> bool:
         return self._signature.parameters[name].default is not inspect.Parameter.empty
@@ -95,16 +102,36 @@ def _signature(function: Callable[..., Any]) -> inspect.Signature:
     return inspect.signature(function)
 
 
-def _is_task(parameter: inspect.Parameter) -> bool:
-    hint = parameter.annotation
-    if hint is parameter.empty:
-        return parameter.name == "task"
-    return hint is Task or hint in ("Task", "slct.Task")
+def _resolve(written: Any, function: Callable[..., Any], fallbacks: dict[str, Any]) -> Any:
+    inner = inspect.unwrap(getattr(function, "func", function))
+    names = getattr(inner, "__globals__", None) or getattr(inspect.getmodule(inner), "__dict__", {})
+    missing = {name: value for name, value in fallbacks.items() if name not in names}
+    holder = SimpleNamespace(__annotations__={"hint": written})
+    return typing.get_type_hints(holder, names, missing, include_extras=True)["hint"]
 
 
-def _may_be_task(parameter: inspect.Parameter) -> bool:
-    hint = parameter.annotation
-    return hint in (parameter.empty, Task, Any) or not isinstance(hint, type)
+def _resolve_if_possible(written: Any, function: Callable[..., Any]) -> Any:
+    """Only the hint of the input must be known. A module may import the others under `TYPE_CHECKING`."""
+    try:
+        return _resolve(written, function, {"Task": Task, "slct": SimpleNamespace(Task=Task)})
+    except Exception:
+        return Any
+
+
+def _is_task(hint: Any) -> bool:
+    origin, args = typing.get_origin(hint), typing.get_args(hint)
+    if origin is typing.Annotated:
+        return _is_task(args[0])
+    if origin in (typing.Union, UnionType):
+        return any(map(_is_task, args))
+    return hint is Task
+
+
+def _may_be_task(hint: Any) -> bool:
+    if hint in (inspect.Parameter.empty, Any, object) or not isinstance(hint, type):
+        return True
+    bases: tuple[object, ...] = hint.__mro__
+    return Task in bases or typing.Protocol in bases
 
 
 def _or_failure(convert: Callable[..., Any], *args: Any) -> Any:

@@ -109,7 +109,7 @@ class Worker:
             raise RuntimeError("A worker runs only once" if self._queues else "The worker has no activities")
         for activities in self._queues.values():
             for activity in activities.values():
-                activity.resolve_hint()
+                activity.resolve_hints()
         transport, runner = self._client._transport, Runner(asyncio.get_running_loop())
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
