@@ -16,7 +16,7 @@ from typing import Any
 
 from ._decode import decode
 from ._encode import encode
-from ._errors import Failure, SlctError, describe, trace_of
+from ._errors import Failure, SlctError, describe, main_error, trace_of
 from ._request import given
 from ._task import Task
 
@@ -223,6 +223,7 @@ def _raised(error: BaseException, task: Task) -> Outcome:
         log.warning(
             "Attempt %d of %s (%s) failed: %s: %s", task.attempt, task.activity, task.id, code, message, exc_info=error
         )
+    error = main_error(error)
     if not isinstance(error, Failure):
         return failed(code, message, trace=trace)
     try:

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from ._answers import ChangedRuns, RetryPlan, StatusFilter, read
 from ._encode import encode
-from ._errors import Failure, SlctError, describe
+from ._errors import Failure, SlctError, describe, main_error
 from ._request import Call, Namespace, Request, given, once
 
 # Runs that one request changes. Each takes a write of its own.
@@ -61,7 +61,8 @@ def _error_body(error: str | Exception) -> object:
     if isinstance(error, str):
         return error
     code, message = describe(error)
-    details = encode(error.details, "details") if isinstance(error, Failure) else None
+    main = main_error(error)
+    details = encode(main.details, "details") if isinstance(main, Failure) else None
     return given(Message=message, Code=code, Details=details)
 
 

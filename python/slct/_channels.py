@@ -7,7 +7,7 @@ from . import _cases
 from ._answers import ChannelInfo, read
 from ._cases import Case, Received, Selected, read_result, write_case
 from ._encode import encode
-from ._errors import Failure, SlctError, describe
+from ._errors import Failure, SlctError, describe, main_error
 from ._request import Call, Duration, Namespace, Request, given, once, seconds
 from ._takes import select_as_holder
 
@@ -72,8 +72,10 @@ def resolve(namespace: Namespace, promise: str, value: object = None) -> Call[No
 
 def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Call[None]:
     """The workflow that awaits the promise gets a Failure. Raises `closed` if it is settled already."""
-    code, message = describe(Failure(error) if isinstance(error, str) else error)
-    details = encode(error.details, "details") if isinstance(error, Failure) else None
+    error = Failure(error) if isinstance(error, str) else error
+    code, message = describe(error)
+    main = main_error(error)
+    details = encode(main.details, "details") if isinstance(main, Failure) else None
     yield from _settle(namespace, promise, {"error": given(message=message, code=code, details=details)})
 
 

@@ -97,18 +97,39 @@ def _frame(*, name: str, file: str) -> FrameType:
     return frame
 
 
+def main_error(error: BaseException) -> BaseException:
+    """The error itself. For an exception group it is the first Failure in it, or else its first error."""
+    errors = _ungrouped(error)
+    return next((one for one in errors if isinstance(one, Failure)), errors[0])
+
+
+def _ungrouped(error: BaseException) -> list[BaseException]:
+    """The names also match the backport for Python 3.10. A program's own subclass stays one error."""
+    is_group = type(error).__name__ in ("ExceptionGroup", "BaseExceptionGroup")
+    members = getattr(error, "exceptions", ()) if is_group else ()
+    return [one for member in members for one in _ungrouped(member)] or [error]
+
+
 def describe(error: BaseException) -> tuple[str, str]:
     """The code and the message of any exception, as text that can be sent. The code is its type unless it has one."""
+    main = main_error(error)
+    code, message = _describe_one(main)
+    others = [": ".join(_describe_one(one)) for one in _ungrouped(error) if one is not main]
+    return _sendable(code), _sendable("; also ".join([message, *others]))
+
+
+def _describe_one(error: BaseException) -> tuple[str, str]:
     code = error.code if isinstance(error, Failure | SlctError) else type(error).__name__
     try:
         message = str(error.message if isinstance(error, SlctError) else error)
     except Exception:
         message = ""
-    return _sendable(str(code)), _sendable(message or type(error).__name__)
+    return str(code), message or type(error).__name__
 
 
 def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, Any]:
     """The fields `Class`, `Frames` and `Cause` of an error in a request. They have no source text and no variables."""
+    error = main_error(error)
     name = None if type(error) in (Failure, SlctError) else type(error).__name__
     trace: dict[str, Any] = {"Class": name, "Frames": _frames_of(error)}
     if type(error) is Failure and error.frames:

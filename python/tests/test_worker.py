@@ -5,6 +5,7 @@ import functools
 import itertools
 import json
 import re
+import sys
 import threading
 from dataclasses import dataclass
 
@@ -13,6 +14,10 @@ import pytest
 import slct
 from programs import PATIENCE, wait_for
 from slct._errors import read_error, trace_of
+
+if sys.version_info < (3, 11):
+    # pytest depends on it.
+    from exceptiongroup import ExceptionGroup
 
 ONCE = {"attempts": 1}
 TWICE = {"attempts": 2, "first": 1}
@@ -86,6 +91,21 @@ def test_an_exception_is_retried_by_the_policy_of_the_caller(call, serve, caplog
     assert seen == [(1, seen[0][1], None), (2, seen[0][1], {"page": 1})]
     assert caplog.records[0].exc_info[0] is ValueError
     assert failure_of(call("flaky", retry={"never": ["ValueError"]})).message.endswith("1")
+
+
+def test_a_group_is_judged_by_the_errors_in_it(call, serve):
+    def pay(task):
+        declined = slct.Failure("no money", code="declined", details=task.attempt)
+        raise ExceptionGroup("outer", [OSError("no mail"), ExceptionGroup("inner", [declined])])
+
+    def parse(task):
+        raise ExceptionGroup("outer", [ValueError(f"attempt {task.attempt}")])
+
+    serve(pay, parse)
+    failure = failure_of(call("pay", retry=TWICE))
+    assert (failure.code, failure.message, failure.details) == ("declined", "no money; also OSError: no mail", 1)
+    failure = failure_of(call("parse", retry=TWICE | {"never": ["ValueError"]}))
+    assert (failure.code, failure.message, failure.class_name) == ("ValueError", "attempt 1", "ValueError")
 
 
 def test_the_caller_gets_the_trace_of_an_activity(call, serve):
