@@ -130,7 +130,7 @@ class Failover:
     def _begin_leg(self, now: float) -> None:
         self._order = self._nodes.in_order
         self._leg_end = min(now + LEG_MAX, self._began + self._request.wait)
-        self._deadline = self._leg_end + self._retry_for
+        self._deadline = min(self._leg_end + self._retry_for, self._began + self._request.limit)
         self._failures = 0
         self._lasting_failures = 0
         self._backoff = PAUSE_FIRST

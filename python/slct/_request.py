@@ -32,6 +32,8 @@ class Request:
     waits_again: bool = True
     # Replaces the client's time for all attempts.
     retry_for: float | None = None
+    # No attempt lasts beyond so many seconds. A change has no such limit, because its caller must learn the outcome.
+    limit: float = math.inf
 
 
 @dataclass(frozen=True)

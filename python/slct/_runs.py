@@ -14,6 +14,8 @@ from ._request import Call, Duration, Namespace, Request, check_type, given, ins
 
 PAGE_MAX = 1000
 ASK_SECONDS = 10
+# A read has so many seconds after its timeout, which is enough for an election or to leave a frozen node.
+OVERTIME_MAX = 5
 
 Until: TypeAlias = str | Callable[[Mapping[str, Any]], object] | None
 """The name of a variable that must be set, or a condition on all variables."""
@@ -135,7 +137,7 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
     path, left = namespace.path("run", id), seconds(timeout)
     query: dict[str, Any] = {"until": "ended"}
     while True:
-        answer = yield Request("GET", path, query, wait=left)
+        answer = yield Request("GET", path, query, wait=left, limit=left + OVERTIME_MAX)
         run = read(RunInfo, answer.body, namespace)
         left -= answer.elapsed
         if run.status in _ENDED:
@@ -199,7 +201,7 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
     if isinstance(returns, str):
         raise TypeError(f"vars takes the type of the variables first. To wait for one, write until={returns!r}")
     path, left = namespace.path("run", id), seconds(timeout)
-    request = Request("GET", path)
+    request = Request("GET", path, limit=left + OVERTIME_MAX)
     while True:
         answer = yield request
         run = read(RunInfo, answer.body, namespace)
@@ -210,7 +212,7 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
             lack = f"has no variable {until}" if isinstance(until, str) else "its variables do not meet the condition"
             code = "ended" if run.status in _ENDED else "not_ready"
             raise SlctError(code, f"Run {id} is {run.status}, and {lack}", details={"Status": run.status})
-        request = Request("GET", path, {"after": run.version}, wait=left)
+        request = Request("GET", path, {"after": run.version}, wait=left, limit=left + OVERTIME_MAX)
 
 
 def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:

@@ -12,6 +12,7 @@ import pytest
 
 import slct
 from programs import PATIENCE, wait_for
+from slct import _runs
 from slct._cases import write_case
 from slct._failover import Failed, Failover, Nodes, Response
 from slct._request import Answer, Namespace, Request
@@ -69,6 +70,24 @@ DATED = {"retry_after": "Sat, 26 Dec 2026 12:00:07 GMT", "date": "Sat, 26 Dec 20
 )
 def test_attempts(outcomes, wait, expected):
     assert play(outcomes, wait) == expected
+
+
+@pytest.mark.parametrize(
+    ("calling", "seconds"),
+    [
+        (_runs.result(Namespace(""), "a/1", str, 1), 6),
+        (_runs.result(Namespace(""), "a/1", str, None), 70),
+        (_runs.variables(Namespace(""), "a/1", dict, "plan", 1), 6),
+        (_runs.ask(Namespace(""), "a/1", "plan", 1, str, timeout=1, headers=None, request_id=None), 31),
+    ],
+)
+def test_only_a_read_gives_up_soon_after_its_timeout(calling, seconds):
+    failover, now = Failover(next(calling), Nodes("ab"), 30, Random(1), 0), 0
+    with pytest.raises(slct.SlctError, match="unreachable"):
+        while True:
+            now += failover.attempt(now).limit
+            now += failover.judge(SILENT, now).seconds
+    assert now == pytest.approx(seconds)
 
 
 def test_a_repeated_select_does_not_start_its_timer_again():
