@@ -24,6 +24,8 @@ class Settings:
     namespace: str
     token: str = field(repr=False)
     tls: ssl.SSLContext = field(repr=False)
+    # The option or variable that has given certificate authorities.
+    authority: str | None
 
 
 def read_settings(
@@ -47,7 +49,8 @@ def read_settings(
     token = (env.get("SLCT_TOKEN", "") if token is None else token).strip()
     if not re.fullmatch("[!-~]*", token):
         raise SlctError("bad_request", "The token has a space, a line break or another invalid character")
-    return Settings(urls, namespace, token, _tls(verify, urls, env))
+    variable = next((name for name in ("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE") if env.get(name)), None)
+    return Settings(urls, namespace, token, _tls(verify, urls, env), "verify" if verify else variable)
 
 
 def _urls(given: str | Sequence[str]) -> tuple[str, ...]:

@@ -7,7 +7,6 @@ import asyncio
 import logging
 import math
 import os
-import ssl
 import time
 import uuid
 from collections import defaultdict
@@ -20,6 +19,7 @@ from ._errors import SlctError
 from ._failover import Attempt, Failed, Failover, Nodes, Response
 from ._request import Answer, Request, to_bytes
 from ._settings import Settings
+from ._unreachable import unreachable
 
 log = logging.getLogger("slct")
 
@@ -104,7 +104,7 @@ class Transport:
                 idle.append(connection)
             return Response(response.status_code, response.headers, content)
         except (httpx.RequestError, OSError) as error:
-            return _unreachable(endpoint, error)
+            return unreachable(endpoint, error, self.settings.authority)
         finally:
             if not is_kept:
                 await connection.aclose()
@@ -147,14 +147,3 @@ def _to_httpx(request: Request, attempt: Attempt, headers: dict[str, str]) -> ht
         headers={**headers, **request.headers, **({} if body is None else {"content-type": "application/json"})},
         content=None if body is None else to_bytes(body),
     )
-
-
-def _unreachable(endpoint: str, error: BaseException) -> Failed:
-    """Keeps only the text of the error, because httpx attaches the request, which has the token."""
-    reason = str(error) or type(error).__name__
-    cause: BaseException | None = error
-    while cause is not None and not isinstance(cause, ssl.SSLCertVerificationError):
-        cause = cause.__cause__ or cause.__context__
-    if cause is not None:
-        reason += ". For a private certificate authority, give its file as `verify`"
-    return Failed(SlctError("unreachable", f"{endpoint} cannot be reached: {reason}"), is_lasting=cause is not None)

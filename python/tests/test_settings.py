@@ -2,6 +2,7 @@
 
 import json
 import logging
+import ssl
 import subprocess
 import traceback
 
@@ -89,6 +90,17 @@ def test_a_call_without_the_right_or_the_authority_fails_at_once(guarded, wrong,
         slct.Client(**guarded | wrong, retry_for=3600).start("order")
     assert caught.value.code == code
     assert "slct_" not in "".join(traceback.format_exception(caught.value))
+
+
+def test_the_advice_for_a_certificate_fits_its_problem(guarded, monkeypatch):
+    for variable in ("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"):
+        monkeypatch.delenv(variable, raising=False)
+    with pytest.raises(slct.SlctError, match="give its file as `verify`"):
+        slct.Client(**guarded | {"verify": None}).list()
+    with pytest.raises(slct.SlctError, match="No authority in `verify` has signed"):
+        slct.Client(**guarded | {"verify": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}).list()
+    with pytest.raises(slct.SlctError, match="a host that the certificate names"):
+        slct.Client(**guarded | {"endpoints": guarded["endpoints"].replace("127.0.0.1", "localhost")}).list()
 
 
 def test_a_worker_with_a_wrong_token_ends(guarded):
