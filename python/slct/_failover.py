@@ -148,6 +148,11 @@ class Failover:
         return Pause(pause, failed.error)
 
 
+def is_served(outcome: Response | Failed) -> bool:
+    """Whether a node has responded with a success or a final refusal."""
+    return isinstance(outcome, Response) and outcome.status not in _RETRIED
+
+
 def _is_end_of_wait(error: SlctError) -> bool:
     """Nothing was ready, or a run has taken a request and has not answered. No other node would know more."""
     return error.code == "not_ready" or (error.code == "timeout" and error.details.get("reason") == "taken")

@@ -42,4 +42,4 @@ class Requests:
         return self._request(Request("POST", path, body={"Lock": task["Lock"], **body}, retry_for=retry_for))
 
     def _request(self, request: Request) -> Request:
-        return replace(request, headers={"slct-worker": self.worker})
+        return replace(request, headers={"slct-worker": self.worker}, is_urgent=True)

@@ -34,6 +34,8 @@ class Request:
     retry_for: float | None = None
     # No attempt lasts beyond so many seconds. A change has no such limit, because its caller must learn the outcome.
     limit: float = math.inf
+    # It does not queue for a connection, because a lease depends on it.
+    is_urgent: bool = False
 
 
 @dataclass(frozen=True)

@@ -81,7 +81,7 @@ def _result(path: str, select: str, lock: str) -> Call[Any]:
             if result["Select"] == select:
                 return result
         if state["Version"] == version:
-            yield Request("POST", f"{path}/lock", body={"Lock": lock, "For": WAITING_LEASE})
+            yield Request("POST", f"{path}/lock", body={"Lock": lock, "For": WAITING_LEASE}, is_urgent=True)
         version = state["Version"]
 
 

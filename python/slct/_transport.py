@@ -10,15 +10,17 @@ import os
 import time
 import uuid
 from collections import defaultdict
+from dataclasses import replace
 from random import SystemRandom
 from urllib.parse import quote, urlencode
 
 import httpx
 
 from ._errors import SlctError
-from ._failover import Attempt, Failed, Failover, Nodes, Response
+from ._failover import Attempt, Failed, Failover, Nodes, Response, is_served
 from ._request import Answer, Request, to_bytes
 from ._settings import Settings
+from ._turns import Turns
 from ._unreachable import unreachable
 
 log = logging.getLogger("slct")
@@ -31,6 +33,8 @@ WARN_AFTER = 3.0
 # A node closes a connection after 120 s.
 IDLE_MAX = 60.0
 IDLE_CONNECTIONS_MAX = 64
+# Requests that wait at a node do not count: they could hold up the request that they wait for.
+REQUESTS_MAX = 64
 
 
 class Transport:
@@ -42,17 +46,27 @@ class Transport:
         self.nodes.prefer(self._random.choice(settings.endpoints))
         self._retry_for = retry_for
         self._has_warned = False
-        # Both are by process ID and endpoint: a child of `fork` must not use the sockets of its parent.
+        # These are by process ID: a child of `fork` must not use the sockets of its parent.
         self._idle: defaultdict[tuple[int, str], list[httpx.AsyncHTTPTransport]] = defaultdict(list)
         self._checks: dict[tuple[int, str], tuple[float, asyncio.Task[bool]]] = {}
+        self._turns: defaultdict[int, Turns] = defaultdict(lambda: Turns(REQUESTS_MAX))
 
     async def send(self, request: Request) -> Answer:
+        if request.wait or request.is_urgent:
+            return await self._send(request)
+        patience = min(request.retry_for or self._retry_for, request.limit)
+        async with self._turns[os.getpid()].take(patience) as left:
+            return await self._send(replace(request, retry_for=left))
+
+    async def _send(self, request: Request) -> Answer:
         headers = self.headers() | ({} if request.method == "GET" else {"request-id": uuid.uuid4().hex})
         failover = Failover(request, self.nodes, self._retry_for, self._random, time.monotonic())
         failing_since = math.inf
         while True:
             attempt = failover.attempt(time.monotonic())
             outcome = await self._attempt(attempt, _to_httpx(request, attempt, headers))
+            if is_served(outcome):
+                self._turns[os.getpid()].note_served()
             step = failover.judge(outcome, time.monotonic())
             if isinstance(step, Answer):
                 self._has_warned = False

@@ -1,8 +1,9 @@
 """Says why a connection has failed, and what to do about it."""
 
+import errno
 import ssl
 
-from ._errors import SlctError
+from ._errors import SlctError, main_error
 from ._failover import Failed
 
 # The codes X509_V_ERR_* of OpenSSL.
@@ -17,6 +18,10 @@ def unreachable(endpoint: str, error: BaseException, authority: str | None) -> F
     message = f"{endpoint} cannot be reached: {str(error) or type(error).__name__}"
     cause: BaseException | None = error
     while cause is not None:
+        cause = main_error(cause)
+        if isinstance(cause, OSError) and cause.errno == errno.EMFILE:
+            advice = "This process has too many open files. Raise `ulimit -n`, or let fewer calls wait at once"
+            return Failed(SlctError("unreachable", f"{message}. {advice}"))
         if isinstance(cause, ssl.SSLCertVerificationError):
             advice = _certificate_advice(getattr(cause, "verify_code", 0), authority)
             return Failed(SlctError("unreachable", f"{message}. {advice}"), is_lasting=True)

@@ -1,5 +1,6 @@
 """Where and when a request is sent again: first the rules in virtual time, then real nodes."""
 
+import asyncio
 import json
 import math
 import time
@@ -16,6 +17,7 @@ from slct import _runs
 from slct._cases import write_case
 from slct._failover import Failed, Failover, Nodes, Response
 from slct._request import Answer, Namespace, Request
+from slct._turns import Turns
 
 OK = Response(200, {}, b"{}")
 SILENT = Failed(slct.SlctError("unreachable", "no answer"))
@@ -88,6 +90,19 @@ def test_only_a_read_gives_up_soon_after_its_timeout(calling, seconds):
             now += failover.attempt(now).limit
             now += failover.judge(SILENT, now).seconds
     assert now == pytest.approx(seconds)
+
+
+def test_a_queued_call_gives_up_during_an_outage_and_leaves_its_turn_to_the_next():
+    async def main():
+        turns = Turns(1)
+        async with turns.take(PATIENCE):
+            with pytest.raises(slct.SlctError, match="was not sent"):
+                async with turns.take(0.01):
+                    pass
+        async with turns.take(PATIENCE) as left:
+            assert left > 0
+
+    asyncio.run(main())
 
 
 def test_a_repeated_select_does_not_start_its_timer_again():

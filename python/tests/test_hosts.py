@@ -55,3 +55,39 @@ def test_a_child_has_neither_the_signal_handlers_nor_the_connections_of_the_work
         worker.run()
     """
     assert output_of(program).split() == ["False", "True", "-15"]
+
+
+def test_many_calls_share_few_connections_and_waits_do_not_hold_them_up(output_of):
+    program = """
+        opened = []
+        sys.addaudithook(lambda event, _: event == "socket.connect" and opened.append(event))
+
+        async def main():
+            client = slct.AsyncClient(os.environ["SLCT_ENDPOINTS"].split(",")[0])
+            await asyncio.gather(*(client.list(type=queue) for _ in range(150)))
+            print(len(opened))
+            await asyncio.gather(*(client.recv(queue) for _ in range(65)), client.close_channel(queue))
+
+        asyncio.run(main())
+    """
+    assert int(output_of(program)) < 100
+
+
+def test_an_error_names_the_limit_of_open_files(output_of):
+    program = """
+        import resource
+        client.list(type=queue)
+        other = slct.Client(retry_for=60)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (3, 3))
+
+        import logging
+        class Report(logging.Handler):
+            def emit(self, record):
+                print(record.getMessage())
+                os._exit(0)
+
+        logging.getLogger("slct").addHandler(Report())
+        logging.getLogger("slct").setLevel(logging.DEBUG)
+        other.list(type=queue)
+    """
+    assert "ulimit -n" in output_of(program)
