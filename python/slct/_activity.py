@@ -31,6 +31,9 @@ class Outcome:
     body: dict[str, Any]
 
 
+RELEASED = Outcome("release", {"Begun": True})
+
+
 def failed(
     code: str, message: str, details: Any = None, *, is_final: bool = False, trace: dict[str, Any] | None = None
 ) -> Outcome:
@@ -151,7 +154,7 @@ class Execution:
         self._call = functools.partial(activity.call, input, task)
         self._task = task
         self._loop = loop
-        self._awaiting: asyncio.Task[None] | None = None
+        self._awaiting: asyncio.Task[Outcome | BaseException] | None = None
 
     def run(self, on_return: Callable[[], object] = lambda: None) -> None:
         """A coroutine goes on in the event loop, also one that a plain decorator has hidden."""
@@ -162,7 +165,7 @@ class Execution:
             outcome = _raised(error, self._task)
         on_return()
         if outcome is None:
-            asyncio.run_coroutine_threadsafe(self._await(output), self._loop)
+            self._loop.call_soon_threadsafe(self._begin, output)
         else:
             self.ended.set_result(outcome)
 
@@ -171,16 +174,32 @@ class Execution:
         if (awaiting := self._awaiting) is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(awaiting.cancel)
 
-    async def _await(self, coroutine: Coroutine[Any, Any, Any]) -> None:
-        self._awaiting = asyncio.current_task()
-        try:
-            if self._task.cancelled:
-                coroutine.close()
-                raise asyncio.CancelledError
-            outcome = _returned(await coroutine)
-        except BaseException as error:
-            outcome = _raised(error, self._task)
-        self.ended.set_result(outcome)
+    def _begin(self, coroutine: Coroutine[Any, Any, Any]) -> None:
+        # Only a program that cancels all tasks, as `asyncio.run` does at its end, reaches this one. That tells its
+        # cancellation from a CancelledError of the activity itself, which must count as an attempt.
+        witness = self._loop.create_task(asyncio.Event().wait())
+
+        def end(awaiting: "asyncio.Task[Outcome | BaseException]") -> None:
+            coroutine.close()
+            result = asyncio.CancelledError() if awaiting.cancelled() else awaiting.result()
+            if isinstance(result, BaseException):
+                is_interrupted = witness.cancelled() and not isinstance(main_error(result), Failure)
+                result = RELEASED if is_interrupted else _raised(result, self._task)
+            witness.cancel()
+            self.ended.set_result(result)
+
+        self._awaiting = self._loop.create_task(_await(coroutine))
+        self._awaiting.add_done_callback(end)
+        if self._task.cancelled:
+            self._awaiting.cancel()
+
+
+async def _await(coroutine: Coroutine[Any, Any, Any]) -> Outcome | BaseException:
+    """It returns the error, because a task that raises SystemExit ends the event loop."""
+    try:
+        return _returned(await coroutine)
+    except BaseException as error:
+        return error
 
 
 class Runner:

@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 from typing import Any
 
-from ._activity import Activity, Execution, Outcome, Runner, failed
+from ._activity import RELEASED, Activity, Execution, Outcome, Runner, failed
 from ._errors import SlctError
 from ._queues import Requests
 from ._task import Task
@@ -104,7 +104,7 @@ class Lease:
             if self._evicted.done():
                 self._cancel()
                 await asyncio.wait([self._ended], timeout=CLEANUP_MAX)
-                return self._verdict or Outcome("release", {"Begun": True})
+                return self._verdict or RELEASED
             left = min(self._timeout_end, silence_end, now + self._requests.lease) - now
             await asyncio.wait(events, timeout=left, return_when=asyncio.FIRST_COMPLETED)
         return self._verdict or self._ended.result()

@@ -104,7 +104,11 @@ class Worker:
             asyncio.run(self.run_async())
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
-        """As `run`, with the coroutines of activities in this event loop. Cancelling it stops the worker gently."""
+        """As `run`, with the coroutines of activities in this event loop.
+
+        Cancelling it stops the worker gently, and a second cancellation ends the grace. If the program cancels all its
+        tasks, as `asyncio.run` does at its end, the tasks of coroutines are released to other workers at once.
+        """
         if self._session is not None or not self._queues:
             raise RuntimeError("A worker runs only once" if self._queues else "The worker has no activities")
         for activities in self._queues.values():
@@ -142,5 +146,9 @@ class Worker:
             await asyncio.shield(running)
         except asyncio.CancelledError:
             self.stop()
-            await asyncio.shield(running)
+            try:
+                await asyncio.shield(running)
+            except asyncio.CancelledError:
+                self.stop(at_once=True)
+                await asyncio.shield(running)
             raise

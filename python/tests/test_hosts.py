@@ -7,7 +7,7 @@ import textwrap
 
 import pytest
 
-from programs import PATIENCE, ROOT
+from programs import PATIENCE, ROOT, wait_for
 
 PRELUDE = """
 import asyncio, os, signal, sys, threading, slct
@@ -91,3 +91,25 @@ def test_an_error_names_the_limit_of_open_files(output_of):
         other.list(type=queue)
     """
     assert "ulimit -n" in output_of(program)
+
+
+@pytest.mark.parametrize("last_line", ["pass", "serving.cancel(); await asyncio.sleep(0)"])
+def test_the_end_of_main_releases_the_task_of_a_coroutine(output_of, client, call, name, last_line):
+    program = f"""
+        worker, begun = slct.Worker(client, grace=3600, lease=3600), asyncio.Event()
+
+        @worker.activity(queue)
+        async def pay():
+            begun.set()
+            await asyncio.Event().wait()
+
+        async def main():
+            serving = asyncio.create_task(worker.run_async())
+            await begun.wait()
+            {last_line}
+
+        asyncio.run(main())
+    """
+    call("pay", retry={"never": ["CancelledError"]})
+    output_of(program)
+    wait_for(lambda: client.list(type=name, status="pending"))

@@ -171,7 +171,11 @@ def test_what_no_retry_can_mend_fails_at_once(call, serve):
     async def exits():
         raise SystemExit(3)
 
-    serve(final, large_details, typed, binary, large, exits)
+    async def cancels_itself():
+        asyncio.current_task().cancel()
+        await asyncio.Event().wait()
+
+    serve(final, large_details, typed, binary, large, exits, cancels_itself)
     expected = {
         call("final"): ("missing", "no such page"),
         call("large_details"): ("missing", "no such page (its details are left out"),
@@ -179,6 +183,7 @@ def test_what_no_retry_can_mend_fails_at_once(call, serve):
         call("binary"): ("invalid_value", "result.scan is of type bytes"),
         call("large"): ("too_large", "The result cannot be stored"),
         call("exits", retry=ONCE): ("SystemExit", "3"),
+        call("cancels_itself", retry=ONCE): ("CancelledError", "CancelledError"),
     }
     for run, (code, message) in expected.items():
         failure = failure_of(run)
