@@ -5,12 +5,10 @@ import functools
 import inspect
 import logging
 import sys
-import threading
 import typing
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from dataclasses import dataclass
-from queue import SimpleQueue
 from types import SimpleNamespace, UnionType
 from typing import Any
 
@@ -19,6 +17,7 @@ from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error, trace_of
 from ._request import given
 from ._task import Task
+from ._threads import Threads
 
 log = logging.getLogger("slct.worker")
 
@@ -203,32 +202,20 @@ async def _await(coroutine: Coroutine[Any, Any, Any]) -> Outcome | BaseException
 
 
 class Runner:
-    """Its threads are daemons. A ThreadPoolExecutor would keep the process alive for a function that never returns."""
-
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._jobs: SimpleQueue[Execution | None] = SimpleQueue()
-        self._idle = threading.Semaphore(0)
-        self._threads = 0
+        self._threads = Threads("slct-activity")
 
     def start(self, activity: Activity, input: Any, task: Task) -> Execution:
         execution = Execution(activity, input, task, self._loop)
         if activity.is_async:
             self._loop.call_soon_threadsafe(execution.run)
-            return execution
-        if not self._idle.acquire(blocking=False):
-            self._threads += 1
-            threading.Thread(target=self._work, name=f"slct-activity-{self._threads}", daemon=True).start()
-        self._jobs.put(execution)
+        else:
+            self._threads.start(execution.run)
         return execution
 
     def close(self) -> None:
-        for _ in range(self._threads):
-            self._jobs.put(None)
-
-    def _work(self) -> None:
-        while execution := self._jobs.get():
-            execution.run(self._idle.release)
+        self._threads.close()
 
 
 def _returned(output: object) -> Outcome:

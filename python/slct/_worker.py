@@ -21,6 +21,7 @@ from ._pulse import send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, seconds
 from ._session import Session
+from ._threads import DaemonExecutor
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -101,7 +102,7 @@ class Worker:
             raise RuntimeError("An event loop runs in this thread: use `await worker.run_async()`")
         # This comes first, or a child of `fork` would get the handler that `asyncio.run` sets for SIGINT.
         with handling(stop_on, self._on_signal):
-            asyncio.run(self.run_async())
+            asyncio.run(self._run_in_own_loop())
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
         """As `run`, with the coroutines of activities in this event loop.
@@ -137,6 +138,10 @@ class Worker:
         self._is_stopped = True
         if (session := self._session) is not None:
             _background.loop().call_soon_threadsafe(lambda: session.stop(at_once=at_once))
+
+    async def _run_in_own_loop(self) -> None:
+        asyncio.get_running_loop().set_default_executor(DaemonExecutor())
+        await self.run_async()
 
     def _on_signal(self) -> None:
         self.stop(at_once=self._is_stopped)

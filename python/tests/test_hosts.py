@@ -113,3 +113,20 @@ def test_the_end_of_main_releases_the_task_of_a_coroutine(output_of, client, cal
     call("pay", retry={"never": ["CancelledError"]})
     output_of(program)
     wait_for(lambda: client.list(type=name, status="pending"))
+
+
+def test_a_thread_of_a_coroutine_does_not_outlast_the_grace(output_of):
+    program = """
+        worker = slct.Worker(client, grace=0, lease=60)
+
+        @worker.activity(queue)
+        async def export():
+            parsed = await asyncio.gather(*(asyncio.to_thread(int, text) for text in "7x"), return_exceptions=True)
+            print(parsed[0], type(parsed[1]).__name__)
+            await asyncio.to_thread(lambda: worker.stop() or threading.Event().wait())
+
+        client.start(queue, activity="export")
+        worker.run()
+        print("returned")
+    """
+    assert output_of(program).split() == ["7", "ValueError", "returned"]
