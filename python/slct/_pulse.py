@@ -16,6 +16,8 @@ from ._transport import Transport
 # In seconds. A frozen node must leave time to reach the next one.
 PULSE_EVERY = 1.0
 PULSE_MAX = 0.8
+# The service ends the leases so long after the last pulse.
+SILENCE_MAX = 3.5
 
 
 def send_pulses(transport: Transport, worker: str, until: threading.Event) -> None:

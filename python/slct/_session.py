@@ -6,6 +6,7 @@ reserves none, or it would keep them from a busy queue. If it brings a task when
 
 import asyncio
 import logging
+import time
 from collections import deque
 from collections.abc import Mapping
 from contextlib import suppress
@@ -25,6 +26,9 @@ LAST_POLLS_MAX = 0.5
 RELEASES_MAX = 2.0
 WARNINGS_MAX = 1000
 ABANDONED_MAX = 10_000
+# A stall begins some time after the last renewal, so this share of the allowed silence can already end a lease.
+STALL_SHARE = 0.7
+STALL_CHECK_EVERY = 0.25
 
 _MISCONFIGURED = (400, 401, 403, 404)
 
@@ -58,15 +62,31 @@ class Session:
         if at_once:
             self._hurrying.set()
 
-    async def run(self, grace: float) -> None:
+    async def run(self, *, grace: float, silence_max: float) -> None:
+        watching = asyncio.create_task(self._warn_of_stalls(silence_max))
         polls = [asyncio.create_task(self._serve(queue)) for queue in self._queues]
         await _first(self._stopping.wait(), asyncio.wait(polls, return_when=asyncio.FIRST_COMPLETED))
         self._stopping.set()
         log.info("Worker %s stops. Its %d tasks have %g s to end", self._requests.worker, len(self._held), grace)
         await asyncio.gather(self._end_polls(polls), self._drain(grace))
+        watching.cancel()
         for poll in polls:
             if poll.done() and not poll.cancelled():
                 poll.result()
+
+    async def _warn_of_stalls(self, silence_max: float) -> None:
+        while True:
+            began, had_tasks = time.monotonic(), bool(self._held)
+            await asyncio.sleep(STALL_CHECK_EVERY)
+            stall = time.monotonic() - began
+            if stall >= STALL_SHARE * silence_max and (had_tasks or self._held):
+                log.warning(
+                    "The worker could not run for %.1f s. After %g s of silence it loses its tasks, which run again. "
+                    "If a function holds the interpreter lock, set `lease` of the Worker to a longer time than that "
+                    "takes, or move the work to a child process. Otherwise the process was suspended or short of CPU",
+                    stall,
+                    silence_max,
+                )
 
     async def _serve(self, queue: str) -> None:
         serves = write_serves(self._queues[queue])

@@ -17,7 +17,7 @@ from ._client import AsyncClient, Client
 from ._encode import encode
 from ._errors import SlctError
 from ._forks import handling
-from ._pulse import send_pulses
+from ._pulse import SILENCE_MAX, send_pulses
 from ._queues import Requests, write_serves
 from ._request import Duration, check_type, seconds
 from ._session import Session
@@ -128,7 +128,8 @@ class Worker:
         try:
             with handling(stop_on, self._on_signal):
                 log.info("Worker %s serves %s", name, ", ".join(self._queues))
-                await self._until_stopped(asyncio.wrap_future(_background.submit(session.run(self._grace))))
+                running = _background.submit(session.run(grace=self._grace, silence_max=self._lease or SILENCE_MAX))
+                await self._until_stopped(asyncio.wrap_future(running))
         finally:
             ended.set()
             runner.close()

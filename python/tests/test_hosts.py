@@ -130,3 +130,20 @@ def test_a_thread_of_a_coroutine_does_not_outlast_the_grace(output_of):
         print("returned")
     """
     assert output_of(program).split() == ["7", "ValueError", "returned"]
+
+
+def test_a_worker_says_that_the_interpreter_lock_has_held_it_up(output_of):
+    program = """
+        import ctypes, logging
+        logging.basicConfig(stream=sys.stdout)
+        worker = slct.Worker(client, lease=1)
+
+        @worker.activity(queue)
+        def parse():
+            ctypes.PyDLL(None).sleep(1)
+            worker.stop()
+
+        client.start(queue, activity="parse")
+        worker.run()
+    """
+    assert "holds the interpreter lock, set `lease`" in output_of(program)
