@@ -8,10 +8,11 @@ import asyncio
 import os
 import socket
 import threading
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from typing import Any, TypeVar
 
+from . import _gevent
 from ._forks import close_in_children
 
 T = TypeVar("T")
@@ -27,25 +28,35 @@ class _Loop(asyncio.SelectorEventLoop):
 
     async def getaddrinfo(self, *args: Any, **kwargs: Any) -> Any:
         """The default executor refuses work once the main thread has ended, while other threads may go on."""
-        found: Future[Any] = Future()
-        found.set_running_or_notify_cancel()
+        found: asyncio.Queue[Any] = asyncio.Queue()
+        getaddrinfo = _gevent.original("socket", "getaddrinfo")
 
         def look_up() -> None:
             try:
-                found.set_result(socket.getaddrinfo(*args, **kwargs))
+                result = getaddrinfo(*args, **kwargs)
             except Exception as error:
-                found.set_exception(error)
+                result = error
+            self.call_soon_threadsafe(found.put_nowait, result)
 
-        threading.Thread(target=look_up, name="slct-dns", daemon=True).start()
-        return await asyncio.wrap_future(found)
+        _start_thread(look_up, "slct-dns")
+        if isinstance(result := await found.get(), Exception):
+            raise result
+        return result
+
+
+def _start_thread(target: Callable[[], None], name: str) -> None:
+    if _gevent.is_active():
+        _gevent.original("_thread", "start_new_thread")(target, ())
+    else:
+        threading.Thread(target=target, name=name, daemon=True).start()
 
 
 def loop() -> asyncio.AbstractEventLoop:
     pid = os.getpid()
     if pid not in _loops:
-        new = _Loop()
+        new = _Loop(_gevent.original("selectors", "DefaultSelector")())
         if _loops.setdefault(pid, new) is new:
-            threading.Thread(target=new.run_forever, name="slct-io", daemon=True).start()
+            _start_thread(new.run_forever, "slct-io")
         else:
             new.close()
     return _loops[pid]
@@ -54,3 +65,15 @@ def loop() -> asyncio.AbstractEventLoop:
 def submit(coroutine: Coroutine[Any, Any, T]) -> Future[T]:
     """Cancelling the future cancels the coroutine."""
     return asyncio.run_coroutine_threadsafe(coroutine, loop())
+
+
+def run(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Blocks until the coroutine has ended. An interruption, such as KeyboardInterrupt, cancels it."""
+    if _gevent.is_active():
+        return _gevent.run(coroutine, loop())
+    future = submit(coroutine)
+    try:
+        return future.result()
+    finally:
+        # After Ctrl-C a receive must not go on waiting, and take a value.
+        future.cancel()

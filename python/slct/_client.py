@@ -126,7 +126,7 @@ class Client(BaseClient):
 
     def close(self) -> None:
         """Closes the idle connections."""
-        _background.submit(self._transport.close()).result()
+        _background.run(self._transport.close())
 
     def __enter__(self) -> "Client":
         return self
@@ -141,14 +141,10 @@ class Client(BaseClient):
                 request = _resume(call, answer)
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
-            sent = _background.submit(self._transport.send(request))
             try:
-                answer = sent.result()
+                answer = _background.run(self._transport.send(request))
             except SlctError as error:
                 answer = error
-            finally:
-                # After Ctrl-C a receive must not go on waiting, and take a value.
-                sent.cancel()
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from . import _background
+from . import _background, _gevent
 from ._activity import Activity, Runner
 from ._client import AsyncClient, Client
 from ._encode import encode
@@ -110,6 +110,8 @@ class Worker:
         Cancelling it stops the worker gently, and a second cancellation ends the grace. If the program cancels all its
         tasks, as `asyncio.run` does at its end, the tasks of coroutines are released to other workers at once.
         """
+        if _gevent.is_active():
+            raise RuntimeError("A worker needs real threads. Run it in a process that gevent has not patched")
         if self._session is not None or not self._queues:
             raise RuntimeError("A worker runs only once" if self._queues else "The worker has no activities")
         for activities in self._queues.values():

@@ -147,3 +147,18 @@ def test_a_worker_says_that_the_interpreter_lock_has_held_it_up(output_of):
         worker.run()
     """
     assert "holds the interpreter lock, set `lease`" in output_of(program)
+
+
+def test_under_gevent_a_call_blocks_only_its_greenlet_and_leaves_no_running_loop(output_of):
+    pytest.importorskip("gevent")
+    program = """
+        receiving = gevent.spawn(client.recv, queue)
+        client.send(queue, "sent")
+        print(receiving.get().value, asyncio.run(asyncio.sleep(0, "ran")))
+        try:
+            slct.Worker(client).run()
+        except RuntimeError as error:
+            print(error)
+    """
+    output = output_of(program, first="import gevent.monkey; gevent.monkey.patch_all()")
+    assert output.startswith("sent ran\nA worker needs real threads")
