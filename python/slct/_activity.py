@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from types import SimpleNamespace, UnionType
 from typing import Any
 
-from ._decode import decode
+from ._decode import check_readable, decode
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error, trace_of
 from ._request import given
@@ -60,6 +60,12 @@ class Activity:
             self._hint = _resolve(written, self._function, {})
         except NameError as error:
             raise TypeError(f"The input type of {self._function!r} must be known in its module: {error}") from None
+        try:
+            # A function with a default can be called without an input.
+            if self._input is not None and not self._has_default(self._input):
+                check_readable(self._hint)
+        except TypeError as error:
+            raise TypeError(f"{self._function!r} can get no input: {error}") from None
 
     def call(self, input: Any, task: Task) -> Any:
         values: dict[str, Any] = {} if self._task is None else {self._task: task}

@@ -67,3 +67,12 @@ def test_two_inputs_are_refused():
 
     with pytest.raises(TypeError, match="two inputs"):
         Activity(add)
+
+
+def test_an_input_that_json_cannot_hold_is_refused_at_the_start():
+    def needs(data: bytes): ...
+    def may_lack(data: bytes = b""): ...
+
+    Activity(may_lack).resolve_hints()
+    with pytest.raises(TypeError, match=r"needs.*cannot be read as bytes"):
+        Activity(needs).resolve_hints()
