@@ -9,6 +9,7 @@ import { Failure } from "../values/errors.js";
 import type { Running } from "./context.js";
 import type { Instance } from "./instance.js";
 import { causedBy, causesOf, isOutcome } from "./thrown.js";
+import { running } from "./waiting.js";
 
 export const defaultConcurrency = 10;
 /** Each running item may need one of the selects of its state. */
@@ -58,7 +59,7 @@ export function refusedAfterAbort<T>(map: Running<T>, isOpen: () => boolean): Ru
     if (isOpen()) outcome = { then: (onValue, onError) => Promise.reject(error).then(onValue, onError) };
     map["~abort"]();
   };
-  return { ...map, then: (onValue, onError) => outcome.then(onValue, onError), "~abort": abort };
+  return running<T, PromiseLike<T>>({ then: (onValue, onError) => outcome.then(onValue, onError) }, map.label, abort);
 }
 
 /** @param scope that of the map, with a cancellation of its own */

@@ -17,7 +17,9 @@ async function start<T>(body: (p: WorkflowContext) => PromiseLike<T>) {
 
 async function rows(options = {}) {
   const { Records } = await cluster.client.getTimeline("wide/1", options);
-  return Records.map(({ Op, Kind, Status, Items = {} }) => [Op, Kind, Status, ...Object.values(Items)].join(" "));
+  return Records.map(({ Op, Kind, Status, Items = {} }) =>
+    [Op, Kind, Status, ...Object.values<number>({ ...Items })].join(" "),
+  );
 }
 
 test("results keep their order, and a deployment can change the concurrency of an open map", async () => {
@@ -57,7 +59,7 @@ test.for([false, true])("a failure stops the rest, and a retry keeps finished it
     return n;
   };
   const item = (n: number, p: WorkflowContext) => {
-    const booked = p.step("book", ({ signal }) => book(n, signal as AbortSignal));
+    const booked = p.step("book", ({ signal }) => book(n, signal));
     return n === 1 ? booked.catch(() => -1) : booked;
   };
   const all = (p: WorkflowContext) => p.map(upTo(6), item, { concurrency: 3 });
