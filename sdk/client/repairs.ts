@@ -33,8 +33,6 @@ export interface ResetOptions extends RepairOptions {
 export type Settlement =
   { readonly value: unknown; readonly error?: never } | { readonly error: string | Error; readonly value?: never };
 
-type Run = string | { readonly id: string };
-
 /** `run` is a string in these calls: checks.ts has replaced a handle by its ID. */
 export function repairCalls(access: Access) {
   return {
@@ -43,7 +41,12 @@ export function repairCalls(access: Access) {
      * @param step its name, or its `Op` in the timeline
      * @throws SlctError `not_found`, `ended`, `busy`; `bad_request` if the run has no such step, or several
      */
-    async settle(run: Run, step: string, outcome: Settlement, options: RepairOptions = {}): Promise<RetryOut> {
+    async settle(
+      run: string | { readonly id: string },
+      step: string,
+      outcome: Settlement,
+      options: RepairOptions = {},
+    ): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "settle");
       return settle(service, run as string, {
@@ -58,7 +61,11 @@ export function repairCalls(access: Access) {
      * @param step its name, its `Op`, or `start`. A run that has not begun needs none for another `version`
      * @throws SlctError `not_found`, `busy`, `too_large`; `bad_request` if the run cannot go back there
      */
-    async reset(run: Run, step: string | undefined, options: ResetOptions = {}): Promise<RetryOut> {
+    async reset(
+      run: string | { readonly id: string },
+      step: string | undefined,
+      options: ResetOptions = {},
+    ): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "reset");
       const own = { from: step, version: options.version?.toString(), dropsSignals: options.dropSignals };
@@ -66,7 +73,7 @@ export function repairCalls(access: Access) {
     },
 
     /** Ends the pause of a run. `Resumed` is false if it was not paused. @throws SlctError `not_found`, `ended` */
-    async resumeRun(run: Run, options: RepairOptions = {}): Promise<RetryOut> {
+    async resumeRun(run: string | { readonly id: string }, options: RepairOptions = {}): Promise<RetryOut> {
       return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
     },
   };
