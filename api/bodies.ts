@@ -457,6 +457,16 @@ export const bodySchemas = {
   LinesBody: Type.Object({
     Requests: Type.Unsafe<readonly Static<typeof LinesItem>[]>({ type: "array", items: ref("LinesItem") }),
   }),
+  // The host checks these two, and its page describes them.
+  SessionBody: Type.Unsafe<object>({
+    type: "object",
+    description: "What the worker serves: Workflows, Schedules and more. See docs/api/sessions.md.",
+  }),
+  SessionMessages: Type.Unsafe<readonly object[]>({
+    type: "array",
+    items: { type: "object" },
+    description: "Messages of the worker, each with its kind in Is. See docs/api/sessions.md.",
+  }),
   PlainSelectBody: Type.Object({
     Cases: Type.Unsafe<readonly CaseBody[]>({ type: "array", items: ref("Case") }),
     Choice: choice,

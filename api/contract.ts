@@ -62,6 +62,8 @@ export interface Answers {
   readonly MetricsText: string;
   /** A line of JSON for each request: Request, Status, Index, Warning, Body. */
   readonly BatchLines: string;
+  /** A line of JSON for each message of the host, and an empty line every second. */
+  readonly SessionLines: string;
   /** Server-sent events. `data` is an Event, `id` its index. */
   readonly EventStream: string;
   /** Server-sent events. `data` is one of the Values of a Stream. */

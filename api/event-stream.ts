@@ -11,13 +11,16 @@ export function wantsEvents({ req }: Exchange): boolean {
 
 /** Of any answer that is sent piece by piece. */
 export function streamHeaders({ api }: Exchange, type: string) {
+  return Object.assign(unbufferedHeaders(type), standingHeaders(api.node));
+}
+
+export function unbufferedHeaders(type: string) {
   return {
     "Content-Type": type,
     "Cache-Control": "no-store",
     "X-Content-Type-Options": "nosniff",
     // Otherwise nginx holds the pieces back.
     "X-Accel-Buffering": "no",
-    ...standingHeaders(api.node),
   };
 }
 

@@ -1,7 +1,7 @@
 /**
  * One HTTP request and its answer: what handlers get and return.
  *
- * Handlers return a {@link Reply} or throw. Only event streams and backups write to the response themselves.
+ * Handlers return a {@link Reply} or throw. Only streams, sessions and backups write to the response themselves.
  */
 import type { OutgoingHttpHeader, ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -22,6 +22,8 @@ import type { PageGuard } from "./page-guard.js";
 import { refusalError } from "./problem.js";
 import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
 import type { Asked, Query } from "./wire/query.js";
+import type { Relay } from "./sessions/relay.js";
+import type { Sessions } from "./sessions/sessions.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
@@ -38,6 +40,9 @@ export interface Api {
   readonly drain: Drain;
   readonly memory: Memory;
   readonly logger: Logger;
+  /** Absent if this node runs no host. */
+  readonly sessions: Sessions | undefined;
+  readonly relay: Relay;
   /** A silent event stream sends a comment this often, so that proxies keep it open. */
   readonly heartbeatMs: number;
   /** A backup ends when its client has read nothing for this long. */
@@ -128,8 +133,8 @@ export function etag(version: number): { ETag: string } {
 export type Standing = Pick<Node, "appliedIndex" | "clusterVersion">;
 
 /** For an answer that is no {@link Reply}. */
-export function standingHeaders({ appliedIndex, clusterVersion }: Standing): Record<string, string> {
-  return { "Slct-Index": String(appliedIndex), "Slct-Cluster-Version": String(clusterVersion) };
+export function standingHeaders(node: Standing | undefined): Record<string, string> {
+  return node ? { "Slct-Index": String(node.appliedIndex), "Slct-Cluster-Version": String(node.clusterVersion) } : {};
 }
 
 export function sendReply(res: ServerResponse, reply: Reply, { clusterVersion }: Standing): void {

@@ -48,7 +48,8 @@ interface Hardening extends HttpOptions {
   /** The server speaks HTTPS. */
   readonly certificate?: Certificate | undefined;
   readonly limits: ApiLimits;
-  readonly node: Standing;
+  /** Absent if the server is not that of a node. */
+  readonly node?: Standing;
 }
 
 export function hardenedServer(app: Express, options: Hardening): Server {
@@ -150,7 +151,7 @@ interface ErrorAnswer {
   readonly req: IncomingMessage;
   readonly res: ServerResponse;
   readonly error: unknown;
-  readonly node: Standing;
+  readonly node?: Standing | undefined;
   /** Close the connection after the answer. */
   readonly close?: boolean;
   readonly lingerMs?: number;
@@ -195,7 +196,7 @@ export function sendError(answer: ErrorAnswer): void {
  * still waits for its answer, the client would take this for it: then the connection is only closed. So it is after an error
  * of TCP or TLS, such as a late handshake, which says nothing about the request.
  */
-function onClientError(error: Error & { code?: string }, socket: Socket, node: Standing): void {
+function onClientError(error: Error & { code?: string }, socket: Socket, node: Standing | undefined): void {
   // `_httpMessage` is the response in progress, if any. Node's default handler checks it for the same reason.
   const { _httpMessage: underWay } = socket as Socket & { _httpMessage?: ServerResponse | null };
   const answering = underWay != null && (underWay.headersSent || underWay.req.complete);
@@ -226,7 +227,7 @@ const reasons: Readonly<Record<number, string>> = {
   431: "Request Header Fields Too Large",
 };
 
-function refuseSocket(socket: Duplex, refusal: HttpRefusal, node: Standing): void {
+function refuseSocket(socket: Duplex, refusal: HttpRefusal, node: Standing | undefined): void {
   const body = JSON.stringify(toProblem(refusal));
   const headers = Object.entries({
     "Content-Type": "application/problem+json",

@@ -22,7 +22,11 @@ export function audit({ api, caller, req }: Exchange, { headers, changed }: Repl
  * Logs an error that is no refusal. A broken invariant stops the process: an error 500 alone would hide it.
  * @returns the code that the client gets
  */
-export function report({ logger }: Api, error: unknown, where: { route: string; method: string }): ErrorCode {
+export function report(
+  { logger }: Pick<Api, "logger">,
+  error: unknown,
+  where: { route: string; method: string },
+): ErrorCode {
   const code = error instanceof SlctError || error instanceof HttpRefusal ? error.code : "internal";
   if (error instanceof InvariantError) {
     queueMicrotask(() => {

@@ -16,10 +16,10 @@ interface Asked extends Pick<IncomingMessage, "headers"> {
 
 export class PageGuard {
   readonly #allowed: ReadonlySet<string>;
-  readonly #node: Pick<Node, "cluster">;
+  readonly #node: Pick<Node, "cluster"> | undefined;
 
   /** @param allowed names of the API, besides those of the members */
-  constructor(allowed: readonly string[], node: Pick<Node, "cluster">) {
+  constructor(allowed: readonly string[], node?: Pick<Node, "cluster">) {
     this.#allowed = new Set(allowed.map(nameOf));
     this.#node = node;
   }
@@ -40,9 +40,9 @@ export class PageGuard {
 
   /** @throws SlctError `forbidden` unless it is the name of a member */
   async checkName(name: string): Promise<void> {
-    const { nodes } = await this.#node.cluster();
+    const nodes = (await this.#node?.cluster())?.nodes ?? [];
     if (nodes.some(({ api }) => nameOf(hostOf(api)) === name)) return;
-    const help = `If it has this name, start its nodes with --allow-host ${name}`;
+    const help = `If it has this name, start ${this.#node ? "its nodes" : "it"} with --allow-host ${name}`;
     throw new SlctError("forbidden", `The service is not known as ${name}. ${help}`);
   }
 }

@@ -64,6 +64,14 @@ export class HttpRefusal extends Error {
   }
 }
 
+/** A refusal that another thread or node has made, with the headers that belong to its status. */
+export function refusalOf(status: number, code: ErrorCode, message: string): HttpRefusal {
+  return new HttpRefusal(status, code, message, {
+    ...(status === 401 && { "WWW-Authenticate": "Bearer" }),
+    ...(status === 429 && { "Retry-After": String(retryAfterSeconds) }),
+  });
+}
+
 /** @param instance path of the request, without its query */
 export function toProblem(error: unknown, instance?: string): ProblemOut {
   const where = instance === undefined ? {} : { instance };

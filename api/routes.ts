@@ -20,6 +20,7 @@ import { getRun } from "./handlers/run-wait.js";
 import { askRun, cancelRun, changeByFilter, forkRun, getRuns, getTimeline, putRun, resetRun } from "./handlers/runs.js";
 import { resumePausedRun, retryRun, settleStep, tellRun, terminateRun, type RunHandler } from "./handlers/runs.js";
 import { listStates } from "./handlers/search.js";
+import { openSession, postToSession } from "./handlers/sessions.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
 import type { InnerRoutes } from "./inner.js";
@@ -102,6 +103,8 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/complete", right: "names", methods: { POST: overStates(completeTask) } },
   { path: "/run/:id/fail", right: "names", methods: { POST: overStates(failTask) } },
   { path: "/run/:id/release", right: "names", methods: { POST: overStates(releaseTask) } },
+  { path: "/session", right: "token", methods: { POST: openSession } },
+  { path: "/session/:id", right: "pulse", methods: { POST: postToSession } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
   { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },

@@ -28,6 +28,8 @@ import { parseQuery } from "./wire/query.js";
 import { parametersOf, routes } from "./routes.js";
 import type { Method, Route } from "./routes.js";
 import type { ApiLimits } from "./rules.js";
+import { Relay } from "./sessions/relay.js";
+import type { Sessions } from "./sessions/sessions.js";
 
 export interface ApiOptions {
   readonly limits: ApiLimits;
@@ -51,6 +53,10 @@ export interface ApiOptions {
   readonly backupIdleMs?: number;
   /** To tell clients that the server will stop. */
   readonly drain?: Drain;
+  /** Of workers in other languages. Default: this node runs no host. */
+  readonly sessions?: Sessions | undefined;
+  /** The URL of a member, for requests to its sessions. Default: none is passed on. */
+  readonly memberUrl?: (id: string) => string | undefined;
 }
 
 /** The server; it does not listen yet. */
@@ -63,7 +69,11 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const { tokens = new TokenList(), consoleDir } = options;
   const access = new Access(node, tokens);
   const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
-  const api: Api = { node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs };
+  const api: Api = {
+    ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
+    sessions: options.sessions,
+    relay: new Relay({ self: node.id, memberUrl: options.memberUrl ?? (() => undefined), limits, logger }),
+  };
   const app = express();
   app.disable("x-powered-by");
   app.disable("etag");

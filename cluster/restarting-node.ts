@@ -127,6 +127,11 @@ export class RestartingNode implements Node {
     return this.#present().members.status();
   }
 
+  /** Unlike {@link cluster}, it measures nothing. Undefined if there is no such member. */
+  memberUrl(id: string): string | undefined {
+    return this.#present().members.all.find((member) => member.id === id)?.api;
+  }
+
   async change(request: MembershipRequest): ReturnType<Node["change"]> {
     return this.#present().members.changes.request(request);
   }

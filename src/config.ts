@@ -33,6 +33,9 @@ export interface ApiConfig {
   readonly tls?: readonly [cert: string, key: string];
   /** How long a node that a balancer watches goes on after SIGTERM. */
   readonly drainMs: number;
+  /** 0: the node runs no host. */
+  readonly hostSessions: number;
+  readonly hostMemory: number;
 }
 
 /** `message` lists all problems, one per line. */
@@ -200,7 +203,7 @@ function assemble(values: Values, areCallbacksCounted: boolean): Config {
       allowHosts: values.allowHost,
       ...(values.tlsCert !== undefined && { tls: [values.tlsCert, values.tlsKey ?? ""] }),
       ...(values.tokensFile !== undefined && { tokensFile: values.tokensFile }),
-      drainMs: values.drainMs,
+      ...pick(values, ["drainMs", "hostSessions", "hostMemory"]),
       limits: {
         ...pick(values, [
           "bodyBytesSoft",

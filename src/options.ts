@@ -247,6 +247,19 @@ export const options = {
     about: "random part of a backoff: with 0.2 it is up to 20 % shorter or longer",
   }),
 
+  hostSessions: integer("count", {
+    default: 256,
+    min: 0,
+    max: 5000,
+    about: "sessions of workers in other languages ([hosts.md](hosts.md)); more get 503. 0: no host",
+  }),
+  hostMemory: bytes({
+    default: 512 * mebibyte,
+    min: 64 * mebibyte,
+    max: 65_536 * mebibyte,
+    about: "largest heap of the thread that serves these sessions; the first session starts it",
+  }),
+
   logSegmentBytes: bytes({
     default: 16 * mebibyte,
     min: mebibyte,

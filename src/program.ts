@@ -84,7 +84,8 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   };
   const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));
   const node = await starting;
-  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry });
+  const memberUrl = (id: string) => node.memberUrl(id);
+  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry, memberUrl });
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
 

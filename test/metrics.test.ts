@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { createApiMetrics } from "../api/metrics.js";
 import { createMetrics, type Gauges } from "../cluster/metrics.js";
 import { measureCertificate } from "../src/credentials.js";
+import { measureHost } from "../src/host/metrics.js";
 
 interface Described {
   readonly name: string;
@@ -31,6 +32,7 @@ function page(): string {
   createMetrics(registry, nothing);
   createApiMetrics(registry);
   measureCertificate(registry, { certificate: undefined });
+  measureHost(registry, () => ({ sessions: 0, executions: 0, heldBytes: 0, heapBytes: 0 }));
   const all = registry.getMetricsAsArray() as unknown as readonly Described[];
   const rows = [...all]
     .sort((a, b) => (a.name < b.name ? -1 : 1))

@@ -3,6 +3,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Node } from "../../cluster/node.js";
+import { beyond } from "./budget.js";
 import { GuardedNode } from "./guarded-node.js";
 import { checkRight } from "./rights.js";
 import { unauthorized, type TokenList } from "./token-list.js";
@@ -44,7 +45,7 @@ export class Access {
    */
   callerOf({ headers }: Pick<IncomingMessage, "headers">, right: Right, changes: boolean): Caller | undefined {
     if (!this.#tokens.isGiven || right === "open") return undefined;
-    const [, text] = /^Bearer +(\S+) *$/i.exec(headers.authorization ?? "") ?? [];
+    const text = bearerOf({ headers });
     if (text === undefined) throw unauthorized("This needs a token: Authorization: Bearer …");
     const token = this.#tokens.find(text);
     const { name, rights } = token;
@@ -52,6 +53,28 @@ export class Access {
     if (right === "admin" || right === "metrics") checkRight(token, right);
     const { reading, changing } = this.#use(token);
     return { name, rights, node: changes ? changing : reading };
+  }
+
+  /**
+   * Counts a request that {@link callerOf} has accepted as a wait of its token, until `run` ends.
+   * @param onRevoked is called if the token is removed in that time
+   * @throws HttpRefusal 401, 429
+   */
+  async asWait(req: Pick<IncomingMessage, "headers">, run: () => Promise<void>, onRevoked: () => void): Promise<void> {
+    const tokens = this.#tokens;
+    if (!tokens.isGiven) return run();
+    const token = tokens.find(bearerOf(req) ?? "");
+    const budget = tokens.budgetOf(token);
+    if (!budget.mayWait(token)) throw beyond(token, "waits");
+    const check = () => {
+      if (!tokens.has(token.hash)) onRevoked();
+    };
+    tokens.listeners.add(check);
+    try {
+      await budget.wait(run);
+    } finally {
+      tokens.listeners.delete(check);
+    }
   }
 
   #use(token: Token): Used {
@@ -63,4 +86,9 @@ export class Access {
     }
     return used;
   }
+}
+
+/** The token that a request has, valid or not. */
+export function bearerOf({ headers }: Pick<IncomingMessage, "headers">): string | undefined {
+  return /^Bearer +(\S+) *$/i.exec(headers.authorization ?? "")?.[1];
 }

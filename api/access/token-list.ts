@@ -48,6 +48,10 @@ export class TokenList {
     return token;
   }
 
+  has(hash: string): boolean {
+    return this.#byHash?.has(hash) === true;
+  }
+
   /** @throws HttpRefusal 401 */
   withHash(hash: string): Token {
     const token = this.#byHash?.get(hash);

@@ -24,7 +24,8 @@ import { watchHangUp } from "../hang-ups.js";
 import { lightened } from "../memory/lightened.js";
 import { listChunks, type Chunk } from "../wire/json-writer.js";
 import { present } from "../wire/present.js";
-import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf, workerOf } from "../wire/query.js";
+import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../wire/query.js";
+import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";
 import { namePrefix, plainText } from "../wire/values.js";
 import { handOutChunks } from "../wire/answers.js";
@@ -89,11 +90,6 @@ export async function listLeases(exchange: Exchange): Promise<Reply> {
     lock?.worker === worker ? { ID: id, Lock: lock.token, LockUntil: lock.untilMs } : [],
   );
   return { ...json(200, { Leases, Cursor: cursorText(cursor) } satisfies LeasesOut, index), changed: false };
-}
-
-function namedWorkerOf(req: Exchange["req"]): string {
-  if (!req.headers["slct-worker"]) throw new SlctError("bad_request", "This request needs the header Slct-Worker.");
-  return workerOf(req);
 }
 
 /** A node that is not ready could not end the leases in time, so it sends the worker to another one. */

@@ -19,7 +19,7 @@ export class Lane {
     this.#free = width;
   }
 
-  /** @param read must not wait for other nodes or for clients */
+  /** @param read must not wait for other nodes or for clients, unless the lane is only for requests that do */
   async run<T extends { readonly body: Buffer | string } | undefined>(read: () => T | Promise<T>): Promise<T> {
     if (this.#free > 0) this.#free -= 1;
     else await new Promise<void>((enter) => this.#later.push(enter));

@@ -633,6 +633,10 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     description: "A line of JSON for each request: Request, Status, Index, Warning, Body.",
     type: "string",
   },
+  SessionLines: {
+    description: "A line of JSON for each message of the host, and an empty line every second.",
+    type: "string",
+  },
   EventStream: { description: "Server-sent events. `data` is an Event, `id` its index.", type: "string" },
   StreamEvents: { description: "Server-sent events. `data` is one of the Values of a Stream.", type: "string" },
   Archive: { type: "string", contentMediaType: "application/octet-stream" },

@@ -21,6 +21,7 @@ const tags: Readonly<Record<string, string>> = {
   select: "Channels",
   events: "Events",
   queue: "Runs",
+  session: "Runs",
   findings: "Inspection",
   waits: "Inspection",
   timers: "Inspection",
@@ -87,6 +88,7 @@ function pathErrors(path: string): ErrorCode[] {
 const mediaTypes: Readonly<Record<string, string>> = {
   MetricsText: "text/plain",
   BatchLines: "application/x-ndjson",
+  SessionLines: "application/x-ndjson",
   EventStream: "text/event-stream",
   StreamEvents: "text/event-stream",
   Archive: "application/octet-stream",
@@ -111,6 +113,7 @@ function answers(doc: RouteDoc): Record<string, object> {
   if (doc.parameters?.includes("IfNoneMatch")) given.push(["304", unchanged]);
   if (doc.parameters?.includes("LastValueId"))
     given.push(["204", { description: "Last-Event-ID is that of the event end.", headers }]);
+  if (doc.noContent !== undefined) given.push(["204", { description: doc.noContent, headers }]);
   return Object.fromEntries(given);
 }
 

@@ -45,6 +45,13 @@ export const parameters = {
     description: "ID of the run: its type, a slash and a key, percent-encoded as order%2F17.",
     schema: text,
   },
+  session: {
+    name: "id",
+    in: "path",
+    required: true,
+    description: "Session, from the first line of the response to POST /session.",
+    schema: text,
+  },
   node: {
     name: "node",
     in: "path",
@@ -160,6 +167,10 @@ export const parameters = {
   IfNoneMatch: header("If-None-Match", text, "The version that the client has, in quotes."),
   SlctLock: header("Slct-Lock", text, "The lock, if it is not in the body."),
   SlctWorker: header("Slct-Worker", text, "The name of the worker in the history of a state; default its address."),
+  SessionWorker: {
+    ...header("Slct-Worker", text, "The name of the worker, unique to one start of its program."),
+    required: true,
+  },
   SlctMinIndex: header("Slct-Min-Index", index, "Wait until this node has applied this index."),
   LastEventId: header("Last-Event-ID", index, "Resumes a stream."),
   LastValueId: header("Last-Event-ID", text, "Resumes server-sent events. It goes before from and run."),

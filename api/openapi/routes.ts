@@ -13,6 +13,8 @@ export interface RouteDoc {
   readonly bodyRequired?: true;
   /** The schema of the answer by status, or one for each media type. */
   readonly answers: Readonly<Record<number, AnswerName | readonly AnswerName[]>>;
+  /** What the status 204 means, if the route has it. */
+  readonly noContent?: string;
   /** The answer has the version of the state as its ETag. */
   readonly tagged?: true;
   /** In addition to those that every route can have. */
@@ -366,6 +368,23 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     bodyRequired: true,
     answers: { 200: "BatchLines" },
     errors: body,
+  },
+  "POST /session": {
+    summary: "Open a session, in which a worker in any language runs workflows. It lasts as long as the response.",
+    parameters: ["SessionWorker"],
+    body: "SessionBody",
+    bodyRequired: true,
+    answers: { 200: "SessionLines" },
+    errors: ["bad_json", "unsupported_media_type", "not_found"],
+  },
+  "POST /session/{id}": {
+    summary: "Send messages to a session, one request at a time. After any error, open a new session.",
+    parameters: ["session"],
+    body: "SessionMessages",
+    bodyRequired: true,
+    answers: {},
+    noContent: "The host has taken the messages.",
+    errors: ["bad_json", "unsupported_media_type", "not_found"],
   },
   "GET /events": {
     summary: "The ordered feed of changes; with Accept: text/event-stream as a stream.",

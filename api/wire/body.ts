@@ -8,7 +8,10 @@ import { HttpRefusal } from "../problem.js";
 import type { ApiLimits } from "../rules.js";
 
 /** Undefined if the request has no body. @throws SlctError `too_large`, `unsupported_media_type` */
-export async function receiveBody(req: IncomingMessage, limits: ApiLimits): Promise<Buffer | undefined> {
+export async function receiveBody(
+  req: IncomingMessage,
+  limits: Pick<ApiLimits, "bodyBytesMax">,
+): Promise<Buffer | undefined> {
   if (!hasBody(req)) return undefined;
   const bytes = await collect(req, limits.bodyBytesMax);
   if (bytes.length === 0) return undefined;

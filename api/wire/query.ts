@@ -195,6 +195,11 @@ export function workerOf(req: Asked): string {
   return name === undefined ? (req.socket.remoteAddress ?? "a client") : Buffer.from(name, "latin1").toString();
 }
 
+/** For requests in which an address cannot stand for the worker. */
+export function namedWorkerOf(req: Asked): string {
+  return req.headers["slct-worker"] ? workerOf(req) : refuse("This request needs the header Slct-Worker.");
+}
+
 /** The header `Slct-Min-Index`; 0 if there is none. */
 export function minIndexOf(req: Asked): number {
   const text = req.headers["slct-min-index"];

@@ -103,6 +103,9 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   // batch.test.ts tries the requests in it.
   "POST /batch/lines": ["/batch/lines", everybody, { Requests: [{ Method: "GET", Path: "/state/x" }] }],
   "POST /batch": ["/batch", everybody, { Requests: [] }],
+  // The host uses the names, with the token of the worker: test/e2e/host/tokens.test.ts.
+  "POST /session": ["/session", everybody, { Workflows: [] }],
+  "POST /session/:id": ["/session/local.1", everybody, []],
   "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
   "GET /token": ["/token", everybody],
@@ -239,8 +242,10 @@ describe("fields", () => {
       [type].flat().includes("string") || (items !== undefined && isText(items)) || (anyOf ?? []).some(isText);
     // The routes for runs make no commands of their own: their names reach the node in the other bodies.
     const ofStates = Object.entries(bodySchemas).filter(([body]) => !(body in runBodies));
-    const found = ofStates.flatMap(([body, { properties }]) =>
-      Object.entries(properties).flatMap(([member, schema]) => (isText(schema as object) ? [`${body}.${member}`] : [])),
+    const found = ofStates.flatMap(([body, whole]) =>
+      Object.entries("properties" in whole ? whole.properties : {}).flatMap(([member, schema]) =>
+        isText(schema as object) ? [`${body}.${member}`] : [],
+      ),
     );
     // The prefix is in the table of routes.
     const known = [

@@ -1,0 +1,49 @@
+/**
+ * `/session`: workers in other languages (docs/api/sessions.md). Decides who may have a session on this node, and for how long.
+ */
+import { linesType } from "../../protocol/batch.js";
+import { SlctError } from "../../protocol/errors.js";
+import { streamHeaders } from "../event-stream.js";
+import type { Exchange, Reply } from "../exchange.js";
+import type { End } from "../sessions/host.js";
+import { noSession } from "../sessions/sessions.js";
+
+const lookMs = 500;
+/** A session outlasts an election. After this time its worker is better off at another node. */
+const unreadyMsMax = 3000;
+
+export async function openSession(exchange: Exchange): Promise<undefined> {
+  const { api, res } = exchange;
+  const { sessions, node } = api;
+  if (sessions === undefined) {
+    const help = "A node runs one unless it has --host-sessions 0. The cluster of slct/testing has none.";
+    throw new SlctError("not_found", `This node runs no host for sessions. ${help}`);
+  }
+  if (!node.ready()) throw new SlctError("no_leader", "This node is not ready. Open the session at another node.");
+  const ended = new AbortController();
+  const end = (why: End) => ended.abort(why);
+  let unreadyMs = 0;
+  const timer = setInterval(() => {
+    unreadyMs = node.ready() ? 0 : unreadyMs + lookMs;
+    if (unreadyMs >= unreadyMsMax) end({ code: "no_leader", reason: "This node knows no leader or is not caught up." });
+  }, lookMs);
+  try {
+    await api.access.asWait(
+      res.req,
+      () => sessions.serve({ req: res.req, res, headers: streamHeaders(exchange, linesType), signal: ended.signal }),
+      () => end({ code: "unauthorized", reason: "The token of this session is no longer valid." }),
+    );
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+export async function postToSession({ api, res, params }: Exchange): Promise<Reply> {
+  const session = params["id"] ?? "";
+  const owner = session.slice(0, Math.max(0, session.lastIndexOf(".")));
+  if (owner !== api.node.id) await api.relay.pass(res.req, { owner, session });
+  else if (api.sessions) await api.sessions.post(session, res.req);
+  else throw noSession();
+  // The log has the changes that the host makes with the token.
+  return { status: 204, body: "", headers: { "Slct-Index": String(api.node.appliedIndex) }, changed: false };
+}

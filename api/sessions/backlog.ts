@@ -1,0 +1,42 @@
+/**
+ * The large bodies on their way to the host. A body is read when there is room for it (backpressure), and the host gets one at a
+ * time. Small bodies pass, so a flood of large ones delays them by at most one.
+ */
+import type { IncomingMessage } from "node:http";
+import { SlctError } from "../../protocol/errors.js";
+import { Lane } from "../memory/lane.js";
+import type { ApiLimits } from "../rules.js";
+import { receiveBody } from "../wire/body.js";
+
+export const smallBytesMax = 64 * 1024;
+/** Large bodies in memory, of all sessions together. */
+const bodiesMax = 16;
+
+export class Backlog {
+  readonly #limits: Pick<ApiLimits, "bodyBytesMax">;
+  readonly #reading = new Lane(bodiesMax);
+  readonly #sending = new Lane(1);
+
+  constructor(limits: Pick<ApiLimits, "bodyBytesMax">) {
+    this.#limits = limits;
+  }
+
+  /** @throws SlctError if the body is missing or cannot be read */
+  pass(req: IncomingMessage, send: (body: Buffer) => Promise<void>): Promise<void> {
+    const read = async (): Promise<undefined> => {
+      const body = await neededBytesOf(req, this.#limits);
+      await (body.length <= smallBytesMax
+        ? send(body)
+        : this.#sending.run<undefined>(() => send(body).then(() => undefined)));
+    };
+    return Number(req.headers["content-length"] ?? Infinity) <= smallBytesMax ? read() : this.#reading.run(read);
+  }
+}
+
+export async function neededBytesOf(req: IncomingMessage, limits: Pick<ApiLimits, "bodyBytesMax">): Promise<Buffer> {
+  // Such a request sends no further event.
+  if (req.destroyed) throw new SlctError("bad_request", "The body ended before its end.");
+  const body = await receiveBody(req, limits);
+  if (body === undefined) throw new SlctError("bad_json", "This request needs a body.");
+  return body;
+}

@@ -1,0 +1,34 @@
+/**
+ * The host of sessions as `api/` sees it: bytes go in and out. The protocol: docs/api/sessions.md. Production: src/host/thread.ts.
+ */
+
+export interface SessionHost {
+  /**
+   * Resolves with the name of the new session, which is the ID of the host, a dot and a random part.
+   * @throws HttpRefusal
+   */
+  open(opener: Opener, body: Uint8Array, outlet: Outlet): Promise<string>;
+  /** Resolves when the host has taken the messages. @throws HttpRefusal */
+  post(session: string, token: string | undefined, body: Uint8Array): Promise<void>;
+  /** Does nothing if the session has ended. */
+  close(session: string, end: End): void;
+}
+
+export interface Opener {
+  readonly worker: string;
+  /** The host acts with it. */
+  readonly token: string | undefined;
+}
+
+/** The response of a session. */
+export interface Outlet {
+  /** Resolves when the lines are flushed or lost. */
+  write(lines: Uint8Array | string): Promise<void>;
+  end(): void;
+}
+
+/** Why a session ends, for its last line and the log. */
+export interface End {
+  readonly code: string;
+  readonly reason: string;
+}

@@ -1,0 +1,61 @@
+/**
+ * The response of one session. Its headers go with the first line, so a refusal can still be a problem document.
+ */
+import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
+import type { Outlet } from "./host.js";
+
+/** After the end of a session, its worker has this long to read the rest. */
+const lingerMs = 1000;
+
+export class ResponseOutlet implements Outlet {
+  /** Resolves when the response has ended, or its connection is lost. */
+  readonly closed: Promise<void>;
+  readonly #res: ServerResponse;
+  readonly #headers: OutgoingHttpHeaders;
+  #isClosed: boolean;
+  #cutOff: NodeJS.Timeout | undefined;
+  #onFlushed: (() => void) | undefined;
+
+  constructor(res: ServerResponse, headers: OutgoingHttpHeaders) {
+    this.#res = res;
+    this.#headers = headers;
+    this.#isClosed = res.destroyed;
+    this.closed = new Promise((resolve) => {
+      if (this.#isClosed) return resolve();
+      res.once("close", () => {
+        this.#isClosed = true;
+        clearTimeout(this.#cutOff);
+        // Node does not call back for a write to a connection that it has lost.
+        this.#onFlushed?.();
+        resolve();
+      });
+    });
+  }
+
+  write(lines: Uint8Array | string): Promise<void> {
+    if (!this.#begin()) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#onFlushed = resolve;
+      this.#res.write(lines, () => resolve());
+    });
+  }
+
+  end(): void {
+    if (!this.#begin()) return;
+    this.#res.end();
+    this.cutOffSoon();
+  }
+
+  /** A worker that does not read must not keep its connection, and the lines that wait there. */
+  cutOffSoon(): void {
+    if (!this.#isClosed) this.#cutOff ??= setTimeout(() => this.#res.destroy(), lingerMs);
+  }
+
+  /** Returns false if nothing can be written. */
+  #begin(): boolean {
+    const res = this.#res;
+    if (this.#isClosed || res.writableEnded) return false;
+    if (!res.headersSent) res.writeHead(200, this.#headers);
+    return true;
+  }
+}

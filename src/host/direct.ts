@@ -1,0 +1,37 @@
+/**
+ * The host of the SDK in the calling thread, as the interface that `api/` knows.
+ */
+import { HttpRefusal, problems, refusalOf } from "../../api/problem.js";
+import type { SessionHost } from "../../api/sessions/host.js";
+import { errorCodes } from "../../protocol/errors.js";
+import type { Host } from "../../sdk/host/host.js";
+import { isSlctError } from "../../sdk/values/errors.js";
+
+export function directHost(host: Host): SessionHost {
+  return {
+    open: (opener, body, outlet) => refusing(() => host.open(opener, textOf(body), outlet)),
+    post: (session, token, body) => refusing(() => host.post(session, token, textOf(body))),
+    close: (session, end) => host.close(session, end),
+  };
+}
+
+const decoder = new TextDecoder("utf-8", { fatal: true });
+
+function textOf(body: Uint8Array): string {
+  try {
+    return decoder.decode(body);
+  } catch {
+    throw new HttpRefusal(400, "bad_request", "The body is not valid UTF-8.");
+  }
+}
+
+/** Turns an error of the SDK into one of the API. */
+async function refusing<T>(run: () => T | Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    if (!isSlctError(error)) throw error;
+    const code = errorCodes.find((one) => one === error.code);
+    throw code === undefined ? error : refusalOf(error.status ?? problems[code].status, code, error.message);
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The program of the host's thread: the only part of a node that loads the SDK's worker. The other side: thread.ts.
+ */
+import { getHeapStatistics } from "node:v8";
+import { parentPort, workerData, type MessagePort } from "node:worker_threads";
+import { HttpRefusal } from "../../api/problem.js";
+import type { Outlet } from "../../api/sessions/host.js";
+import { overHttp } from "../../sdk/host/connect.js";
+import { Host } from "../../sdk/host/host.js";
+import { directHost } from "./direct.js";
+import { checkRoom } from "./heap.js";
+import { beatMs, type FromThread, type ThreadSettings, type ToThread } from "./messages.js";
+
+const port = parentPort as MessagePort;
+const { id, endpoints, memoryBytes, sessionsMax, bodyBytesMax } = workerData as ThreadSettings;
+const tell = (message: FromThread, transfer: ArrayBuffer[] = []) => port.postMessage(message, transfer);
+
+const core = new Host({
+  ...{ id, sessionsMax, bodyBytesMax },
+  connect: overHttp(endpoints),
+  heldBytesMax: Math.floor(memoryBytes / 4),
+  onEnd: ({ worker, code, reason }) => tell({ kind: "ended", end: { worker, code, reason } }),
+});
+const host = directHost(core);
+const encoder = new TextEncoder();
+/** By outlet. */
+const flushing = new Map<number, () => void>();
+
+function outletOf(outlet: number): Outlet {
+  return {
+    write: (text) => {
+      const lines = encoder.encode(text as string);
+      tell({ kind: "write", outlet, lines }, [lines.buffer]);
+      return new Promise((resolve) => flushing.set(outlet, resolve));
+    },
+    end: () => tell({ kind: "end", outlet }),
+  };
+}
+
+async function answer(message: Extract<ToThread, { call: number }>): Promise<void> {
+  const { call, body } = message;
+  try {
+    checkRoom(body, memoryBytes);
+    if (message.kind === "open")
+      return tell({ kind: "opened", call, session: await host.open(message.opener, body, outletOf(call)) });
+    await host.post(message.session, message.token, body);
+    tell({ kind: "taken", call });
+  } catch (error) {
+    const { status, code } = error instanceof HttpRefusal ? error : ({ status: 500, code: "internal" } as const);
+    const text = error instanceof HttpRefusal ? error.message : String((error as Error).stack ?? error);
+    tell({ kind: "refused", call, status, code, message: text });
+  }
+}
+
+port.on("message", (message: ToThread) => {
+  switch (message.kind) {
+    case "open":
+    case "post":
+      return void answer(message);
+    case "close":
+      return host.close(message.session, message.end);
+    case "flushed":
+      flushing.get(message.outlet)?.();
+      return void flushing.delete(message.outlet);
+  }
+});
+
+setInterval(() => {
+  const { sessions, executions, heldBytes } = core.counts;
+  tell({ kind: "counts", counts: { sessions, executions, heldBytes, heapBytes: getHeapStatistics().used_heap_size } });
+}, beatMs);

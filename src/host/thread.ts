@@ -1,0 +1,182 @@
+/**
+ * Runs the host in a thread with a heap of its own. The first session starts it. If it dies or hangs, its sessions end, and the
+ * next session starts another one. The program of the thread: thread-main.ts.
+ */
+import { setFlagsFromString } from "node:v8";
+import { Worker } from "node:worker_threads";
+import type { Logger } from "pino";
+import type { Registry } from "prom-client";
+import { refusalOf } from "../../api/problem.js";
+import type { End, Opener, Outlet, SessionHost } from "../../api/sessions/host.js";
+import { noSession } from "../../api/sessions/sessions.js";
+import { SlctError } from "../../protocol/errors.js";
+import { beatMs, type Counts, type FromThread, type HostLimits, type SessionEnd } from "./messages.js";
+import type { ThreadSettings, ToThread } from "./messages.js";
+import { measureHost, type HostMetrics } from "./metrics.js";
+
+export interface HostThreadOptions {
+  /** Begins the name of each session. */
+  readonly id: string;
+  readonly limits: HostLimits;
+  /** The URLs under which the thread reaches the cluster. Called for each new thread. */
+  readonly endpoints: () => Promise<readonly string[]>;
+  readonly logger: Logger;
+  readonly registry: Registry;
+  /** In place of thread-main.ts. */
+  readonly program?: URL;
+  /** A thread that says nothing for this long is ended. Default 10 s. */
+  readonly hangMs?: number;
+}
+
+/** One start of the thread. */
+interface Life {
+  readonly worker: Worker;
+  readonly watch: NodeJS.Timeout;
+  readonly calls: Map<number, { resolve(session: string): void; reject(error: Error): void }>;
+  readonly outlets: Map<number, { readonly outlet: Outlet; readonly worker: string; phase: "new" | "open" | "ended" }>;
+  counts: Counts;
+  /** Counted in ticks of the watch, so that a pause of the whole process is no hang. */
+  silentMs: number;
+}
+
+const noCounts: Counts = { sessions: 0, executions: 0, heldBytes: 0, heapBytes: 0 };
+const reasonLengthMax = 1000;
+const mebibyte = 1024 * 1024;
+
+export class HostThread implements SessionHost {
+  readonly #options: HostThreadOptions;
+  readonly #metrics: HostMetrics;
+  #life: Life | undefined;
+  #calls = 0;
+  #isStopped = false;
+
+  constructor(options: HostThreadOptions) {
+    this.#options = options;
+    this.#metrics = measureHost(options.registry, () => this.#life?.counts ?? noCounts);
+  }
+
+  async open(opener: Opener, bytes: Uint8Array, outlet: Outlet): Promise<string> {
+    const endpoints = await this.#options.endpoints();
+    if (this.#isStopped) throw new SlctError("no_leader", "This host is about to stop.");
+    const life = (this.#life ??= this.#start(endpoints));
+    const call = ++this.#calls;
+    life.outlets.set(call, { outlet, worker: opener.worker, phase: "new" });
+    return this.#ask(life, { kind: "open", call, opener, body: new Uint8Array(bytes) });
+  }
+
+  async post(session: string, token: string | undefined, bytes: Uint8Array): Promise<void> {
+    if (this.#life === undefined) throw noSession();
+    await this.#ask(this.#life, { kind: "post", call: ++this.#calls, session, token, body: new Uint8Array(bytes) });
+  }
+
+  close(session: string, end: End): void {
+    this.#life?.worker.postMessage({ kind: "close", session, end } satisfies ToThread);
+  }
+
+  /** Ends the thread for good, with the sessions that it still has. */
+  async stop(end: End): Promise<void> {
+    this.#isStopped = true;
+    if (this.#life) await this.#end(this.#life, end);
+  }
+
+  /** The body must be a copy: a Buffer can share its memory with others. */
+  #ask(life: Life, message: Extract<ToThread, { call: number }>): Promise<string> {
+    life.worker.postMessage(message, [message.body.buffer as ArrayBuffer]);
+    return new Promise((resolve, reject) => life.calls.set(message.call, { resolve, reject }));
+  }
+
+  #start(endpoints: readonly string[]): Life {
+    const { id, limits, logger, hangMs = 10_000 } = this.#options;
+    // These flags of the process would win over `resourceLimits`. The main thread keeps the limit that it has.
+    setFlagsFromString("--max-old-space-size=0");
+    setFlagsFromString("--max-heap-size=0");
+    const worker = new Worker(this.#options.program ?? new URL("thread-main.js", import.meta.url), {
+      workerData: { ...limits, id, endpoints } satisfies ThreadSettings,
+      // The SDK would read SLCT_TOKEN, and a session without a token would have those rights.
+      env: {},
+      execArgv: [],
+      resourceLimits: { maxOldGenerationSizeMb: Math.ceil(limits.memoryBytes / mebibyte) },
+    });
+    const watch = setInterval(() => {
+      if ((life.silentMs += beatMs) > hangMs) this.#lose(life, new Error(`it has hung for ${hangMs} ms`));
+    }, beatMs);
+    const life: Life = { worker, watch, calls: new Map(), outlets: new Map(), counts: noCounts, silentMs: 0 };
+    worker.on("message", (message: FromThread) => this.#life === life && this.#hear(life, message));
+    worker.on("error", (error) => this.#lose(life, error));
+    worker.on("exit", (code) => this.#lose(life, new Error(`it has exited with the code ${code}`)));
+    logger.info({ event: "host_started", memoryBytes: limits.memoryBytes }, "the thread of the host has started");
+    return life;
+  }
+
+  #hear(life: Life, message: FromThread): void {
+    life.silentMs = 0;
+    switch (message.kind) {
+      case "opened":
+      case "taken":
+      case "refused":
+        return settle(life, message);
+      case "write": {
+        const flushed = life.outlets.get(message.outlet)?.outlet.write(message.lines) ?? Promise.resolve();
+        const answer: ToThread = { kind: "flushed", outlet: message.outlet };
+        return void flushed.then(() => life.worker.postMessage(answer));
+      }
+      case "end":
+        life.outlets.get(message.outlet)?.outlet.end();
+        return void life.outlets.delete(message.outlet);
+      case "ended": {
+        // Its response ends later, after the last line.
+        const ended = [...life.outlets.values()].find(
+          (one) => one.phase === "open" && one.worker === message.end.worker,
+        );
+        if (ended) ended.phase = "ended";
+        return this.#report(message.end);
+      }
+      case "counts":
+        life.counts = message.counts;
+    }
+  }
+
+  #lose(life: Life, err: unknown): void {
+    if (this.#life !== life) return;
+    const isFull = (err as NodeJS.ErrnoException | null)?.code === "ERR_WORKER_OUT_OF_MEMORY";
+    const reason = `The thread of the host has ${isFull ? "run out of memory (--host-memory)" : "failed"}.`;
+    this.#options.logger.error({ event: "host_lost", err }, `${reason} The next session starts a new one.`);
+    this.#metrics.restarts.inc();
+    void this.#end(life, { code: isFull ? "overloaded" : "internal", reason });
+  }
+
+  async #end(life: Life, end: End): Promise<void> {
+    this.#life = undefined;
+    clearInterval(life.watch);
+    for (const call of life.calls.values()) call.reject(new SlctError("overloaded", end.reason));
+    for (const { outlet, worker, phase } of life.outlets.values()) {
+      if (phase === "new") continue;
+      if (phase === "open") void outlet.write(`${JSON.stringify({ Is: "end", Code: end.code, Reason: end.reason })}\n`);
+      outlet.end();
+      if (phase === "open") this.#report({ ...end, worker });
+    }
+    await life.worker.terminate();
+  }
+
+  #report({ worker, code, reason }: SessionEnd): void {
+    this.#metrics.countEnd(code);
+    const fields = { event: "session_ended", worker, code, reason: reason.slice(0, reasonLengthMax) };
+    this.#options.logger[usualEnds.has(code) ? "info" : "warn"](fields, "a session has ended");
+  }
+}
+
+/** The worker or the node has stopped. */
+const usualEnds: ReadonlySet<string> = new Set(["stopped", "closed", "no_leader"]);
+
+function settle({ calls, outlets }: Life, answer: Extract<FromThread, { call: number }>): void {
+  const [call, opening] = [calls.get(answer.call), outlets.get(answer.call)];
+  calls.delete(answer.call);
+  if (answer.kind === "refused") {
+    outlets.delete(answer.call);
+    const { status, code, message } = answer;
+    // A plain error is logged, and the client sees nothing of it.
+    return call?.reject(code === "internal" ? new Error(message) : refusalOf(status, code, message));
+  }
+  if (opening) opening.phase = "open";
+  call?.resolve(answer.kind === "opened" ? answer.session : "");
+}
