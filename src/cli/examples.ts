@@ -72,6 +72,7 @@ slct restore --from prod.slctarc --settings /etc/slct/slct.env
 slct bench --duration 30s --pairs 64
 slct check --settings /etc/slct/slct.env
 slct serve --id n1 --cluster-id test --data-dir data --callback-slots 0 --log-format text
+slct host --port 8090 -e 10.0.0.1:8081,10.0.0.2:8081
 slct token new shop --write order/,paid-
 slct context set prod --endpoints 10.0.0.1:8081,10.0.0.2:8081 --token-file admin.token
 slct context use prod && slct context rm test && slct context ls

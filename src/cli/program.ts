@@ -10,6 +10,7 @@ import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
 import { addDefinitions } from "./commands/definitions.js";
+import { addHost } from "./commands/host.js";
 import { addLimits } from "./commands/limits.js";
 import { addDev, addNodes, addTokens } from "./commands/nodes.js";
 import { addRuns } from "./commands/runs.js";
@@ -28,7 +29,7 @@ const groups = {
   [mainGroup]: [addDev, addRuns, addSchedules, addFindings, addWorkers, addLimits, addDefinitions],
   "Channels:": [addValues, addChannels],
   "States:": [addStates, addTimers, addEvents],
-  "Nodes:": [addNodes, addTokens],
+  "Nodes:": [addNodes, addHost, addTokens],
   "Cluster:": [addCluster],
   "Your shell:": [addContexts],
 };

@@ -36,19 +36,24 @@ const localNode = "http://127.0.0.1:8081";
 
 /** @throws UsageError */
 export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: readonly string[]; token?: string } {
-  const name = chosen.context ?? env["SLCT_CONTEXT"];
-  const written = chosen.endpoints ?? env["SLCT_ENDPOINTS"];
-  // A context that was named counts more than a variable that is always set.
-  const context =
-    written !== undefined && chosen.context === undefined ? undefined : contextOf(readContexts(env), name);
-  const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);
-  const tokenFile = chosen.tokenFile ?? context?.tokenFile;
+  const tokenFile = chosen.tokenFile ?? chosenContext(chosen, env)?.tokenFile;
   // `slct token new` prints the token, and then its line for the nodes.
   const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(checkedTokenFile(tokenFile)).split(/\r?\n/)[0];
-  return {
-    endpoints: endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints),
-    ...(token && { token }),
-  };
+  return { endpoints: endpointsOf(chosen, env), ...(token && { token }) };
+}
+
+/** It reads no token. @throws UsageError */
+export function endpointsOf(chosen: Chosen, env: Variables): readonly string[] {
+  const context = chosenContext(chosen, env);
+  const endpoints = chosen.endpoints ?? (context === undefined ? env["SLCT_ENDPOINTS"] : undefined);
+  return endpoints === undefined ? (context?.endpoints ?? [localNode]) : listOf(endpoints);
+}
+
+function chosenContext(chosen: Chosen, env: Variables): Place | undefined {
+  const written = chosen.endpoints ?? env["SLCT_ENDPOINTS"];
+  // A context that was named counts more than a variable that is always set.
+  if (written !== undefined && chosen.context === undefined) return undefined;
+  return contextOf(readContexts(env), chosen.context ?? env["SLCT_CONTEXT"]);
 }
 
 /** @throws UsageError if the token stands in place of its file */

@@ -1,0 +1,62 @@
+/**
+ * `slct host`: a host in a process of its own, which takes that load off the nodes. It logs to stderr as a node does.
+ */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import type { Server as TlsServer } from "node:tls";
+import { Router } from "express";
+import { Registry } from "prom-client";
+import { urlHost } from "../../api/addresses.js";
+import { defaultLimits } from "../../api/rules.js";
+import { Sessions } from "../../api/sessions/sessions.js";
+import { Credentials } from "../credentials.js";
+import type { Values } from "../options.js";
+import { openLog } from "../process.js";
+import { closeServer } from "../shutdown.js";
+import { idleSignals, onSignal } from "../signals.js";
+import { createHostServer } from "./server.js";
+import { HostThread } from "./thread.js";
+
+export interface HostConfig extends Pick<
+  Values,
+  "host" | "port" | "allowHost" | "hostSessions" | "hostMemory" | "bodyBytesMax" | "logFormat"
+> {
+  readonly endpoints: readonly string[];
+  /** Files of the certificate and its key. Absent: plain HTTP. */
+  readonly tls?: readonly [cert: string, key: string];
+}
+
+const stopping = { code: "no_leader", reason: "This host is about to stop. Open a session at another one." };
+
+/** Resolves after SIGTERM or SIGINT, when all sessions have ended. */
+export async function runHost(config: HostConfig): Promise<void> {
+  const { endpoints, bodyBytesMax } = config;
+  const signalled = new Promise<string>((resolve) => onSignal(resolve));
+  for (const signal of idleSignals) process.on(signal, () => undefined);
+  const id = `host-${randomBytes(4).toString("hex")}`;
+  const logger = openLog("info", { hostId: id }, config.logFormat);
+  const registry = new Registry();
+  const thread = new HostThread({
+    ...{ id, logger, registry },
+    limits: { sessionsMax: config.hostSessions, memoryBytes: config.hostMemory, bodyBytesMax },
+    endpoints: () => Promise.resolve(endpoints),
+  });
+  const limits = { ...defaultLimits, bodyBytesMax };
+  const sessions = new Sessions(thread, limits);
+  const credentials = new Credentials(config, logger);
+  const routes = Router().get("/metrics", async (_req, res) => {
+    res.type(registry.contentType).send(await registry.metrics());
+  });
+  const { certificate } = credentials;
+  const server = createHostServer({ sessions, limits, logger, allowHosts: config.allowHost, certificate, routes });
+  credentials.on("certificate", ({ cert, key }) => (server as unknown as TlsServer).setSecureContext({ cert, key }));
+  const host = config.host.replace(/^\[(.*)\]$/, "$1");
+  await once(server.listen(config.port, host), "listening");
+  const api = `http${certificate ? "s" : ""}://${urlHost(host)}:${(server.address() as AddressInfo).port}`;
+  logger.info({ event: "serving", api, endpoints, pid: process.pid }, "serving");
+
+  logger.info({ event: "stopping", reason: await signalled }, "stopping");
+  await Promise.all([sessions.stop(stopping).then(() => thread.stop(stopping)), closeServer(server)]);
+  logger.info({ event: "stopped" }, "stopped");
+}

@@ -1,0 +1,62 @@
+/**
+ * The HTTP server of a host outside of a node: the two routes of sessions, and `/healthz`.
+ *
+ * It checks no tokens. The host sends the token of each worker to the cluster, which does.
+ */
+import type { Server } from "node:http";
+import express, { type NextFunction, type Request, type Response, type Router } from "express";
+import type { Logger } from "pino";
+import { unbufferedHeaders } from "../../api/event-stream.js";
+import { defaultHttpOptions, hardenedServer, sendError, type Certificate } from "../../api/http.js";
+import { report } from "../../api/log.js";
+import { PageGuard } from "../../api/page-guard.js";
+import type { ApiLimits } from "../../api/rules.js";
+import type { Sessions } from "../../api/sessions/sessions.js";
+import { linesType } from "../../protocol/batch.js";
+import { SlctError } from "../../protocol/errors.js";
+
+export interface HostServerOptions {
+  /** Over a `HostThread`, or over `directHost` for a host in this thread. */
+  readonly sessions: Sessions;
+  readonly limits: ApiLimits;
+  readonly logger: Logger;
+  /** Names under which the server is reached, besides addresses and `localhost`. */
+  readonly allowHosts?: readonly string[];
+  /** Default: plain HTTP. */
+  readonly certificate?: Certificate | undefined;
+  /** Gets all other requests, after the page guard. An error that it throws becomes a problem document. */
+  readonly routes?: Router;
+}
+
+/** The server; it does not listen yet. */
+export function createHostServer(options: HostServerOptions): Server {
+  const { sessions, limits, logger, certificate, routes } = options;
+  const pages = new PageGuard(options.allowHosts ?? []);
+  const app = express();
+  app.disable("x-powered-by").disable("etag").enable("case sensitive routing").enable("strict routing");
+  app.use(async (req, _res, next) => {
+    const stranger = pages.check(req, false);
+    // A token does not excuse the name, as it does on a node: a page can make one up, and an open cluster takes any.
+    if (stranger !== undefined && req.path !== "/healthz") await pages.checkName(stranger);
+    next();
+  });
+  app.get("/healthz", (_req, res) => void res.set("Cache-Control", "no-store").json({ Alive: true }));
+  app.post("/session", (req, res) => sessions.serve({ req, res, headers: unbufferedHeaders(linesType) }));
+  app.post("/session/:id", async (req, res) => {
+    await sessions.post(req.params.id, req);
+    res.status(204).end();
+  });
+  if (routes) app.use(routes);
+  app.use(({ method, path }) => {
+    const help = "A host has only POST /session and POST /session/{id}. Send other requests to a node.";
+    throw new SlctError("not_found", `There is no route ${method} ${path}. ${help}`);
+  });
+  app.use((thrown: unknown, req: Request, res: Response, next: NextFunction) => {
+    if (res.headersSent) return next(thrown);
+    const isBadPath = thrown instanceof URIError;
+    const error = isBadPath ? new SlctError("bad_id", "The path is not valid percent-encoded UTF-8.") : thrown;
+    report({ logger }, error, { route: req.path.split("/", 2).join("/"), method: req.method });
+    sendError({ req, res, error });
+  });
+  return hardenedServer(app, { ...defaultHttpOptions, limits, certificate });
+}
