@@ -3,7 +3,7 @@
  */
 import { isDoneData, isProcessData } from "../protocol/format.js";
 import type { ProcessContext, StepContext } from "../sdk/process/context.js";
-import { extended } from "../sdk/process/instance.js";
+import { extended, type OwnContext } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
 import type { Fault, SentRequest } from "./test-cluster.js";
@@ -83,7 +83,8 @@ export class Run {
       map: (items, each, options) => p.map(items, (item, inner, n) => each(item, this.#contextOf(inner), n), options),
       loop: (carry, body) => p.loop(carry, (next, inner) => body(next, this.#contextOf(inner))),
     };
-    return extended(p, own);
+    const contextOf: OwnContext["contextOf"] = (scope) => this.#contextOf((p as P & OwnContext).contextOf(scope));
+    return extended(p, { ...own, contextOf });
   }
 
   async #attempt<T>(id: string, name: string, step: StepContext, run: (step: StepContext) => Promise<T>): Promise<T> {

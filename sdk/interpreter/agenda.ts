@@ -142,6 +142,13 @@ export function isTurnStored(run: Run): boolean {
   return task?.kind === "replay" && run.origin.data.journal.findLastIndex((entry) => readAs(entry, "wait")) >= task.at;
 }
 
+/** The entries that the replay has still to reach, up to the first one that a retry may drop. */
+export function* comingEntries({ agenda, origin: { data }, probe }: Run): Iterable<JournalEntry> {
+  const [task] = agenda;
+  const end = (probe && data.gaps?.at) ?? data.journal.length;
+  for (let at = task?.kind === "replay" ? task.at : end; at < end; at++) yield data.journal[at] as JournalEntry;
+}
+
 /** Whether the code waits for such an entry. It gets the others at once, when it asks for their operations. */
 function isAnswer(run: Run, entry: JournalEntry): boolean {
   switch (readEntry(entry).kind) {

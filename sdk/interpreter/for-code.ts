@@ -3,7 +3,7 @@
  *
  * Other folders import the interpreter only through for-code.ts and for-worker.ts.
  */
-export { isTurnStored, takeTurn, type Delivery, type Turn } from "./agenda.js";
+export { comingEntries, isTurnStored, takeTurn, type Delivery, type Turn } from "./agenda.js";
 export { hasBegunAround } from "./begun.js";
 export { notice, type Cancellation } from "./cancellation.js";
 export type { Commit, Outgoing } from "./commit.js";
@@ -19,12 +19,16 @@ export {
   addEffect,
   addOpen,
   bind,
+  cancelChild,
   dropRefusedValue,
   endOperation,
   endScope,
   interrupt,
+  interruptOne,
   interruptSelect,
   isWaiting,
+  leave,
+  leaveCancellationToCode,
   mismatchOf,
   mustStop,
   nameOperation,
@@ -53,6 +57,6 @@ export {
 } from "./run.js";
 export { beginPart, isInPart, lastOp, newScope, spawnsOf, type Scope } from "./scope.js";
 export { selectsMax } from "./selects.js";
-export { hasChangesOf, takesNewWay } from "./since.js";
+export { hasChangesOf, iterationOf, passedBy, takesNewWay } from "./since.js";
 export { mayRetry, newStep, type StepResult } from "./steps.js";
 export { restartIteration } from "./takeover.js";

@@ -236,6 +236,26 @@ export function interrupt(run: Run, error: Error): Answer[] {
   return answers;
 }
 
+/** For code that is told of a cancellation once, and interrupts its operations by itself. Only loops of a replay wait for that. */
+export function leaveCancellationToCode(run: Run): Answer[] {
+  run.main.thread.cancellation.tellsLater = false;
+  const loops = [...run.open.values()].filter((open) => open.kind === "loop" && open.untilCancelled !== undefined);
+  for (const { op } of loops) run.open.delete(op);
+  return loops.map((open) => ({ open, entry: { op: open.op, is: open.is, value: null } }));
+}
+
+/** Interrupts one operation. A step goes on to its end. @returns the end of a select, unless its result comes first */
+export function interruptOne(run: Run, open: Open, error: Error): Answer | undefined {
+  if (open.kind === "step") abortStep(run, open, error);
+  return open.kind === "select" && interruptSelect(run, open) ? { open, error } : undefined;
+}
+
+/** The next commit cancels this child. */
+export function cancelChild(run: Run, id: string): void {
+  if (!isRecorded(run)) addName(run, "bound", id);
+  run.bound.delete(id);
+}
+
 /** The run has failed: its selects are withdrawn, and its steps aborted. */
 export function stopThreads(run: Run, error: Error): void {
   for (const open of run.open.values()) {
@@ -278,7 +298,8 @@ export function endScope(run: Run, scope: Scope): void {
   endOperation(run, scope.path);
 }
 
-function leave(run: Run, open: Open): void {
+/** The code no longer waits for this operation. */
+export function leave(run: Run, open: Open): void {
   noteLeft(run, open);
   run.open.delete(open.op);
   run.stopped.set(open.op, open);

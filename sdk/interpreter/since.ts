@@ -56,11 +56,17 @@ export function withOlderWays(probed: Run, data: RunningData): RunningData {
 
 /** Whether code without the changes of `version` has come to this place, or may have. */
 function hasPassed(run: Run, version: string): boolean {
+  const from = passedBy(run);
+  return from !== undefined && !hasChangesOf(from, version);
+}
+
+/** The earlier version whose code has come to this place, or may have. */
+export function passedBy(run: Run): string | undefined {
   const move = moveOf(run);
-  return move !== undefined && (run.isReplay || move.isAhead) && !hasChangesOf(move.from, version);
+  return move && (run.isReplay || move.isAhead) ? move.from : undefined;
 }
 
 /** `4@17.` for `4@17.2`. Empty outside of loops. */
-function iterationOf(op: string): string {
+export function iterationOf(op: string): string {
   return /^.*@\d+\./.exec(op)?.[0] ?? "";
 }

@@ -15,8 +15,8 @@ import { external, type MessageRef } from "../values/start.js";
 export type Target = ProcessRef<never, unknown>;
 
 export interface StoredTarget extends Pick<
-  Target,
-  "name" | "version" | "task" | "timeout" | "priority" | "isExternal"
+  MessageRef,
+  "name" | "version" | "task" | "timeout" | "priority" | "isExternal" | "isUnpinned" | "isByName"
 > {
   /** What an activity or a handler has around its `input`. */
   readonly wrapper?: { readonly [member: string]: Json };
@@ -38,7 +38,7 @@ interface Unstarted {
 
 /** Undefined if the target has a `wrap` of the user, which cannot be stored. */
 export function storedTarget(target: MessageRef): StoredTarget | undefined {
-  const { name, version, task, to, timeout, priority, isExternal, wrap } = target;
+  const { name, version, task, to, timeout, priority, isExternal, isUnpinned, isByName, wrap } = target;
   if (wrap && !task && !to) return undefined;
   const wrapper = wrap?.(null as never);
   return {
@@ -48,6 +48,8 @@ export function storedTarget(target: MessageRef): StoredTarget | undefined {
     ...(isLimit(timeout) && { timeout }),
     ...(priority !== undefined && { priority }),
     ...(isExternal && { isExternal }),
+    ...(isUnpinned && { isUnpinned }),
+    ...(isByName && { isByName }),
     ...(isRecord(wrapper) && { wrapper }),
   };
 }

@@ -38,6 +38,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
   /** What this program lacks to run a process with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
+  /** Its code runs in another program: see sdk/host/. */
+  readonly isHosted?: true;
   /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */

@@ -165,9 +165,9 @@ function userOfLibrary(frames: readonly string[]): string | undefined {
 }
 
 /** Where the current operation was made. An `await` starts it later, from a stack without the user's code. */
-let origin: Error | undefined;
+let origin: Site | undefined;
 
-export function withOrigin<T>(made: Error, run: () => T): T {
+export function withOrigin<T>(made: Site, run: () => T): T {
   const before = origin;
   origin = made;
   try {
@@ -177,12 +177,13 @@ export function withOrigin<T>(made: Error, run: () => T): T {
   }
 }
 
-/** An error whose stack leads to the code that asks for an operation. */
-export function callSite(): Error {
+/** Leads to the code that asks for an operation. */
+export function callSite(): Site {
   return origin ?? new Error();
 }
 
-export type Site = { readonly stack?: string | undefined };
+/** A stack, or the line that code in another program has named. */
+export type Site = { readonly stack?: string | undefined; readonly place?: string | undefined };
 type StepSite = Site & { readonly source: string };
 
 /** By workflow and label. Only the text of a stack is kept, because an error holds on to its run. */
@@ -192,6 +193,7 @@ const stepSitesMax = 100;
 
 /** As {@link callSite}, which is the most expensive part of a step. Steps with the same name and code get the site of the first. */
 export function stepSite(workflow: object, label: string, code: unknown): Site {
+  if (origin) return origin;
   const sites = stepSites.get(workflow) ?? new Map<string, StepSite>();
   const [known, source] = [sites.get(label), String(code)];
   if (known?.source === source) return known;
@@ -202,8 +204,8 @@ export function stepSite(workflow: object, label: string, code: unknown): Site {
 }
 
 /** The line of user code that called the SDK. */
-export function placeOf(stack: string | undefined): string {
-  return lineIn(stack) ?? "an unknown place";
+export function placeOf({ stack, place }: Site): string {
+  return place ?? lineIn(stack) ?? "an unknown place";
 }
 
 function framesOf(stack: string): string[] {

@@ -10,6 +10,7 @@ import {
   bind,
   interrupt,
   isTurnStored,
+  leaveCancellationToCode,
   mismatchOf,
   mustStop,
   nameOperation,
@@ -50,10 +51,24 @@ import { Values } from "./values.js";
 export interface OwnContext extends LoopContext {
   readonly instance: Instance;
   readonly request: (name: string) => Requested<unknown, unknown>;
+  /** The `p` of another scope of this run. */
+  readonly contextOf: (scope: Scope) => OwnContext;
   /** An object must answer a message whose handler is still in a loop. */
   readonly leaveLoop: () => void;
   /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
   readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
+}
+
+/** Code in another program, which must be told what the promises of `p` cannot say. */
+export interface RemoteCode {
+  /** False: the worker must not keep it while its run waits. */
+  readonly mayStay: boolean;
+  /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
+  cancelled(error: Error): void;
+  /** The service has stored a commit. */
+  stored(): void;
+  /** The code gets no further turn. */
+  closed(): void;
 }
 
 /** The end of a warning about something that will never be done. */
@@ -106,6 +121,7 @@ export class Instance {
   callers: readonly string[] | undefined;
   /** For each select that has taken a request without an answer so far: the function that tells its caller so. */
   readonly unanswered = new Map<string, (hasThrown: boolean) => void>();
+  remote: RemoteCode | undefined;
   /** The code has asked for a signal. */
   hasInbox = false;
   /** How many workers have taken the run since it was last put back. */
@@ -133,7 +149,7 @@ export class Instance {
     const is = labelOf(operation);
     this.turns.admit(is, code);
     const named = nameOperation(this.run, scope, operation, is);
-    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite().stack) });
+    if (this.settings.isTraced) this.trace.push({ op: named.op, is, place: placeOf(callSite()) });
     const mismatch = mismatchOf(this.run, named, given);
     if (mismatch) throw this.turns.mismatch(mismatch);
     return named;
@@ -241,6 +257,13 @@ export class Instance {
   interrupt(begun: readonly Cancellation[], error: Error): void {
     for (const one of begun) this.#controllers.get(one)?.abort(error);
     for (const answer of interrupt(this.run, error)) this.answer(answer);
+  }
+
+  /** Tells the code that its run is cancelled or has timed out. Must be called in a turn. */
+  cancel(begun: readonly Cancellation[], error: Error): void {
+    if (this.remote === undefined) return this.interrupt(begun, error);
+    this.remote.cancelled(error);
+    for (const answer of leaveCancellationToCode(this.run)) this.answer(answer);
   }
 
   /**

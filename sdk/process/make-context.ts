@@ -65,6 +65,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     info: infoOf(instance),
     log: instance.settings.log.lines,
     instance,
+    contextOf: (other) => makeContext(other, instance),
     leaveLoop: () => leaveLoop(scope),
     accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
   };

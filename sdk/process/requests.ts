@@ -30,7 +30,8 @@ const hasCaller: StandardSchema = {
 export function request(scope: Scope, instance: Instance, name: string): Requested<unknown, unknown> {
   const { id, process } = instance.settings;
   const input = requestOf(process, name, "input");
-  if (input === name) throw new TypeError(`p.request: declare ${name} in the option requests of ${process.name}`);
+  if (input === name && !process.isHosted)
+    throw new TypeError(`p.request: declare ${name} in the option requests of ${process.name}`);
 
   const read = (result: ResultOut): Asked<unknown, unknown> => {
     const { stored, headers } = openLetter(instance, name, result);

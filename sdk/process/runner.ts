@@ -55,7 +55,14 @@ export class Runner {
     if (migrating === undefined || broken?.code !== "journal_mismatch") return runner;
     const op = broken.details["Op"] as string;
     const again = !hasBegunAround(settings, op) && restartIteration(op, runner.run.data, migrating);
-    return again ? Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) }) : runner;
+    if (!again) return runner;
+    runner.close();
+    return Runner.open({ ...settings, data: again.data, left: new Map([...left, ...again.left]) });
+  }
+
+  /** To be called when the code gets no further turn. Its record can still be read. */
+  close(): void {
+    this.instance.remote?.closed();
   }
 
   /**
@@ -71,6 +78,7 @@ export class Runner {
   /** A new runner, whose code knows what the service has refused. */
   async rewind({ origin, error, results }: Rewind): Promise<Runner> {
     const again = await Runner.open({ ...this.instance.settings, ...origin });
+    this.close();
     again.instance.attempt = this.instance.attempt;
     if (error) await again.#turn(() => again.#refuse(error));
     await again.deliver(results);
@@ -102,6 +110,7 @@ export class Runner {
     step(this.run, { kind: "stored", commit });
     step(this.run, { kind: "time", nowMs: this.instance.settings.nowMs() });
     this.instance.settings.log.stored();
+    this.instance.remote?.stored();
   }
 
   /** A mistake in the notes must not fail or repeat a step that has done its work. */
@@ -123,8 +132,7 @@ export class Runner {
       const turn = next;
       if (turn.kind === "mismatch") instance.turns.mismatch(turn.mismatch);
       else await this.#turn(() => this.#begin(turn));
-      const between = instance.turns.takeBetween();
-      if (between) await this.#turn(await between);
+      for (let between; (between = instance.turns.takeBetween());) await this.#turn(await between);
       for (let thrown = instance.takeError(); thrown && !isOver(run); thrown = instance.takeError()) {
         const { error, handle } = thrown;
         await this.#turn(() => (handle ? handle(error) : void this.#fail(error, false)));
@@ -145,7 +153,7 @@ export class Runner {
       case "answer":
         return this.instance.answer(turn.answer);
       case "cancel":
-        return this.instance.interrupt(turn.aborted, turn.error);
+        return this.instance.cancel(turn.aborted, turn.error);
       case "undo":
         return this.#beginUndo();
     }

@@ -63,7 +63,7 @@ export class Turns {
     if (isOver(this.#run)) throw brokenBy(this.#run) ?? new SlctError("not_durable", `${label}: the run has ended`);
     const stack = stepCode && this.#mayAsk ? stepSite(this.#settings.process, label, stepCode) : callSite();
     if (!this.#mayAsk) {
-      const when = `in a step, or after awaiting something that is not p's (${placeOf(stack.stack)})`;
+      const when = `in a step, or after awaiting something that is not p's (${placeOf(stack)})`;
       throw this.break(new SlctError("not_durable", `run ${this.#settings.id}: ${label} was asked for ${when}`));
     }
     this.#last = { label, stack };
@@ -87,7 +87,7 @@ export class Turns {
     const [what, Place] =
       asked === undefined
         ? ["did not ask for anything there", this.last]
-        : [`now asks for "${asked}"`, placeOf(callSite().stack)];
+        : [`now asks for "${asked}"`, placeOf(callSite())];
     const sides = `the journal has "${recorded}", the code ${what} (${Place})`;
     const message = `run ${this.#settings.id}, operation ${op}: ${sides}. Give changed code a new version`;
     const details = { Op: op, Recorded: recorded, ...(asked !== undefined && { Asked: asked }), Place };
@@ -97,7 +97,7 @@ export class Turns {
   /** The last operation that the code asked for, for messages. */
   get last(): string {
     if (this.#last === undefined) return "at its begin";
-    return `after "${this.#last.label}", ${placeOf(this.#last.stack.stack)}`;
+    return `after "${this.#last.label}", ${placeOf(this.#last.stack)}`;
   }
 
   /** Whether the code runs and has no open operation, so that it must be awaiting something else. */
@@ -108,7 +108,11 @@ export class Turns {
   }
 
   async #waitForOther(): Promise<void> {
-    const { id, foreignMs, warn } = this.#settings;
+    const { id, process, foreignMs, warn } = this.#settings;
+    if (process.isHosted) {
+      const stuck = `run ${id} waits for something that is no step, select or timer, so it can never continue`;
+      return void this.break(new SlctError("not_durable", `${stuck} (${this.last})`));
+    }
     const moved = await new Promise<boolean>((resolve) => {
       const timer = setTimer(() => resolve(false), foreignMs);
       this.#onActivity = () => {

@@ -67,7 +67,7 @@ export function waiting(scope: Scope, instance: Instance): Waiting {
         if (++selects !== 2) return;
         const advice = "It begins again with each select: for one time over several use p.deadline";
         instance.settings.warn(
-          `p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite().stack)}). ${advice}`,
+          `p.after(${JSON.stringify(duration)}) is selected twice (${placeOf(callSite())}). ${advice}`,
         );
       };
       return alone({ ...cases.after(duration), check }, nothing);
@@ -93,7 +93,7 @@ export function awaitable<Outcome, T>(
   read: (outcome: Outcome) => T,
 ): Case<Outcome> & Awaitable<T> {
   let promise: Promise<T> | undefined;
-  const made = new Error();
+  const made = callSite();
   const begun = () =>
     (promise ??= withOrigin(made, () => selectIn(scope, instance, { only: both })).then((selected) =>
       read(selected as Outcome),
@@ -187,7 +187,7 @@ function warnOfOpenReceive({ thread }: Scope, { run, settings }: Instance, bodie
   const isBeside = (open: Open | undefined) =>
     open?.kind === "select" && open.thread === thread && received.has(onlyReceive(open));
   if (![...run.registered.keys()].some((op) => isBeside(run.open.get(op)))) return;
-  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite().stack)})`;
+  const what = `"${labelOfBodies(bodies)}" receives beside a receive that is still open (${placeOf(callSite())})`;
   settings.warn(`${what}. If it has lost a Promise.race, it takes the next message: use p.select`);
 }
 

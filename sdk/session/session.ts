@@ -32,6 +32,8 @@ export class Session implements Holdings, Arrivals {
   readonly #queued = new Set<Held>();
   readonly #touched = new Set<Held>();
   #stoppedMs = Infinity;
+  /** When the grace of the stop ends. */
+  #overMs = Infinity;
   #wakeMs = Infinity;
 
   constructor(settings: Settings, experience: Experience) {
@@ -69,7 +71,10 @@ export class Session implements Holdings, Arrivals {
       case "called":
         core.mode = "called";
         return this.arrive(event.state, "poll");
+      case "taken":
+        return this.arrive(event.state, core.isStopping ? "lock" : "poll");
       case "stop":
+        this.#overMs = Math.min(this.#overMs, core.nowMs + (event.graceMs ?? core.settings.graceMs));
         if (core.isStopping) return;
         [core.mode, this.#stoppedMs] = ["draining", core.nowMs];
         return this.#touch(this.#queued);
@@ -168,8 +173,8 @@ export class Session implements Holdings, Arrivals {
   /** @returns when the next part of the stop is due */
   #advanceStop(): number {
     const core = this.#core;
-    const { drainMs, graceMs } = core.settings;
-    const [drainedMs, overMs] = [this.#stoppedMs + Math.min(drainMs, graceMs), this.#stoppedMs + graceMs];
+    const overMs = this.#overMs;
+    const drainedMs = Math.min(this.#stoppedMs + core.settings.drainMs, overMs);
     if (core.nowMs < drainedMs) return drainedMs;
     if (core.mode === "draining") {
       core.mode = "closing";

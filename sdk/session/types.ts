@@ -64,7 +64,11 @@ export interface Step {
 export type Outcome = { readonly answer: unknown } | { readonly error: unknown };
 
 export type Event =
-  | { readonly kind: "start" | "time" | "stop" }
+  | { readonly kind: "start" | "time" }
+  /** A later stop can shorten the grace. Default: that of the settings. */
+  | { readonly kind: "stop"; readonly graceMs?: number | undefined }
+  /** The worker has taken the lock of this run by itself. */
+  | { readonly kind: "taken"; readonly state: StateOut }
   /** The service has called with a run. The session stops when it has let that go. */
   | { readonly kind: "called"; readonly state: StateOut }
   | { readonly kind: "answered"; readonly request: RequestId; readonly outcome: Outcome }

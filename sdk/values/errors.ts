@@ -130,10 +130,20 @@ export function writeError(error: unknown, traceOf: Tracer = receivedTrace): Wri
   return withBoundedTrace(write(error, new Excerpt(), causesMax, traceOf));
 }
 
-/** Undefined unless {@link readError} has made the error. */
+const remoteTraces = new WeakMap<object, Trace>();
+
+/** What code in another program has thrown, if that is no Failure. So a step that throws it is retried. */
+export function remoteError(written: WrittenError): Error {
+  const { message, code, cause } = written;
+  const error = Object.assign(new Error(message, cause && { cause: readError(cause) }), code !== undefined && { code });
+  remoteTraces.set(error, traceIn(written));
+  return error;
+}
+
+/** Undefined unless {@link readError} or {@link remoteError} has made the error. */
 export function receivedTrace(error: object): Trace | undefined {
   if (!(error instanceof Failure) || Object.getOwnPropertyDescriptor(error, "frames")?.enumerable !== false)
-    return undefined;
+    return remoteTraces.get(error);
   return traceIn({ class: error.className, frames: error.frames });
 }
 

@@ -145,6 +145,7 @@ class Activation {
       }
     } catch (error) {
       this.#abortSteps();
+      this.#runner.close();
       if (isSlctError(error, "lock_error", "not_found")) throw error;
       this.#holder.remains = { ...this.#holder.remains, rescue: await this.#rescue(error).catch(() => null) };
       throw error;
@@ -380,6 +381,7 @@ class Activation {
     const { client, subject } = this.#holder;
     const { run, instance } = this.#runner;
     const outcome = outcomeOf(run);
+    if (outcome) this.#runner.close();
     if (outcome)
       this.#runtime.reports.ended(subject, {
         outcome,

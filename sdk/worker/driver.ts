@@ -6,7 +6,7 @@ import { withoutPlaces } from "../../protocol/trace.js";
 import type { Client } from "../client.js";
 import { Session } from "../session/session.js";
 import type { Call, Effect, Event, HandOut, Outcome, Report, RequestId, RunEvent, Settings } from "../session/types.js";
-import type { SlctError } from "../values/errors.js";
+import { SlctError } from "../values/errors.js";
 import { activate } from "./activation.js";
 import { Holder } from "./holder.js";
 import { subjectOf } from "./logger.js";
@@ -16,6 +16,15 @@ import type { Runtime } from "./runtime.js";
 
 /** The default reason of an abort is a new error, with a stack that nobody reads. */
 const cancelled = new Error("the answer is no longer needed");
+const halted = new SlctError("lock_error", "the worker has halted");
+
+/** What a worker for code in another program adds. */
+export interface DriverHooks {
+  /** Gives the state from which a run that has arrived is opened. */
+  readonly opening: (state: StateOut) => StateOut;
+  /** The service is away, or refuses the polls. */
+  readonly noContact: (error: unknown) => void;
+}
 
 export class Driver {
   /** Resolves when the session has stopped, with the error for which it left its last run, if any. */
@@ -28,12 +37,15 @@ export class Driver {
   /** To make a signal takes about 2 % of the time of a step, so requests reuse them. */
   readonly #spare: AbortController[] = [];
   readonly #holders = new Map<HandOut, Holder>();
+  readonly #hooks: DriverHooks | undefined;
   #isPerforming = false;
+  #isHalted = false;
   #left: { readonly error: unknown } | undefined;
   #cancelTimer: (() => void) | undefined;
   #onStopped = (): void => undefined;
 
-  constructor(settings: Settings, runtime: Runtime, service: Service, client: Client | undefined) {
+  constructor(settings: Settings, runtime: Runtime, service: Service, client: Client | undefined, hooks?: DriverHooks) {
+    this.#hooks = hooks;
     this.#session = new Session(settings, runtime.experience);
     this.#runtime = runtime;
     this.#service = service;
@@ -45,14 +57,27 @@ export class Driver {
     return this.#session.running;
   }
 
+  holds(id: string): boolean {
+    return this.#session.holds(id);
+  }
+
+  /** Ends all work as a crash would: it sends no further request, and so leaves its locks as they are. */
+  halt(): void {
+    this.#isHalted = true;
+    this.#cancelTimer?.();
+    for (const request of this.#requests.values()) request.abort(cancelled);
+    for (const holder of this.#holders.values()) holder.take({ kind: "abort", error: halted });
+  }
+
   step(event: Event): void {
+    if (this.#isHalted) return;
     this.#session.step(event, this.#runtime.clock.now());
     // An effect may call user code, which may cause the next event.
     if (this.#isPerforming) return;
     this.#isPerforming = true;
     try {
       for (let effects; (effects = this.#session.takeReady()).length > 0;)
-        for (const one of effects) this.#perform(one);
+        for (const one of effects) if (!this.#isHalted) this.#perform(one);
     } finally {
       this.#isPerforming = false;
     }
@@ -114,7 +139,7 @@ export class Driver {
     const send = (event: RunEvent) => this.step({ kind: "run", handOut, event });
     const holder = new Holder(state, this.#client, send);
     this.#holders.set(handOut, holder);
-    activate(state, holder, this.#runtime).then(
+    activate(this.#hooks?.opening(state) ?? state, holder, this.#runtime).then(
       () => send({ kind: "closed" }),
       (error: unknown) => send({ kind: "threw", error, ...holder.remains }),
     );
@@ -128,7 +153,8 @@ export class Driver {
       case "waitRefused":
         return reports.refused("a wait is refused, so the worker asks without waiting", report.error);
       case "noContact":
-        return reports.write({ level: "error", text: `no work comes from the service: ${reasonOf(report.error)}` });
+        reports.write({ level: "error", text: `no work comes from the service: ${reasonOf(report.error)}` });
+        return this.#hooks?.noContact(report.error);
       case "contact":
         return reports.write({ level: "info", text: "the service gives work again" });
       case "left": {

@@ -48,6 +48,7 @@ export async function open(state: StateOut, data: StoredData, holder: Holder, ru
   const options = await optionsOf(state, data, holder, runtime);
   const runner = await Runner.open(Object.assign({}, options, withoutSpill(options.data, data.spilled)));
   if (options.process.keepsOlderWays || !isFirstStepUnknown(state, runner.run)) return runner;
+  runner.close();
   const why = `a worker of version ${data.version} died with it, and may have begun a first step that is not recorded`;
   const risk = `If this version begins with another step, that one gets its idempotency key`;
   const advice = `Start a worker with version ${data.version}. If both begin alike, resume the run when it is paused`;
@@ -91,8 +92,11 @@ export async function completeRetry(
 
 /** The data with which a run continues after a retry, a reset or a fork. @throws SlctError if the code does not fit */
 export async function withoutGaps(options: Settings): Promise<RunningData> {
-  const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) =>
-    (await Runner.open({ ...options, data, mayHaveBegun, isProbe: true })).run;
+  const probe = async (data: RunningData, mayHaveBegun = options.mayHaveBegun) => {
+    const runner = await Runner.open({ ...options, data, mayHaveBegun, isProbe: true });
+    runner.close();
+    return runner.run;
+  };
   const given = options.data;
   const owed =
     given.retried?.isOwed &&

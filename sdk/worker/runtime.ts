@@ -103,19 +103,27 @@ export class Runtime {
   }
 
   keep(id: string, runner: Runner, life: string): void {
-    if (this.#keptMax === 0) return;
+    this.evict(id);
+    if (this.#keptMax === 0 || runner.instance.remote?.mayStay === false) return runner.close();
     this.#kept.set(id, { runner, life });
     const [oldest] = this.#kept.keys();
-    if (this.#kept.size > this.#keptMax && oldest !== undefined) this.#kept.delete(oldest);
+    if (this.#kept.size > this.#keptMax && oldest !== undefined) this.evict(oldest);
+  }
+
+  /** Removes a run from memory, if it waits there. */
+  evict(id: string): void {
+    this.#kept.get(id)?.runner.close();
+    this.#kept.delete(id);
   }
 
   /** Removes a process from memory and returns it, if it is as new as the state. */
   take(id: string, life: string, turns: number): Runner | undefined {
     const kept = this.#kept.get(id);
+    if (kept === undefined) return undefined;
+    const { run } = kept.runner;
+    if (kept.life !== life || run.turns !== turns || run.phase.is === "broken") return void this.evict(id);
     this.#kept.delete(id);
-    if (kept === undefined || kept.life !== life) return undefined;
-    const { runner } = kept;
-    return runner.run.turns === turns && runner.run.phase.is !== "broken" ? runner : undefined;
+    return kept.runner;
   }
 
   isKept(id: string): boolean {

@@ -1,14 +1,12 @@
 /**
  * A worker: a session that polls, with its driver, its name and its pulse.
  */
+import { assemble, type Identity } from "./assemble.js";
 import { clientOf, uniqueName } from "./connection.js";
-import { Driver } from "./driver.js";
 import type { Measured } from "./metrics.js";
 import { settingsOf, type WorkerOptions } from "./options.js";
-import { startPulse } from "./pulse.js";
-import { serviceOf, type Service } from "./requests.js";
-import { startDeclaring } from "./declarations.js";
-import { Runtime, type RuntimeOptions } from "./runtime.js";
+import { startPulse, type Pulse } from "./pulse.js";
+import type { Runtime } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */
 export interface Worker {
@@ -30,19 +28,13 @@ export function worker(options: WorkerOptions): Worker {
   const client = clientOf(options);
   const { hasPulse, ...settings } = settingsOf(options);
   if (client === undefined) throw new TypeError("a worker needs endpoints or a client");
-  const onLate: RuntimeOptions["onLate"] = (id, error) => driver.step({ kind: "broken", id, error });
-  const name = uniqueName(options);
-  const runtime = new Runtime({ onLate, ...options }, hasPulse ? name : options.name);
-  const pulse = hasPulse ? startPulse(client, name, runtime.warn) : undefined;
-  const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
-  const send = serviceOf(client, settings.leaseMs, { worker: pulse ? name : options.name, serves });
-  const declaring = startDeclaring(runtime, client);
-  const service: Service = (call, given) => {
-    declaring.heard();
-    return send(call, given);
+  const name = hasPulse ? uniqueName(options) : options.name;
+  let pulse: Pulse | undefined;
+  const identify = ({ warn }: Runtime): Identity => {
+    pulse = hasPulse ? startPulse(client, name as string, warn) : undefined;
+    return { worker: pulse ? name : options.name, hasOwnName: pulse !== undefined };
   };
-  const own = { names: runtime.registry.names, hasOwnName: pulse !== undefined };
-  const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client);
+  const { runtime, driver, declaring } = assemble({ ...options, name }, { client, settings, identify });
   const started: Worker & Measured = {
     slots: settings.concurrency,
     get running() {

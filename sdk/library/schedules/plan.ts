@@ -106,7 +106,7 @@ function checkCron(times: Timetable): void {
 
 function targetOf(process: MessageRef, warn: Warn): Target {
   if (!process) throw new TypeError(`The workflow of a schedule is ${shown(process)}.`);
-  const { name, version, task, within, timeout, priority, isExternal, to } = process;
+  const { name, version, task, within, timeout, priority, isExternal, isUnpinned, isByName, to } = process;
   if (to) throw new TypeError("A schedule starts workflows, not messages.");
   if (version === undefined) warn("No worker can run its workflow. Give `set` the definition that `workflow` returns.");
   const hasPriority = Number.isSafeInteger(priority);
@@ -124,6 +124,7 @@ function targetOf(process: MessageRef, warn: Warn): Target {
     task,
     within,
     isExternal,
+    ...(isUnpinned && { isUnpinned, isByName }),
     ...(hasPriority && { priority }),
     ...(hasTimeout && { timeout }),
   } as Target;

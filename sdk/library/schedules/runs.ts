@@ -4,7 +4,7 @@
 import { queuedName } from "../../../protocol/internal.js";
 import { otherwise, type Json } from "../../client.js";
 import type { ProcessRef } from "../../values/reference.js";
-import type { RunOptions } from "../../values/start.js";
+import type { MessageRef, RunOptions } from "../../values/start.js";
 import type { ProcessContext } from "../../process/context.js";
 import { process } from "../../process/definition.js";
 import type { OwnContext } from "../../process/instance.js";
@@ -12,8 +12,8 @@ import { isAlive, type Run, type Seen } from "./overlap.js";
 
 /** The process to start, as JSON. */
 export type Target = Pick<
-  ProcessRef<Json, unknown>,
-  "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal"
+  ProcessRef<Json, unknown> & MessageRef,
+  "name" | "version" | "task" | "within" | "timeout" | "priority" | "isExternal" | "isUnpinned" | "isByName"
 >;
 
 interface Start extends Pick<RunOptions, "labels"> {

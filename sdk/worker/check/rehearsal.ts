@@ -36,13 +36,15 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
   const { gaps, queued, admission, partial } = found.data;
   // Its selects are not those of its code.
   if (gaps) return void (await withoutGaps(settingsOf(withoutSelects(rehearsal))));
-  if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal))));
+  if (queued ?? admission?.at) return void (await replayed(settingsOf(withoutSelects(rehearsal)))).close();
   const isRepeated = (state.Attempt ?? 1) > 1;
   let runner = await replayed(isRepeated ? settingsOfRepeated(rehearsal) : settingsOf(rehearsal));
   const left = outcomeOf(runner.run) && !partial ? openWorkOf(runner.run) : undefined;
+  if (left !== undefined) runner.close();
   if (left !== undefined) return endsBefore(runner, left);
   await runner.deliver(state.Results);
   for (let rewind; (rewind = runner.withoutInvalidValue());) runner = await runner.rewind(rewind);
+  runner.close();
   const error = brokenBy(runner.run);
   if (error && isGuess(runner.run)) {
     const { text, ...problem } = problemOf(error, state.ID);
@@ -63,6 +65,7 @@ export async function rehearseOpen(rehearsal: Rehearsal): Promise<Problem | unde
 /** A completed run shows where open ones can get. The code may go on behind its journal. @throws what breaks it */
 export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem | undefined> {
   const runner = await replayed({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: undefined });
+  runner.close();
   const { unreplayed } = runner.run;
   return unreplayed && isOfCode(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
 }
@@ -126,9 +129,11 @@ async function replayed(settings: Settings): Promise<Runner> {
   return runner;
 }
 
-function throwIfBroken({ run }: Runner): void {
-  const error = brokenBy(run);
-  if (error) throw error;
+function throwIfBroken(runner: Runner): void {
+  const error = brokenBy(runner.run);
+  if (error === undefined) return;
+  runner.close();
+  throw error;
 }
 
 /** Whether the code only differs from a step that other runs have begun at that place. */

@@ -1,0 +1,48 @@
+/**
+ * Puts the parts of a worker that polls together. It sends no poll before its driver gets `start`.
+ */
+import type { Client } from "../client.js";
+import type { Settings } from "../session/types.js";
+import { startDeclaring, type Declaring } from "./declarations.js";
+import { Driver, type DriverHooks } from "./driver.js";
+import type { WorkerOptions } from "./options.js";
+import { serviceOf, type Service } from "./requests.js";
+import { Runtime, type RuntimeOptions } from "./runtime.js";
+
+export interface Identity extends Pick<Settings, "hasOwnName"> {
+  /** The name under which it holds runs. Default: that of the client. */
+  readonly worker: string | undefined;
+}
+
+interface Assembly {
+  readonly client: Client;
+  readonly settings: Omit<Settings, "names" | "hasOwnName">;
+  /** Called when the definitions are known to be right. */
+  readonly identify: (runtime: Runtime) => Identity;
+  readonly hooks?: DriverHooks;
+}
+
+export interface WorkerParts {
+  readonly runtime: Runtime;
+  readonly driver: Driver;
+  readonly declaring: Declaring;
+}
+
+export function assemble(
+  options: Omit<WorkerOptions, "name"> & { readonly name: string | undefined },
+  { client, settings, identify, hooks }: Assembly,
+): WorkerParts {
+  const onLate: RuntimeOptions["onLate"] = (id, error) => driver.step({ kind: "broken", id, error });
+  const runtime = new Runtime({ onLate, ...options }, options.name);
+  const { worker, hasOwnName } = identify(runtime);
+  const serves = runtime.registry.serves((options.activities ?? []).map(({ activity }) => activity));
+  const send = serviceOf(client, settings.leaseMs, { worker, serves });
+  const declaring = startDeclaring(runtime, client);
+  const service: Service = (call, given) => {
+    declaring.heard();
+    return send(call, given);
+  };
+  const own = { names: runtime.registry.names, hasOwnName };
+  const driver: Driver = new Driver({ ...settings, ...own }, runtime, service, client, hooks);
+  return { runtime, driver, declaring };
+}
