@@ -41,9 +41,9 @@ writeFileSync(join(application, "package.json"), JSON.stringify(manifest(whole),
 const options = ["--ignore-scripts", "--silent", "--pack-destination", packages];
 execFileSync("npm", ["pack", projectDir, application, ...options], { stdio: "inherit" });
 
-/** Schedules need `croner`. */
+/** Schedules need `croner`, and the host needs `ajv`. */
 function needsNoPackage(path: string): boolean {
-  return !relative(projectDir, path).includes("schedules");
+  return !/schedules|sdk[\\/]host/.test(relative(projectDir, path));
 }
 
 function manifest({ version, license, type, engines, exports, typesVersions, ...rest }: Manifest): object {

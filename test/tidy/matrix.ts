@@ -84,6 +84,7 @@ export const matrix: readonly Row[] = [
   { from: sdk("library"), may: library },
   { from: sdk("flow"), may: [sdk("flow"), ...library] },
   { from: sdk("worker"), may: [sdk("worker", "session"), interpreterForWorker, ...library] },
+  { from: sdk("host"), may: [openSdk, /^ajv$/] },
   { from: /^sdk\/otel\.ts$/, may: [openSdk, /^@opentelemetry\/api$/] },
   { from: /^sdk\/ai(\/|\.ts$)/, may: [sdk("ai"), ...library, /^ai$/] },
   // The package `ai` is optional.

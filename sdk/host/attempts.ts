@@ -1,0 +1,169 @@
+/**
+ * The attempts of steps that one worker runs, from the order until the worker may forget the outcome.
+ *
+ * They belong to a run and not to an execution: when the code of a run is replayed after a refusal, its steps continue.
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { RunningData } from "../../protocol/run.js";
+import type { Run } from "../interpreter/for-code.js";
+import type { StepContext } from "../process/context.js";
+import { Failure, remoteError, writeError } from "../values/errors.js";
+import { failureOf, writtenErrorOf } from "./errors.js";
+import type { Link } from "./link.js";
+import type { AttemptMessage, Ended } from "./messages.js";
+import { wrong } from "./schemas.js";
+
+/** Characters that one attempt has published and that wait for room in its stream. */
+const waitingLengthMax = 4 * 1024 * 1024;
+/** What a waiting value costs besides its text. */
+const valueWeight = 200;
+
+/** The same for no two attempts, even if a retry has repeated a step with its key. The ID of the run comes after a space. */
+export function attemptId(
+  id: string,
+  { retried }: Pick<RunningData, "retried">,
+  step: Pick<StepContext, "idempotencyKey" | "attempt">,
+): string {
+  return `${step.idempotencyKey}.${retried?.round ?? 0}.${step.attempt} ${id}`;
+}
+
+export interface Order {
+  readonly run: Run;
+  /** Of the execution. */
+  readonly number: number;
+  /** The names that the worker and the journal have for the step. */
+  readonly op: string;
+  readonly entry: string;
+}
+
+interface Held {
+  executions: number;
+  /** Attempts whose end is not stored. */
+  ended: { readonly n: number; readonly entry: string }[];
+}
+
+export class Attempts {
+  /** Characters of published values that wait. */
+  weight = 0;
+  readonly #link: Link;
+  /** By the ID of the run, while it has an execution. */
+  readonly #held = new Map<string, Held>();
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  /** @returns the message with the result. @throws the error of the attempt */
+  async run(order: Order, step: StepContext): Promise<Ended> {
+    const { signal } = step;
+    const stream = new Publications(step, (change) => (this.weight += change));
+    let n = 0;
+    const abort = () => this.#link.send({ Is: "abort", N: n });
+    const ended = await new Promise<Ended>((resolve, fail) => {
+      const take = (message: AttemptMessage) => {
+        if (message.Is === "ended") resolve(message);
+        else if (message.Is === "heartbeat") step.heartbeat(message.Value);
+        else stream.add(message, { onStored: () => this.#link.send({ Is: "stored", N: n }), onRefused: abort });
+        return message.Is === "ended";
+      };
+      n = this.#link.ask((N) => lineOf(N, order, step), {
+        fail,
+        take: (message) => {
+          if (message.Is === "turns") throw wrong(`question ${message.N} needs ended, not turns`);
+          return take(message);
+        },
+      });
+      signal.addEventListener("abort", abort);
+    }).finally(() => signal.removeEventListener("abort", abort));
+    const refusal = await stream.done;
+    this.#noteEnd(order, n);
+    if (refusal) throw refusal;
+    if (ended.Error === undefined) return ended;
+    if (signal.aborted && !ended.Final) throw signal.reason;
+    if (ended.RetryAfter !== undefined) step.retryAfter(ended.RetryAfter);
+    throw ended.Final ? failureOf(ended.Error) : remoteError(writtenErrorOf(ended.Error));
+  }
+
+  /** An execution of this run has begun. */
+  opened(id: string): void {
+    const held = this.#held.get(id) ?? { executions: 0, ended: [] };
+    held.executions += 1;
+    this.#held.set(id, held);
+  }
+
+  /** The service has stored a commit of this run. It has the end of each attempt that the run has got. */
+  stored({ origin: { id }, open, portions }: Run): void {
+    const held = this.#held.get(id);
+    if (held === undefined || portions.length > 0) return;
+    held.ended = held.ended.filter(({ n, entry }) => {
+      const step = open.get(entry);
+      const isOnItsWay = step?.kind === "step" && step.state === "running";
+      if (!isOnItsWay) this.#link.send({ Is: "saved", N: n });
+      return isOnItsWay;
+    });
+  }
+
+  closed(id: string): void {
+    const held = this.#held.get(id);
+    if (held === undefined || --held.executions > 0) return;
+    this.#held.delete(id);
+    for (const { n } of held.ended) this.#link.send({ Is: "saved", N: n });
+  }
+
+  #noteEnd({ run, entry }: Order, n: number): void {
+    const held = this.#held.get(run.origin.id);
+    if (held) held.ended.push({ n, entry });
+    else this.#link.send({ Is: "saved", N: n });
+  }
+}
+
+function lineOf(N: number, { run, number, op }: Order, step: StepContext): string {
+  const ID = attemptId(run.origin.id, run.data, step);
+  const { attempt: Attempt, idempotencyKey: Key, lastDetails: LastDetails } = step;
+  return JSON.stringify({ Is: "attempt", N, Run: number, Op: op, ID, Attempt, Key, LastDetails });
+}
+
+/** Passes the values of one attempt to its streams in their order, as fast as there is room. */
+class Publications {
+  /** Resolves when all values so far are passed on, with the error if one of them was refused. */
+  done: Promise<Failure | undefined> = Promise.resolve(undefined);
+  readonly #step: StepContext;
+  readonly #onWeight: (change: number) => void;
+  #waiting = 0;
+  #refusal: Failure | undefined;
+
+  constructor(step: StepContext, onWeight: (change: number) => void) {
+    this.#step = step;
+    this.#onWeight = onWeight;
+  }
+
+  add(
+    { Stream, Value = null, Confirm }: { readonly Stream: string; readonly Value?: Json; readonly Confirm?: boolean },
+    { onStored, onRefused }: { readonly onStored: () => void; readonly onRefused: () => void },
+  ): void {
+    const { length } = JSON.stringify(Value);
+    const refuse = (error: unknown) => {
+      const { message, code = "bad_request" } = writeError(error);
+      if (this.#refusal === undefined) onRefused();
+      this.#refusal ??= new Failure(message, { code, maybeDone: true });
+    };
+    if (this.#waiting + length > waitingLengthMax) {
+      const message = `more than ${waitingLengthMax} characters of published values wait: await publish at times`;
+      refuse({ message, code: "too_large" });
+    }
+    const weigh = (sign: number) => {
+      this.#waiting += sign * length;
+      this.#onWeight(sign * (length + valueWeight));
+    };
+    const publish = async () => {
+      if (this.#refusal === undefined) await this.#step.publish(Stream, Value, { buffered: !Confirm });
+    };
+    weigh(1);
+    this.done = this.done.then(async () => {
+      await publish().catch(refuse);
+      weigh(-1);
+      if (Confirm) onStored();
+      return this.#refusal;
+    });
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * What a worker has declared, as definitions of the TypeScript SDK.
+ */
+import { batch, debounce } from "../library/windows.js";
+import { scheduler } from "../library/schedules/scheduler.js";
+import type { AnyProcess } from "../process/definition.js";
+import type { OwnContext } from "../process/instance.js";
+import type { Keyed } from "../process/limits.js";
+import { workflow } from "../process/workflow.js";
+import { Execution, type Surroundings } from "./execution.js";
+import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
+import { targetOf, type HostedProcess } from "./starts.js";
+
+/** @throws SlctError, RangeError or TypeError for a wrong declaration */
+export function definitionsOf(hello: Hello, surroundings: Surroundings): readonly AnyProcess[] {
+  const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
+  const own: HostedProcess[] = [];
+  for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), { siblings: own }));
+  return [
+    ...own,
+    ...Batches.map(({ Name, Workflow, Version, Options }) => batch(Name, targetOf(own, Workflow, Version), Options)),
+    ...Debounces.map(({ Name, Workflow, Version, Options }) =>
+      debounce(Name, targetOf(own, Workflow, Version), Options),
+    ),
+    ...(Schedules.length > 0 ? scheduler.workflows : []),
+  ] as AnyProcess[];
+}
+
+function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProcess {
+  const { Name, Version, Timeout, Priority, Keep, Labels, Migrate, Concurrency, Rate } = declared;
+  const options = {
+    version: Version,
+    ...withoutMissing({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
+    ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
+    ...(Rate && { rate: [Rate].flat().map(limitOf) }),
+  };
+  const run = (p: unknown, input: never) => new Execution(p as OwnContext, input, surroundings).result;
+  return Object.assign(workflow(Name, options, run), { isHosted: true as const });
+}
+
+function limitOf<Value>({ Limit, Key, Weight, Name, Full }: DeclaredLimit<Value>): Keyed<never, Value> {
+  return { limit: Limit, ...withoutMissing({ keyField: Key, weightField: Weight, name: Name, full: Full }) };
+}
+
+export function withoutMissing<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
+}

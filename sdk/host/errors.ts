@@ -1,0 +1,42 @@
+/**
+ * Errors between the SDK and the messages of a session.
+ */
+import { bugReason } from "../../protocol/pauses.js";
+import type { WrittenError } from "../../protocol/run.js";
+import { shortened } from "../../protocol/shorten.js";
+import { errorOut } from "../../protocol/summary.js";
+import { causesMax, traceIn, traceLines, withBoundedTrace } from "../../protocol/trace.js";
+import { readError, SlctError, writeError, type Failure } from "../values/errors.js";
+import type { WireError } from "./messages.js";
+
+/** Characters of a message. The rest is cut, as for the errors of activities. */
+const messageLengthMax = 16 * 1024;
+
+export function wireErrorOf(error: unknown): WireError {
+  const written = writeError(error);
+  return Object.assign(errorOut(written), written.maybeDone && { MaybeDone: true });
+}
+
+export function writtenErrorOf(error: WireError, causesLeft = causesMax): WrittenError {
+  const { Message, Code, Details, Class, Frames, Cause, MaybeDone } = error;
+  return withBoundedTrace({
+    message: shortened(Message, messageLengthMax),
+    ...(Code !== undefined && { code: Code }),
+    ...(Details != null && { details: Details }),
+    ...(MaybeDone && { maybeDone: true }),
+    ...traceIn({ class: Class, frames: Frames }),
+    ...(Cause && causesLeft > 0 && { cause: writtenErrorOf(Cause, causesLeft - 1) }),
+  });
+}
+
+export function failureOf(error: WireError): Failure {
+  return readError(writtenErrorOf(error));
+}
+
+/** The error that pauses a run whose code has thrown `error` at `place`. */
+export function bugAt(place: string | undefined, error: WireError, cause?: unknown): SlctError {
+  const out = errorOut(writtenErrorOf(error));
+  const title = `${bugReason}${out.Class === undefined ? "" : `${out.Class}: `}${out.Message}`;
+  const lines = place === undefined ? [title] : [`${title} (${place})`, ...traceLines(out)];
+  return new SlctError("bug", lines.join("\n    "), { cause });
+}

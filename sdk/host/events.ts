@@ -1,0 +1,56 @@
+/**
+ * Writes the events of a run, and guesses those that its replay has still to give. A guess is right only if it is the same text.
+ */
+import { readEntry, type WaitEntry } from "../../protocol/format.js";
+import { isInboxOf, isPromiseOf, requestNameIn, resultOwner } from "../../protocol/names.js";
+import { caseOps, parseLabel } from "../../protocol/operation.js";
+import { placeName, type JournalEntry, type Letter } from "../../protocol/run.js";
+import { comingEntries, type Run } from "../interpreter/for-code.js";
+import { readError } from "../values/errors.js";
+import { wireErrorOf } from "./errors.js";
+import type { Answer, Event } from "./messages.js";
+
+export function textOf(event: Event): string {
+  if (!("Op" in event)) return JSON.stringify(event);
+  const { Op, Branch, Case, At, Value, Headers, Closed, Error } = event;
+  const headers = Headers && Object.keys(Headers).length > 0 ? Headers : undefined;
+  return JSON.stringify({ Op, Branch, Case, At, Value: Value ?? undefined, Headers: headers, Closed, Error });
+}
+
+/**
+ * The turns that follow in a replay, as far as the journal tells them.
+ * @param isHidden the code does not get the result of this operation as it is
+ */
+export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iterable<string> {
+  let { nowMs } = run;
+  for (const entry of comingEntries(run)) {
+    const read = readEntry(entry);
+    if (!/^\d/.test(entry.op) || isHidden(entry.op)) return;
+    if (read.kind === "wait") nowMs = Math.max(nowMs, read.firedAt);
+    if (read.kind === "step" || read.kind === "loop") {
+      const { result, error } = read;
+      const Value = result?.lost === undefined ? result?.value : undefined;
+      yield `[${textOf({ Op: entry.op, Value, Error: error && wireErrorOf(readError(error)) })}]`;
+    } else if (read.kind === "wait" && read.refusal === undefined) {
+      const outcome = outcomeOf(run.origin.id, entry, read);
+      if (outcome === undefined) return;
+      // A select that has refused a value waits again below its own name.
+      const Op = entry.op.replace(/\.0\.\d+$/, "");
+      yield `[${textOf(Object.assign(outcome, { Op, Case: read.case, At: nowMs }))}]`;
+    }
+  }
+}
+
+function outcomeOf(id: string, { op, is }: JournalEntry, wait: WaitEntry): Omit<Answer, "Op"> | undefined {
+  const operation = parseLabel(is);
+  const { Op, Chan } = (operation?.kind === "select" && operation.cases[wait.case]) || {};
+  const chan = String(Chan ?? "");
+  const letter = (wait.data ?? {}) as Partial<Letter>;
+  if (Op === caseOps.take) return { Value: placeName(op) };
+  if (Op !== caseOps.recv) return Op !== undefined && wait.isOk ? {} : undefined;
+  if (isInboxOf(id, chan) || requestNameIn(chan) !== undefined)
+    return wait.isOk ? { Value: letter.value, Headers: letter.headers } : undefined;
+  if (resultOwner(chan) !== undefined || isPromiseOf(id, chan))
+    return wait.error ? { Error: wireErrorOf(readError(wait.error)) } : { Value: letter.value };
+  return { Value: wait.data, Closed: wait.isOk ? undefined : true };
+}

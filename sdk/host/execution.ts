@@ -1,0 +1,139 @@
+/**
+ * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
+ */
+import { brokenBy, isOver, iterationOf, passedBy } from "../interpreter/for-code.js";
+import { secret } from "../process/effects.js";
+import { withOrigin } from "../process/guard.js";
+import type { Instance, OwnContext, RemoteCode } from "../process/instance.js";
+import { isSlctError, SlctError, writeError } from "../values/errors.js";
+import type { Attempts } from "./attempts.js";
+import { Branches, type Branch } from "./branches.js";
+import { Commands } from "./commands.js";
+import { Dialogue, type Numbers } from "./dialogue.js";
+import { wireErrorOf } from "./errors.js";
+import { guessedTurns, textOf } from "./events.js";
+import type { Link } from "./link.js";
+import type { Command, Event } from "./messages.js";
+
+/** What the executions of a session share. */
+export interface Surroundings {
+  readonly link: Link;
+  readonly attempts: Attempts;
+  /** The most that one execution may hold, as characters of JSON. */
+  readonly weightMax: number;
+  numbersFor(execution: Execution): Numbers;
+  onWeight(change: number): void;
+}
+
+/** What a command or an event costs besides its text: promises, closures, an entry of the journal. */
+const messageWeight = 150;
+
+export class Execution implements RemoteCode {
+  mayStay = true;
+  /** Of its run. */
+  readonly id: string;
+  /** Settles as the function in the worker does. */
+  readonly result: Promise<unknown>;
+  readonly #instance: Instance;
+  readonly #surroundings: Surroundings;
+  readonly #branches: Branches;
+  readonly #dialogue: Dialogue;
+  readonly #commands: Commands;
+  /** Of the current turn, as JSON. */
+  #events: string[] = [];
+  #weight = 0;
+  #isClosed = false;
+
+  constructor(p: OwnContext, input: unknown, surroundings: Surroundings) {
+    const { instance } = p;
+    const { run } = instance;
+    const { link, attempts } = surroundings;
+    this.id = p.info.id;
+    this.#instance = instance;
+    this.#surroundings = surroundings;
+    this.#branches = new Branches(run.main, (change) => this.#weigh(change));
+    this.#dialogue = new Dialogue(link, surroundings.numbersFor(this));
+    this.#commands = new Commands(p, this.#branches, {
+      emit: (event, branch) => this.#emit(event, branch),
+      attempt: (names, step) => attempts.run({ run, number: this.#dialogue.number, ...names }, step),
+      pause: (error, place) => this.#pause(error, place),
+    });
+    this.result = this.#commands.result;
+    instance.remote = this;
+    attempts.opened(this.id);
+    const Start = {
+      ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: input ?? null, Headers: run.headers },
+      Seed: secret(run.data.seed, "code", ""),
+      Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
+    };
+    this.#emit({ Start, At: run.nowMs }, this.#branches.main);
+  }
+
+  cancelled(error: Error): void {
+    this.#emit({ Cancel: wireErrorOf(error) }, this.#branches.main);
+  }
+
+  stored(): void {
+    this.#branches.stored();
+    this.#surroundings.attempts.stored(this.#instance.run);
+  }
+
+  closed(): void {
+    if (this.#isClosed) return;
+    this.#weigh(-this.#weight);
+    this.#isClosed = true;
+    this.#surroundings.attempts.closed(this.id);
+    this.#dialogue.forget();
+  }
+
+  #weigh(change: number): void {
+    if (this.#isClosed) return;
+    this.#weight += change;
+    this.#surroundings.onWeight(change);
+  }
+
+  /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
+  #emit(event: Event, branch: Branch): void {
+    const text = textOf(event);
+    this.#branches.weigh(text.length + messageWeight, branch);
+    if (this.#events.push(text) > 1) return;
+    this.#instance.turns
+      .between(() => this.#exchange())
+      .then((commands) => this.#perform(commands))
+      .catch((error: unknown) => this.#pause(error, undefined));
+  }
+
+  async #exchange(): Promise<readonly Command[]> {
+    const { run } = this.#instance;
+    const turn = `[${this.#events.splice(0).join(",")}]`;
+    if (isOver(run) || this.#isClosed) return [];
+    const situation = { isReplay: run.isReplay, moved: passedBy(run) };
+    return this.#dialogue.commandsFor(turn, situation, () => guessedTurns(run, (op) => this.#commands.hides(op)));
+  }
+
+  #perform(commands: readonly Command[]): void {
+    const { weightMax } = this.#surroundings;
+    for (const command of commands) {
+      if (isOver(this.#instance.run)) return;
+      try {
+        const branch = withOrigin({ place: command.Place }, () => this.#commands.perform(command));
+        this.#branches.weigh(JSON.stringify(command).length + messageWeight, branch);
+        if (this.#weight > weightMax) throw tooLarge(this.id, weightMax);
+      } catch (error) {
+        this.#pause(error, command.Place);
+      }
+    }
+  }
+
+  #pause(error: unknown, place: string | undefined): void {
+    const { run, turns } = this.#instance;
+    if (brokenBy(run)) return;
+    const message = `${writeError(error).message}${place === undefined ? "" : ` (${place})`}`;
+    turns.break(new SlctError(isSlctError(error, "too_large") ? "too_large" : "bug", message));
+  }
+}
+
+function tooLarge(id: string, weightMax: number): SlctError {
+  const size = `run ${id} needs more than the ${Math.floor(weightMax / 2 ** 20)} MiB that a host keeps for one run`;
+  return new SlctError("too_large", `${size}. Use a loop or children, or give the host more memory`);
+}

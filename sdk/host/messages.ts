@@ -1,0 +1,185 @@
+/**
+ * The messages of a session, as types. docs/api/sessions.md explains them, and schemas.ts checks those of the worker.
+ */
+import type { Json } from "../../protocol/answers.js";
+import type { ProcessHeaders } from "../../protocol/run.js";
+import type { ErrorOut } from "../../protocol/runs.js";
+import type { ActivityOptions } from "../library/activity.js";
+import type { ScheduleOptions } from "../library/schedules/plan.js";
+import type { BatchOptions, DebounceOptions } from "../library/windows.js";
+import type { SpawnOptions, StepOptions } from "../process/context.js";
+import type { Level } from "../process/log.js";
+import type { CheckReport } from "../worker/check/report.js";
+
+export interface WireError extends ErrorOut {
+  readonly MaybeDone?: boolean;
+}
+
+// ---- the first request
+
+export interface Hello {
+  readonly Workflows: readonly DeclaredWorkflow[];
+  readonly Schedules?: readonly (Started<ScheduleOptions> & { readonly Input?: Json })[];
+  readonly Batches?: readonly Started<BatchOptions>[];
+  readonly Debounces?: readonly Started<DebounceOptions>[];
+  readonly Namespace?: string;
+  readonly Concurrency?: number;
+  readonly Cached?: number;
+  readonly Lease?: number;
+  readonly Resumed?: boolean;
+  readonly Attempts?: readonly string[];
+  readonly Check?: { readonly Types?: string[]; readonly Ignore?: string[]; readonly Samples?: number };
+}
+
+export interface DeclaredWorkflow {
+  readonly Name: string;
+  readonly Version: string;
+  readonly Timeout?: number;
+  readonly Priority?: number;
+  readonly Keep?: "timeline" | "result";
+  readonly Labels?: readonly string[];
+  readonly Migrate?: boolean;
+  readonly Concurrency?: DeclaredLimit<number> | readonly DeclaredLimit<number>[];
+  readonly Rate?: DeclaredLimit<string> | readonly DeclaredLimit<string>[];
+}
+
+export interface DeclaredLimit<Value> {
+  readonly Limit: Value;
+  readonly Key?: string;
+  readonly Weight?: string;
+  readonly Name?: string;
+  readonly Full?: "wait" | "drop" | "replace";
+}
+
+/** Something that starts runs of `Workflow`. */
+export interface Started<Options> {
+  readonly Name: string;
+  readonly Workflow: string;
+  readonly Version?: string;
+  readonly Options: Options;
+}
+
+// ---- from the worker
+
+export type WorkerMessage =
+  | { readonly Is: "turns"; readonly N: number; readonly Turns: readonly (readonly Command[])[] }
+  | AttemptMessage
+  | { readonly Is: "evict"; readonly Run: number }
+  | { readonly Is: "stop"; readonly Grace?: number };
+
+export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
+  Ended | { readonly Is: "heartbeat" } | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
+);
+
+export interface Ended {
+  readonly Is: "ended";
+  readonly Value?: Json;
+  readonly Notes?: object;
+  readonly Error?: WireError;
+  readonly Final?: boolean;
+  readonly RetryAfter?: number;
+}
+
+/** How a function of the worker has ended. */
+export interface Outcome {
+  readonly Value?: Json;
+  readonly Error?: WireError;
+  readonly Causes?: readonly string[];
+}
+
+export type Command = { readonly Place?: string; readonly Value?: Json } & (NewOperation | OtherCommand);
+
+/** These use the next number of their branch. */
+export type NewOperation = { readonly Op: string; readonly Value?: Json } & (
+  | { readonly Do: "step"; readonly Name: string; readonly Options?: StepOptions }
+  | { readonly Do: "select"; readonly Cases: readonly WireCase[]; readonly Choice?: "random" | "order" }
+  | Start
+  | { readonly Do: "branch" | "item" | "promise" | "loop" }
+  | { readonly Do: "map"; readonly Count: number; readonly Concurrency: number; readonly Fingerprint?: string }
+  | { readonly Do: "resolve"; readonly ID: string; readonly Error?: WireError }
+  | { readonly Do: "tell" | "ask"; readonly ID: string; readonly Name: string; readonly Wait?: number }
+  | { readonly Do: "cancel"; readonly ID: string }
+  | { readonly Do: "make"; readonly Chan: string; readonly Buffer: number }
+  | { readonly Do: "close"; readonly Chan: string }
+);
+
+export interface Start {
+  readonly Do: "call" | "spawn";
+  readonly Name: string;
+  readonly Version?: string;
+  readonly Queue?: string;
+  readonly Options?: SpawnOptions & Pick<ActivityOptions<never>, "retry" | "heartbeat" | "within">;
+}
+
+export type OtherCommand =
+  | { readonly Do: "interrupt" | "drop"; readonly Op: string }
+  | { readonly Do: "finish"; readonly Op: string; readonly Failed?: boolean }
+  | { readonly Do: "reply"; readonly Op: string; readonly Error?: WireError }
+  | { readonly Do: "refuse"; readonly Op: string; readonly Message: string }
+  | { readonly Do: "defer"; readonly Op: string; readonly Key: string }
+  | { readonly Do: "since"; readonly Op: string; readonly Version: string }
+  | { readonly Do: "free" | "vars" }
+  | ({ readonly Do: "next"; readonly Key: string; readonly Done?: boolean } & Outcome)
+  | ({ readonly Do: "end" } & Outcome)
+  | ({ readonly Do: "bug" } & WireError);
+
+export interface WireCase {
+  readonly Inbox?: string;
+  readonly Request?: string;
+  readonly Recv?: string | null;
+  readonly Send?: string | null;
+  readonly Value?: Json;
+  readonly Result?: string;
+  readonly ResultOf?: string;
+  readonly Take?: readonly { readonly Limit: string; readonly Key?: string; readonly Weight?: number }[];
+  readonly After?: number;
+  readonly At?: number;
+}
+
+// ---- from the host
+
+/** `turns` is written as text by dialogue.ts, which has its events as text already. */
+export type HostMessage =
+  | { readonly Is: "session"; readonly Session: string; readonly BytesMax: number }
+  | ({ readonly Is: "attempt"; readonly N: number } & AttemptOrder)
+  | { readonly Is: "abort" | "stored" | "saved"; readonly N: number }
+  | { readonly Is: "forget"; readonly Run: number }
+  | { readonly Is: "log"; readonly Level: Level; readonly Text: string }
+  | { readonly Is: "report"; readonly Report: CheckReport }
+  | { readonly Is: "end"; readonly Code: string; readonly Reason: string };
+
+export interface AttemptOrder {
+  readonly Run: number;
+  readonly Op: string;
+  readonly ID: string;
+  readonly Attempt: number;
+  readonly Key: string;
+  readonly LastDetails: Json | undefined;
+}
+
+export type Event =
+  | { readonly Start: RunStart; readonly At: number }
+  | { readonly Cancel: WireError }
+  | { readonly Undo: string }
+  | Answer;
+
+export interface RunStart {
+  readonly ID: string;
+  readonly Workflow: string;
+  readonly Version: string;
+  readonly Input: unknown;
+  readonly Headers: ProcessHeaders;
+  readonly Seed: string;
+  readonly Older: readonly { readonly Version: string; readonly In: string }[];
+}
+
+export interface Answer {
+  readonly Op: string;
+  readonly Branch?: string | undefined;
+  readonly Case?: number | undefined;
+  readonly At?: number | undefined;
+  readonly Value?: unknown;
+  readonly Headers?: ProcessHeaders | undefined;
+  readonly Closed?: true | undefined;
+  readonly Error?: WireError | undefined;
+}

@@ -1,0 +1,112 @@
+/**
+ * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
+ */
+import type { AnyProcess } from "../process/definition.js";
+import type { Level } from "../process/log.js";
+import { schedules } from "../schedules.js";
+import { isSlctError, type SlctError } from "../values/errors.js";
+import { assemble, type WorkerParts } from "../worker/assemble.js";
+import type { Logger } from "../worker/logger.js";
+import { settingsOf } from "../worker/options.js";
+import { Registry } from "../worker/registry.js";
+import type { Connection } from "./connect.js";
+import { withoutMissing } from "./definitions.js";
+import type { Hello } from "./messages.js";
+import { targetOf } from "./starts.js";
+import { KeptAttempts, leasesOf, withNewLock, type Lease } from "./takeover.js";
+
+export interface ServingOptions extends Connection {
+  readonly worker: string;
+  readonly hello: Hello;
+  readonly workflows: readonly AnyProcess[];
+  /** Aborts at the end of the session. */
+  readonly signal: AbortSignal;
+  readonly log: (level: Level, text: string) => void;
+  /** The worker has stopped, or the service refuses its token. */
+  readonly onEnd: (refusal?: SlctError) => void;
+}
+
+/** For each request before the first line. The worker tries another host after 5 s. */
+const openingMsMax = 4000;
+/** After this time, the requests that the last host had left waiting have brought their runs. */
+const straysAfterMs = 1500;
+
+/** @returns begins the work. @throws SlctError if the worker may not serve its workflows, or no node answers */
+export async function prepare(options: ServingOptions): Promise<() => Serving> {
+  const { client, worker, hello, workflows, signal } = options;
+  const { names } = new Registry(workflows);
+  const leases = await leasesOf(client, { worker, names }, { signal, timeoutMs: openingMsMax });
+  const due = hello.Resumed ? [] : (hello.Schedules ?? []);
+  const set = due.map(({ Name, Workflow, Version, Input = null, Options }) =>
+    schedules(client).set(Name, targetOf(workflows, Workflow, Version), Input, { ...Options, wait: false }),
+  );
+  await Promise.all(set);
+  return () => new Serving(options, leases);
+}
+
+export class Serving {
+  readonly #options: ServingOptions;
+  readonly #parts: WorkerParts;
+  readonly #leaseMs: number;
+
+  constructor(options: ServingOptions, leases: readonly Lease[]) {
+    const { client, clock, watch, worker, hello, workflows, signal, log, onEnd } = options;
+    const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
+    const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
+    const own = { ...given, ...withoutMissing({ clock, concurrency, cached, lease }) };
+    const settings = settingsOf(own);
+    const kept = new KeptAttempts(Attempts);
+    const hooks = {
+      opening: kept.resumed.bind(kept),
+      noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),
+    };
+    const identify = () => ({ worker, hasOwnName: true });
+    this.#options = options;
+    this.#leaseMs = settings.leaseMs;
+    this.#parts = assemble({ ...own, name: worker }, { client, settings, identify, hooks });
+    const { driver, declaring } = this.#parts;
+    const unwatch = watch?.(driver);
+    const strays = setTimeout(() => void (hello.Resumed && this.#takeStrays()), straysAfterMs);
+    signal.addEventListener("abort", () => {
+      clearTimeout(strays);
+      declaring.stop();
+      driver.halt();
+      unwatch?.();
+    });
+    void driver.stopped.then(() => onEnd());
+    void Promise.all([this.#take(leases), declaring.begun]).then(() => driver.step({ kind: "start" }));
+  }
+
+  stop(graceMs: number | undefined): void {
+    this.#parts.declaring.stop();
+    this.#parts.driver.step({ kind: "stop", graceMs });
+  }
+
+  evict(id: string): void {
+    this.#parts.runtime.evict(id);
+  }
+
+  /** Never rejects. A run that cannot be taken now is handed out when its lease is over. */
+  async #take(leases: readonly Lease[]): Promise<void> {
+    const { client, worker, signal } = this.#options;
+    const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };
+    const take = async (lease: Lease) =>
+      this.#parts.driver.step({ kind: "taken", state: await withNewLock(client, lease, options) });
+    await Promise.allSettled(leases.map(take));
+  }
+
+  async #takeStrays(): Promise<void> {
+    const { client, worker, signal } = this.#options;
+    const { driver, runtime } = this.#parts;
+    const leases = await leasesOf(client, { worker, names: runtime.registry.names }, { signal }).catch(() => []);
+    await this.#take(leases.filter(({ ID }) => !driver.holds(ID)));
+  }
+}
+
+function loggerOf(log: ServingOptions["log"]): Logger {
+  const at = (level: Level) => (text: unknown, fields: unknown) => {
+    const { stack } = (fields ?? {}) as { readonly stack?: string };
+    log(level, stack === undefined ? String(text) : `${String(text)}\n  ${stack}`);
+  };
+  return { debug: () => undefined, info: at("info"), warn: at("warn"), error: at("error") };
+}
