@@ -1,4 +1,4 @@
-"""Client and activity worker for slct, a service for durable workflows."""
+"""Workflows, activities and the client for slct, a service for durable workflows."""
 
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
@@ -7,6 +7,31 @@ from ._errors import Failure, SlctError
 from ._streams import Published
 from ._task import Task
 from ._worker import Worker
+from ._workflows.blocking import block
+from ._workflows.calls import (
+    Child,
+    Promise,
+    ask,
+    call,
+    cancel,
+    close_channel,
+    make_channel,
+    promise,
+    reject,
+    resolve,
+    result,
+    spawn,
+    tell,
+)
+from ._workflows.check import Checked, CheckReport, Finding, check
+from ._workflows.context import defer, info, log, now, random, set_vars, since, uuid
+from ._workflows.definitions import Batch, Debounce, Limit, Schedule, Workflow, workflow
+from ._workflows.execution import Info
+from ._workflows.loops import Done, loop
+from ._workflows.maps import map
+from ._workflows.selects import Request, free, inbox, request, select
+from ._workflows.step_context import StepContext, current_step
+from ._workflows.steps import Retry, Step, step
 
 __version__ = "0.3.0"
 
@@ -14,30 +39,76 @@ __all__ = [
     "AsyncClient",
     "AsyncRun",
     "Attempt",
+    "Batch",
     "Case",
     "ChangedRuns",
     "ChannelInfo",
+    "CheckReport",
+    "Checked",
+    "Child",
     "Client",
+    "Debounce",
+    "Done",
     "Failure",
+    "Finding",
+    "Info",
+    "Limit",
     "Need",
     "Place",
     "Problem",
+    "Promise",
     "Published",
     "Received",
     "Record",
     "Repeated",
+    "Request",
+    "Retry",
     "RetryPlan",
     "Run",
     "RunInfo",
+    "Schedule",
     "Selected",
     "SlctError",
     "Status",
+    "Step",
+    "StepContext",
     "Task",
     "Worker",
+    "Workflow",
     "after",
+    "ask",
     "at",
+    "block",
+    "call",
+    "cancel",
+    "check",
+    "close_channel",
+    "current_step",
+    "defer",
+    "free",
+    "inbox",
+    "info",
+    "log",
+    "loop",
+    "make_channel",
+    "map",
+    "now",
     "otherwise",
+    "promise",
+    "random",
     "recv",
+    "reject",
+    "request",
+    "resolve",
+    "result",
+    "select",
     "send",
+    "set_vars",
+    "since",
+    "spawn",
+    "step",
     "take",
+    "tell",
+    "uuid",
+    "workflow",
 ]

@@ -46,7 +46,7 @@ class Activity:
     def __init__(self, function: Callable[..., Any]) -> None:
         self._function = function
         self.is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
-        self._signature = _signature(function)
+        self._signature = signature_of(function)
         self._input, self._task = self._assign_parameters()
         self._hint: Any = Any
 
@@ -57,7 +57,7 @@ class Activity:
         if written is inspect.Parameter.empty:
             return
         try:
-            self._hint = _resolve(written, self._function, {})
+            self._hint = resolve_hint(written, self._function, {})
         except NameError as error:
             raise TypeError(f"The input type of {self._function!r} must be known in its module: {error}") from None
         try:
@@ -101,7 +101,7 @@ class Activity:
         return self._signature.parameters[name].default is not inspect.Parameter.empty
 
 
-def _signature(function: Callable[..., Any]) -> inspect.Signature:
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
     if sys.version_info >= (3, 14):
         from annotationlib import Format
 
@@ -110,7 +110,7 @@ def _signature(function: Callable[..., Any]) -> inspect.Signature:
     return inspect.signature(function)
 
 
-def _resolve(written: Any, function: Callable[..., Any], fallbacks: dict[str, Any]) -> Any:
+def resolve_hint(written: Any, function: Callable[..., Any], fallbacks: dict[str, Any]) -> Any:
     inner = inspect.unwrap(getattr(function, "func", function))
     names = getattr(inner, "__globals__", None) or getattr(inspect.getmodule(inner), "__dict__", {})
     missing = {name: value for name, value in fallbacks.items() if name not in names}
@@ -121,7 +121,7 @@ def _resolve(written: Any, function: Callable[..., Any], fallbacks: dict[str, An
 def _resolve_if_possible(written: Any, function: Callable[..., Any]) -> Any:
     """Only the hint of the input must be known. A module may import the others under `TYPE_CHECKING`."""
     try:
-        return _resolve(written, function, {"Task": Task, "slct": SimpleNamespace(Task=Task)})
+        return resolve_hint(written, function, {"Task": Task, "slct": SimpleNamespace(Task=Task)})
     except Exception:
         return Any
 

@@ -1,15 +1,24 @@
 """The cases of a select, and its outcome."""
 
 import math
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Generator, Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from ._decode import decode
 from ._encode import encode
 from ._errors import SlctError
 from ._request import Duration, Namespace, given, instant, milliseconds, seconds
+from ._workflows.branches import must_be_awaited
+
+if TYPE_CHECKING:
+    import typing_extensions
+
+    Value = typing_extensions.TypeVar("Value", covariant=True, default=Any)
+else:
+    Value = TypeVar("Value", covariant=True)
+T = TypeVar("T")
 
 PLACE_PREFIX = "take."
 LEASE_MIN = 1
@@ -27,16 +36,20 @@ class Need:
 
 @dataclass(frozen=True)
 class Place:
-    """What a take has got, at all its limits. Give it to `client.free`."""
+    """What a take has got, at all its limits. Give it to `client.free`, or in a workflow to `slct.free`."""
 
     name: str
 
 
 @dataclass(frozen=True)
-class Case:
-    """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` make it."""
+class Case(Generic[Value]):
+    """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` make it.
 
-    op: Literal["recv", "send", "time", "default", "take"]
+    A workflow also has `inbox`, `request`, `call` and `result`, and can await a case alone.
+    """
+
+    op: Literal["recv", "send", "time", "default", "take", "inbox", "request", "result", "result_of"]
+    # The name of a channel, a signal, a request, an operation or a run.
     chan: str | None = None
     data: Any = None
     returns: Any = Any
@@ -44,6 +57,17 @@ class Case:
     at: int | None = None
     needs: tuple[Need, ...] = ()
     lease: float = 0
+
+    def __hash__(self) -> int:
+        """`asyncio.gather` would take two equal cases for one wait."""
+        return object.__hash__(self)
+
+    def __await__(self) -> Generator[Any, None, Value]:
+        # That module needs this one.
+        from ._workflows.selects import alone
+
+        value: Value = yield from alone(self).__await__()
+        return value
 
 
 @dataclass(frozen=True)
@@ -58,28 +82,33 @@ class Received:
 class Selected:
     """`tag` is the keyword of the case that has won. `value` and `ok` are as in `Received`, or None and true.
 
-    The `value` of a take is its `Place`.
+    The `value` of a take is its `Place`. `headers` are those of a signal or a request.
     """
 
     tag: str
     value: Any
     ok: bool
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
 
 
-def recv(chan: str | None, returns: Any = Any) -> Case:
+@overload
+def recv(chan: str | None, returns: type[T]) -> Case[T]: ...
+@overload
+def recv(chan: str | None, returns: Any = Any) -> Case[Any]: ...
+def recv(chan: str | None, returns: Any = Any) -> Case[Any]:
     """Receives a value, and converts it to the type `returns`. Without a channel the case is never ready."""
     return Case("recv", chan, returns=returns)
 
 
-def send(chan: str | None, value: object) -> Case:
+def send(chan: str | None, value: object) -> Case[None]:
     """Sends a value. The select raises `closed` if the channel is closed."""
-    return Case("send", chan, encode(value, "value"))
+    return must_be_awaited(Case("send", chan, encode(value, "value")), "slct.send")
 
 
-def take(*needs: str | Need, lease: Duration = 600) -> Case:
+def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:
     """Gets a place at each of 1 to 16 limits, all or none. A string names a limit. It needs cluster version 3.
 
-    The place is freed after `lease`, in case the program dies: from a second to an hour.
+    The place is freed after `lease`, in case the program dies: from a second to an hour. A workflow needs no lease.
     """
     whole = tuple(need if isinstance(need, Need) else Need(need) for need in needs)
     if not whole:
@@ -92,25 +121,28 @@ def take(*needs: str | Need, lease: Duration = 600) -> Case:
     return Case("take", needs=whole, lease=seconds(lease))
 
 
-def after(duration: Duration) -> Case:
+def after(duration: Duration) -> Case[None]:
     """Fires so many seconds after the select has begun."""
-    return recv(None) if milliseconds(duration) is None else Case("time", after=seconds(duration))
+    case: Case[None] = recv(None) if milliseconds(duration) is None else Case("time", after=seconds(duration))
+    return must_be_awaited(case, "slct.after")
 
 
-def at(moment: datetime) -> Case:
+def at(moment: datetime) -> Case[None]:
     """Fires at this time, by the clock of the cluster."""
-    return Case("time", at=instant(moment))
+    return must_be_awaited(Case("time", at=instant(moment)), "slct.at")
 
 
-def otherwise() -> Case:
+def otherwise() -> Case[None]:
     """Wins if no other case is ready at once."""
     return Case("default")
 
 
 def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, Any]:
     """A timer is shortened by `elapsed`, so that a repeated request does not start it again."""
+    if case.op in ("inbox", "request", "result", "result_of"):
+        raise SlctError("bad_request", f"Only the select of a workflow can wait for the case `{case.op}`")
     if case.op == "take":
-        return {"Op": "take", "Needs": [_write_need(need, namespace) for need in case.needs], "Revocable": True}
+        return {"Op": "take", "Needs": [write_need(need, namespace) for need in case.needs], "Revocable": True}
     wire = given(
         Op=case.op,
         Chan=None if case.chan is None else namespace.whole(case.chan),
@@ -120,7 +152,7 @@ def write_case(case: Case, namespace: Namespace, elapsed: float) -> dict[str, An
     return {**wire, "Data": case.data} if case.op == "send" else wire
 
 
-def _write_need(need: Need, namespace: Namespace) -> dict[str, Any]:
+def write_need(need: Need, namespace: Namespace) -> dict[str, Any]:
     return given(
         Limit=namespace.whole(need.limit),
         Key=None if need.key is None else str(need.key),

@@ -6,7 +6,8 @@ import inspect
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec, TypeVar, overload
 
 from . import _background, _changes, _channels, _runs, _takes
 from ._errors import SlctError
@@ -15,9 +16,40 @@ from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
 from ._transport import Transport
+from ._workflows.branches import refuse_in_workflow
+from ._workflows.definitions import Workflow
+
+if TYPE_CHECKING:
+    import typing_extensions
+    from typing_extensions import Required, TypedDict, Unpack
+
+    Out = typing_extensions.TypeVar("Out", covariant=True, default=Any)
+
+    class _Options(TypedDict, total=False):
+        version: str | int | None
+        start_at: datetime | None
+        timeout: Duration | None
+        labels: Mapping[str, str] | None
+        priority: int | None
+        headers: Mapping[str, str] | None
+
+    class _StartOptions(_Options, total=False):
+        id: str | None
+        activity: str | None
+
+    class _TellOptions(_Options, total=False):
+        id: Required[str]
+        inbox: Required[str]
+        data: object
+        if_ended: Literal["restart"] | None
+        request_id: str | None
+
+else:
+    Out = TypeVar("Out", covariant=True)
 
 P = ParamSpec("P")
 T = TypeVar("T")
+In = TypeVar("In")
 F = TypeVar("F", bound=Callable[..., Any])
 
 OfClient = Callable[Concatenate[Namespace, P], Call[T]]
@@ -47,6 +79,7 @@ class BaseClient:
             raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
         settings = read_settings(endpoints, namespace, token, verify, os.environ)
         self._namespace = Namespace(settings.namespace and f"{settings.namespace}:")
+        self._verify = verify
         self._transport = Transport(settings, seconds(retry_for))
 
     def __repr__(self) -> str:
@@ -87,7 +120,7 @@ def _blocking_start(call: OfClient[P, Started]) -> Callable[Concatenate["Client"
     @_like(call, 1, "Run")
     def method(client: "Client", /, *args: P.args, **kwargs: P.kwargs) -> "Run":
         started = client._drive(call(client._namespace, *args, **kwargs))
-        return Run(client, started.id, started.created)
+        return Run(client, started.id, started.created, started.returns)
 
     return method
 
@@ -103,8 +136,30 @@ def _blocking_of_run(call: OfRun[P, T]) -> Callable[Concatenate["Run", P], T]:
 class Client(BaseClient):
     """Starts and steers runs, and takes part in channels. Its calls block. Threads can share it."""
 
-    start = _blocking_start(_runs.start)
-    start_and_tell = _blocking_start(_runs.start_and_tell)
+    if TYPE_CHECKING:
+
+        @overload
+        def start(self, workflow: Workflow[In, T], input: In, **options: Unpack[_StartOptions]) -> "Run[T]": ...
+        @overload
+        def start(self, workflow: Workflow[None, T], **options: Unpack[_StartOptions]) -> "Run[T]": ...
+        @overload
+        def start(self, workflow: str, input: object = None, **options: Unpack[_StartOptions]) -> "Run[Any]": ...
+        def start(self, workflow: Any, input: Any = None, **options: Any) -> Any: ...
+
+        @overload
+        def start_and_tell(self, workflow: Workflow[In, T], input: In, **options: Unpack[_TellOptions]) -> "Run[T]": ...
+        @overload
+        def start_and_tell(self, workflow: Workflow[None, T], **options: Unpack[_TellOptions]) -> "Run[T]": ...
+        @overload
+        def start_and_tell(
+            self, workflow: str, input: object = None, **options: Unpack[_TellOptions]
+        ) -> "Run[Any]": ...
+        def start_and_tell(self, workflow: Any, input: Any = None, **options: Any) -> Any: ...
+
+    else:
+        start = _blocking_start(_runs.start)
+        start_and_tell = _blocking_start(_runs.start_and_tell)
+
     add_event = _blocking(_runs.add_event)
     list = _blocking(_runs.list_runs)
     change_runs = _blocking(_changes.change_runs)
@@ -135,6 +190,7 @@ class Client(BaseClient):
         self.close()
 
     def _drive(self, call: Call[T]) -> T:
+        refuse_in_workflow("a client")
         answer: Answer | SlctError | None = None
         while True:
             try:
@@ -148,12 +204,13 @@ class Client(BaseClient):
 
 
 @dataclass(frozen=True)
-class Run:
+class Run(Generic[Out]):
     """The handle of a run. `created` is true if `start` or `fork` has found no run with this ID."""
 
     client: Client = field(repr=False)
     id: str
     created: bool = field(default=False, compare=False)
+    _returns: Any = field(default=Any, compare=False, repr=False)
 
     get = _blocking_of_run(_runs.get)
     tell = _blocking_of_run(_runs.tell)
@@ -218,15 +275,20 @@ class Run:
         return self.client._drive(_runs.variables(self.client._namespace, self.id, returns, until, timeout))
 
     @overload
+    def result(self, *, timeout: Duration | None = None) -> Out: ...
+    @overload
     def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
     @overload
-    def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any: ...
+    def result(self, returns: Any, *, timeout: Duration | None = None) -> Any: ...
     def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """Waits for the end of the run, and converts its output to the type `returns`.
+
+        The default is the return hint of the workflow, if `start` was given that in place of its name.
 
         Raises Failure if the run has failed, or was cancelled or terminated. Raises `not_ready` after `timeout`, and
         if a problem such as a bug has paused the run.
         """
+        returns = self._returns if returns is Any else returns
         return self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
 
     def subscribe(
@@ -241,10 +303,10 @@ class Run:
         while not reader.is_over:
             yield from self.client._drive(reader.page(returns))
 
-    def fork(self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None) -> "Run":
+    def fork(self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None) -> "Run[Out]":
         """Starts a new run of the same workflow, which has the results before `from_`. `id` is as for `start`."""
         started = self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
-        return Run(self.client, started.id, started.created)
+        return Run(self.client, started.id, started.created, self._returns)
 
 
 def _async(call: OfClient[P, T]) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, T]]:
@@ -261,7 +323,7 @@ def _async_start(
     @_like(call, 1, "AsyncRun")
     async def method(client: "AsyncClient", /, *args: P.args, **kwargs: P.kwargs) -> "AsyncRun":
         started = await client._drive(call(client._namespace, *args, **kwargs))
-        return AsyncRun(client, started.id, started.created)
+        return AsyncRun(client, started.id, started.created, started.returns)
 
     return method
 
@@ -277,8 +339,38 @@ def _async_of_run(call: OfRun[P, T]) -> Callable[Concatenate["AsyncRun", P], Cor
 class AsyncClient(BaseClient):
     """`Client` for asyncio. Event loops can share it."""
 
-    start = _async_start(_runs.start)
-    start_and_tell = _async_start(_runs.start_and_tell)
+    if TYPE_CHECKING:
+
+        @overload
+        async def start(
+            self, workflow: Workflow[In, T], input: In, **options: Unpack[_StartOptions]
+        ) -> "AsyncRun[T]": ...
+        @overload
+        async def start(self, workflow: Workflow[None, T], **options: Unpack[_StartOptions]) -> "AsyncRun[T]": ...
+        @overload
+        async def start(
+            self, workflow: str, input: object = None, **options: Unpack[_StartOptions]
+        ) -> "AsyncRun[Any]": ...
+        async def start(self, workflow: Any, input: Any = None, **options: Any) -> Any: ...
+
+        @overload
+        async def start_and_tell(
+            self, workflow: Workflow[In, T], input: In, **options: Unpack[_TellOptions]
+        ) -> "AsyncRun[T]": ...
+        @overload
+        async def start_and_tell(
+            self, workflow: Workflow[None, T], **options: Unpack[_TellOptions]
+        ) -> "AsyncRun[T]": ...
+        @overload
+        async def start_and_tell(
+            self, workflow: str, input: object = None, **options: Unpack[_TellOptions]
+        ) -> "AsyncRun[Any]": ...
+        async def start_and_tell(self, workflow: Any, input: Any = None, **options: Any) -> Any: ...
+
+    else:
+        start = _async_start(_runs.start)
+        start_and_tell = _async_start(_runs.start_and_tell)
+
     add_event = _async(_runs.add_event)
     list = _async(_runs.list_runs)
     change_runs = _async(_changes.change_runs)
@@ -309,6 +401,7 @@ class AsyncClient(BaseClient):
         await self.aclose()
 
     async def _drive(self, call: Call[T]) -> T:
+        refuse_in_workflow("a client")
         answer: Answer | SlctError | None = None
         while True:
             try:
@@ -322,12 +415,13 @@ class AsyncClient(BaseClient):
 
 
 @dataclass(frozen=True)
-class AsyncRun:
+class AsyncRun(Generic[Out]):
     """`Run` for asyncio."""
 
     client: AsyncClient = field(repr=False)
     id: str
     created: bool = field(default=False, compare=False)
+    _returns: Any = field(default=Any, compare=False, repr=False)
 
     get = _async_of_run(_runs.get)
     tell = _async_of_run(_runs.tell)
@@ -385,11 +479,14 @@ class AsyncRun:
         return await self.client._drive(_runs.variables(self.client._namespace, self.id, returns, until, timeout))
 
     @overload
+    async def result(self, *, timeout: Duration | None = None) -> Out: ...
+    @overload
     async def result(self, returns: type[T], *, timeout: Duration | None = None) -> T: ...
     @overload
-    async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any: ...
+    async def result(self, returns: Any, *, timeout: Duration | None = None) -> Any: ...
     async def result(self, returns: Any = Any, *, timeout: Duration | None = None) -> Any:
         """As `Run.result`."""
+        returns = self._returns if returns is Any else returns
         return await self.client._drive(_runs.result(self.client._namespace, self.id, returns, timeout))
 
     async def subscribe(
@@ -403,7 +500,7 @@ class AsyncRun:
 
     async def fork(
         self, *, id: str | None = None, from_: str | None = None, version: str | int | None = None
-    ) -> "AsyncRun":
+    ) -> "AsyncRun[Out]":
         """As `Run.fork`."""
         started = await self.client._drive(_runs.fork(self.client._namespace, self.id, id, from_, version))
-        return AsyncRun(self.client, started.id, started.created)
+        return AsyncRun(self.client, started.id, started.created, self._returns)

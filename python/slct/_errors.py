@@ -4,7 +4,7 @@ import os
 import re
 import sysconfig
 import traceback
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from types import FrameType, FunctionType, TracebackType
 from typing import Any
 
@@ -12,9 +12,11 @@ MESSAGE_LENGTH_MAX = 8192
 # The service keeps no more than these.
 FRAMES_MAX = 8
 CAUSES_MAX = 4
+# The key in the details of an error that has the attributes of a subclass of Failure.
+ATTRIBUTES = "~attributes"
 
-_OWN = os.path.dirname(__file__) + os.sep
-_STANDARD = sysconfig.get_path("stdlib") + os.sep
+OWN_FOLDER = os.path.dirname(__file__) + os.sep
+STANDARD_FOLDER = sysconfig.get_path("stdlib") + os.sep
 # `name (file:line:column)`. The name and the column are optional.
 _FRAME = re.compile(r"(?:(?P<name>.*?) \()?(?P<file>.*?):(?P<line>\d{1,9})(?::\d+)?\)?")
 
@@ -41,12 +43,16 @@ class SlctError(Exception):
 
 
 class Failure(Exception):
-    """The error with which a run has ended. If an activity raises it, its task fails without another attempt.
+    """The error with which a run has ended. A step or an activity that raises it gets no further attempt.
 
     In the error of a run, `class_name` is the class of what its code threw, and `frames` says where: the innermost call
     comes first.
     """
 
+    # The constructor of a subclass may set none of these.
+    message: str = ""
+    code: str = "failed"
+    details: Any = None
     class_name: str | None = None
     frames: tuple[str, ...] = ()
 
@@ -58,7 +64,7 @@ class Failure(Exception):
 
 
 def read_error(wire: Mapping[str, Any]) -> Failure:
-    failure = Failure(wire.get("Message", ""), wire.get("Code", "failed"), wire.get("Details"))
+    failure = Failure(wire.get("Message", ""), wire.get("Code", "failed"), split_details(wire.get("Details"))[0])
     if "Class" in wire:
         failure.class_name = wire["Class"]
     if "Frames" in wire:
@@ -66,6 +72,14 @@ def read_error(wire: Mapping[str, Any]) -> Failure:
     if "Cause" in wire:
         failure.__cause__ = read_error(wire["Cause"])
     return failure.with_traceback(_remote_traceback(failure))
+
+
+def split_details(written: Any) -> tuple[Any, dict[str, Any]]:
+    """The details of an error, and the attributes that were sent with them."""
+    if not isinstance(written, dict) or not isinstance(added := written.get(ATTRIBUTES), dict):
+        return written, {}
+    details = {key: value for key, value in written.items() if key != ATTRIBUTES} or added.get("details")
+    return details, values if isinstance(values := added.get("values"), dict) else {}
 
 
 def _remote_traceback(failure: Failure) -> TracebackType | None:
@@ -131,7 +145,8 @@ def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, A
     """The fields `Class`, `Frames` and `Cause` of an error in a request. They have no source text and no variables."""
     error = main_error(error)
     name = None if type(error) in (Failure, SlctError) else type(error).__name__
-    trace: dict[str, Any] = {"Class": name, "Frames": _frames_of(error)}
+    places = list(traceback.walk_tb(error.__traceback__))
+    trace: dict[str, Any] = {"Class": name, "Frames": frames_of(reversed(places))}
     if type(error) is Failure and error.frames:
         # It is the error of another run.
         trace = {"Class": error.class_name, "Frames": list(error.frames)}
@@ -141,15 +156,15 @@ def trace_of(error: BaseException, causes_left: int = CAUSES_MAX) -> dict[str, A
     return {field: value for field, value in trace.items() if value}
 
 
-def _frames_of(error: BaseException) -> list[str]:
+def frames_of(innermost_first: Iterable[tuple[FrameType, int]]) -> list[str]:
     """Those of the user's code. If a library has raised the exception, that line comes first."""
-    places = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
     frames: list[str] = []
-    for code, line in reversed(places):
+    for frame, line in innermost_first:
+        code = frame.f_code
         file = code.co_filename
         is_library = "site-packages" in file or "dist-packages" in file
-        is_python = not is_library and file.startswith((_STANDARD, "<frozen "))
-        if not (file.startswith(_OWN) or is_python or (is_library and frames)):
+        is_python = not is_library and file.startswith((STANDARD_FOLDER, "<frozen "))
+        if not (file.startswith(OWN_FOLDER) or is_python or (is_library and frames)):
             frames.append(_sendable(hide_secrets(f"{code.co_name} ({_relative(file)}:{line})")))
     return frames[:FRAMES_MAX]
 

@@ -107,7 +107,7 @@ class Failover:
         if _is_too_old(outcome):
             self._nodes.leave(self._endpoint)
             raise _too_old_error(self._endpoint)
-        read = _read(self._endpoint, outcome)
+        read = read_response(self._endpoint, outcome)
         if isinstance(read, Failed):
             # The order stays: during an election all healthy nodes refuse, and the frozen leader would be left over.
             return self._pause(read, now)
@@ -171,7 +171,7 @@ def _too_old_error(endpoint: str) -> SlctError:
     )
 
 
-def _read(endpoint: str, response: Response) -> Any:
+def read_response(endpoint: str, response: Response) -> Any:
     """The body of a success, the SlctError of a final refusal, or Failed."""
     status, headers = response.status, response.headers
     error = SlctError("bad_answer", f"{endpoint} gave an answer of status {status} that is not the service's", status)

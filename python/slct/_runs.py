@@ -11,6 +11,7 @@ from ._decode import decode
 from ._encode import encode
 from ._errors import Failure, SlctError
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
+from ._workflows.definitions import Workflow
 
 PAGE_MAX = 1000
 ASK_SECONDS = 10
@@ -27,11 +28,13 @@ _ENDED = frozenset({"completed", "failed", "cancelled", "terminated"})
 class Started:
     id: str
     created: bool
+    # The type of the output.
+    returns: Any = Any
 
 
 def start(
     namespace: Namespace,
-    workflow: str,
+    workflow: str | Workflow[Any, Any],
     input: object = None,
     *,
     id: str | None = None,
@@ -45,18 +48,19 @@ def start(
 ) -> Call[Started]:
     """Starts the run `workflow/id`, with a random `id` by default. With `activity`, `workflow` is its queue.
 
-    A second start with the same ID and input has no effect. With another input it raises `exists`.
+    A second start with the same ID and input has no effect. With another input it raises `exists`. In place of its
+    name, a workflow of this program also gives its version, and the type of the result.
     """
-    check_type(workflow, "workflow")
+    workflow, version, returns = _target(workflow, version)
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
     body = _start_body(input, version, start_at, timeout, labels, priority, headers) | given(Activity=activity)
     answer = yield Request("PUT", namespace.path("run", run_id), body=body)
-    return Started(run_id, answer.status == 201 or id is None)
+    return Started(run_id, answer.status == 201 or id is None, returns)
 
 
 def start_and_tell(
     namespace: Namespace,
-    workflow: str,
+    workflow: str | Workflow[Any, Any],
     input: object = None,
     *,
     id: str,
@@ -76,14 +80,14 @@ def start_and_tell(
     A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. Calls with the same `request_id`
     store one signal.
     """
-    check_type(workflow, "workflow")
+    workflow, version, returns = _target(workflow, version)
     if id is None:
         raise TypeError("start_and_tell needs the key of the run as id")
     run_id = f"{workflow}/{id}"
     first = _start_body(input, version, start_at, timeout, labels, priority, headers)
     body = _tell_body(inbox, data, headers) | given(Start=first, IfEnded=if_ended)
     answer = yield Request("POST", namespace.path("run", run_id, "tell"), body=body, headers=once(request_id))
-    return Started(run_id, answer.body["Created"])
+    return Started(run_id, answer.body["Created"], returns)
 
 
 def add_event(
@@ -99,6 +103,13 @@ def add_event(
     yield from start_and_tell(
         namespace, name, id=key, inbox="event", data=event, if_ended="restart", headers=headers, request_id=request_id
     )
+
+
+def _target(workflow: str | Workflow[Any, Any], version: str | int | None) -> tuple[str, str | int | None, Any]:
+    if isinstance(workflow, Workflow):
+        return workflow.name, workflow.version if version is None else version, workflow.returns
+    check_type(workflow, "workflow")
+    return workflow, version, Any
 
 
 def _start_body(

@@ -5,7 +5,7 @@ import os
 import re
 import ssl
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeAlias
 
@@ -51,6 +51,15 @@ def read_settings(
         raise SlctError("bad_request", "The token has a space, a line break or another invalid character")
     variable = next((name for name in ("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE") if env.get(name)), None)
     return Settings(urls, namespace, token, _tls(verify, urls, env), "verify" if verify else variable)
+
+
+def read_hosts(hosts: str | Sequence[str] | None, client: Settings, verify: Verify, env: Mapping[str, str]) -> Settings:
+    """The settings of a client, with the hosts of workflows as their endpoints."""
+    if hosts is None:
+        hosts = env.get("SLCT_HOSTS") or None
+    if hosts is None:
+        return client
+    return replace(client, endpoints=(urls := _urls(hosts)), tls=_tls(verify, urls, env))
 
 
 def _urls(given: str | Sequence[str]) -> tuple[str, ...]:

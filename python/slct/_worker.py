@@ -1,6 +1,7 @@
-"""`Worker`: the activities of a program, and how it starts and stops serving them."""
+"""`Worker`: the workflows and activities of a program, and how it starts and stops serving them."""
 
 import asyncio
+import functools
 import logging
 import os
 import re
@@ -8,7 +9,8 @@ import secrets
 import signal
 import socket
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
 from typing import Any, TypeVar
 
 from . import _background, _gevent
@@ -19,9 +21,13 @@ from ._errors import SlctError
 from ._forks import handling
 from ._pulse import SILENCE_MAX, send_pulses
 from ._queues import Requests, write_serves
-from ._request import Duration, check_type, seconds
+from ._request import Duration, check_type, given, milliseconds, seconds
 from ._session import Session
+from ._settings import read_hosts
 from ._threads import DaemonExecutor
+from ._workflows.definitions import Batch, Debounce, Definitions, Schedule, Workflow
+from ._workflows.service import Service, Setup
+from ._workflows.step_runner import read_fakes
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -29,15 +35,24 @@ log = logging.getLogger("slct.worker")
 
 LEASE = 30
 LEASE_MAX = 3600
+# So long the start of an application waits for the first session, whose refusal should end it.
+STARTUP_MAX = 5
 
 
 class Worker:
-    """Executes the activities that workflows call."""
+    """Executes workflows, activities, or both."""
 
     def __init__(
         self,
         client: Client | AsyncClient,
         *,
+        workflows: Sequence[Workflow[Any, Any]] = (),
+        schedules: Sequence[Schedule] = (),
+        batches: Sequence[Batch | Debounce] = (),
+        steps: Mapping[Any, Callable[..., Any]] | None = None,
+        hosts: str | Sequence[str] | None = None,
+        runs: int | None = None,
+        cached: int | None = None,
         concurrency: int = 8,
         grace: Duration = 10,
         lease: Duration | None = None,
@@ -47,7 +62,14 @@ class Worker:
 
         Args:
             client: Gives the endpoints, the token and the namespace.
-            concurrency: How many functions run at once, over all queues.
+            workflows: All versions that it serves. They need Python 3.11.
+            schedules: It creates or changes them when it starts.
+            batches: The batches and debounces that it serves.
+            steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
+            hosts: URLs of the hosts of its workflows. Default: SLCT_HOSTS, or the endpoints of the client.
+            runs: How many runs execute at once. Runs that wait do not count. Default: 100.
+            cached: How many runs stay in memory while they wait. Others are replayed. Default: 1,000.
+            concurrency: How many activities run at once, over all queues.
             grace: How long the functions may go on after a stop.
             lease: How long a silent worker keeps its tasks, 1 to 3,600 s. By default it sends pulses, and loses its
                 tasks 3.5 s after the last one. Set this if a function holds the interpreter lock for seconds.
@@ -65,7 +87,14 @@ class Worker:
         self._lease = None if lease is None else seconds(lease)
         self._name = name
         self._queues: dict[str, dict[str, Activity]] = {}
-        self._session: Session | None = None
+        self._setup: Setup | None = None
+        if workflows or schedules or batches:
+            settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
+            namespace = settings.namespace or None
+            options = given(Namespace=namespace, Concurrency=runs, Cached=cached, Lease=milliseconds(lease))
+            self._setup = Setup(Definitions(workflows, schedules, batches), settings, options, read_fakes(steps or {}))
+        # What serves the activities and the workflows. It is None until the worker runs.
+        self._parts: list[Session | Service] | None = None
         self._is_stopped = False
 
     def activity(self, queue: str, name: str | None = None) -> Callable[[F], F]:
@@ -79,7 +108,7 @@ class Worker:
         def register(function: F) -> F:
             key = encode(function.__name__ if name is None else name, "the name of an activity")
             known = self._queues.get(queue, {})
-            if self._session is not None:
+            if self._parts is not None:
                 raise RuntimeError("Register all activities before the worker runs")
             if not key or key in known:
                 raise SlctError("bad_request", f"Each activity of queue {queue} needs a name of its own: {key!r}")
@@ -92,7 +121,7 @@ class Worker:
     def run(self, *, stop_on: Sequence[signal.Signals] = (signal.SIGTERM, signal.SIGINT)) -> None:
         """Blocks until the worker has stopped. Signals count only in the main thread, and a second one ends the grace.
 
-        Raises SlctError if the service refuses the first poll, as for a wrong token. It outlasts any outage.
+        Raises SlctError if the service refuses the first poll or session, as for a wrong token. It outlasts outages.
         """
         try:
             asyncio.get_running_loop()
@@ -105,15 +134,17 @@ class Worker:
             asyncio.run(self._run_in_own_loop())
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
-        """As `run`, with the coroutines of activities in this event loop.
+        """As `run`, with workflows and all coroutines in this event loop.
 
         Cancelling it stops the worker gently, and a second cancellation ends the grace. If the program cancels all its
         tasks, as `asyncio.run` does at its end, the tasks of coroutines are released to other workers at once.
         """
         if _gevent.is_active():
             raise RuntimeError("A worker needs real threads. Run it in a process that gevent has not patched")
-        if self._session is not None or not self._queues:
-            raise RuntimeError("A worker runs only once" if self._queues else "The worker has no activities")
+        if self._parts is not None:
+            raise RuntimeError("A worker runs only once")
+        if not self._queues and self._setup is None:
+            raise RuntimeError("The worker has no activities and no workflows")
         for activities in self._queues.values():
             for activity in activities.values():
                 activity.resolve_hints()
@@ -121,7 +152,10 @@ class Worker:
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
         requests = Requests(self._client._namespace, name, self._lease or LEASE)
-        session = self._session = Session(self._queues, requests, transport, runner, self._concurrency)
+        parts: list[Session | Service] = [] if self._setup is None else [Service(self._setup, name, self._grace)]
+        if self._queues:
+            parts.append(Session(self._queues, requests, transport, runner, self._concurrency))
+        self._parts = parts
         if self._is_stopped:
             return
         ended = threading.Event()
@@ -129,18 +163,66 @@ class Worker:
             threading.Thread(target=send_pulses, args=(transport, name, ended), name="slct-pulse", daemon=True).start()
         try:
             with handling(stop_on, self._on_signal):
-                log.info("Worker %s serves %s", name, ", ".join(self._queues))
-                running = _background.submit(session.run(grace=self._grace, silence_max=self._lease or SILENCE_MAX))
-                await self._until_stopped(asyncio.wrap_future(running))
+                workflows = [one for one, _ in self._setup.definitions.workflows] if self._setup else []
+                log.info("Worker %s serves %s", name, ", ".join(dict.fromkeys([*workflows, *self._queues])))
+                await self._until_stopped(asyncio.wrap_future(_background.submit(self._run_parts(parts))))
         finally:
             ended.set()
             runner.close()
 
+    @asynccontextmanager
+    async def lifespan(self, app: object = None) -> AsyncIterator[None]:
+        """Runs the worker beside an application, in its event loop: `FastAPI(lifespan=worker.lifespan)`.
+
+        The start raises if the workflows are refused, and goes on during an outage. The end waits for the grace.
+        """
+        if self._parts is not None:
+            raise RuntimeError("The worker has already been started")
+        serving = asyncio.create_task(self.run_async())
+        try:
+            await asyncio.sleep(0)
+            await self._until_tried(serving)
+            if serving.done():
+                serving.result()
+            serving.add_done_callback(_log_failure)
+            yield
+        finally:
+            self.stop()
+            try:
+                await serving
+            finally:
+                # Tests start one application many times.
+                self._parts, self._is_stopped = None, False
+
     def stop(self, *, at_once: bool = False) -> None:
-        """Begins the stop from any thread: no new tasks, and the grace for running ones. `at_once` ends the grace."""
+        """Begins the stop from any thread: no new work, and the grace for what runs. `at_once` ends the grace."""
         self._is_stopped = True
-        if (session := self._session) is not None:
-            _background.loop().call_soon_threadsafe(lambda: session.stop(at_once=at_once))
+        for part in self._parts or ():
+            _background.loop().call_soon_threadsafe(functools.partial(part.stop, at_once=at_once))
+
+    async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
+        """If the service refuses one part, the other one stops too."""
+
+        async def run(part: Session | Service) -> None:
+            try:
+                if isinstance(part, Service):
+                    await part.run()
+                else:
+                    await part.run(grace=self._grace, silence_max=self._lease or SILENCE_MAX)
+            finally:
+                for other in parts:
+                    if other is not part:
+                        other.stop(at_once=False)
+
+        for outcome in await asyncio.gather(*map(run, parts), return_exceptions=True):
+            if outcome is not None:
+                raise outcome
+
+    async def _until_tried(self, serving: "asyncio.Task[None]") -> None:
+        for part in self._parts or ():
+            if isinstance(part, Service):
+                events = [serving, asyncio.wrap_future(part.has_tried)]
+                await asyncio.wait(events, timeout=STARTUP_MAX, return_when=asyncio.FIRST_COMPLETED)
 
     async def _run_in_own_loop(self) -> None:
         asyncio.get_running_loop().set_default_executor(DaemonExecutor())
@@ -160,3 +242,8 @@ class Worker:
                 self.stop(at_once=True)
                 await asyncio.shield(running)
             raise
+
+
+def _log_failure(serving: "asyncio.Task[None]") -> None:
+    if not serving.cancelled() and (error := serving.exception()) is not None:
+        log.error("The worker has stopped: %s", error)

@@ -1,6 +1,7 @@
 """The fixtures: three real nodes with a TypeScript worker, and Python workers that end with their test."""
 
 import os
+import sys
 import threading
 import uuid
 
@@ -8,6 +9,9 @@ import pytest
 
 import slct
 from programs import ROOT, Cluster, running
+
+# Workflows need Python 3.11, and so does the syntax of their tests.
+collect_ignore_glob = ["test_workflow*.py"] if sys.version_info < (3, 11) else []
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -69,3 +73,26 @@ def serve(client, name):
     for _, thread in started:
         thread.join(10)
         assert not thread.is_alive()
+
+
+@pytest.fixture
+def work(cluster, name):
+    """Runs a worker of workflows in a thread, in a namespace of this test. Every wake-up of a run is a replay."""
+    own, started = slct.Client(cluster.endpoints, namespace=name), []
+
+    def work(*workflows, cached=0, activities=(), **options):
+        worker = slct.Worker(own, workflows=workflows, cached=cached, **options)
+        for function in activities:
+            worker.activity("math")(function)
+        worker.thread = threading.Thread(target=worker.run)
+        started.append(worker)
+        worker.thread.start()
+        return worker
+
+    work.client = own
+    yield work
+    for worker in started:
+        worker.stop(at_once=True)
+    for worker in started:
+        worker.thread.join(10)
+        assert not worker.thread.is_alive()

@@ -1,0 +1,227 @@
+"""The attempts of a worker. They outlast a session, so that no step runs twice when a host is lost.
+
+It runs in `_background`. Only `heartbeat` and `publish` are called by the threads of steps.
+"""
+
+import asyncio
+import functools
+import threading
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import Any
+
+from .._errors import SlctError
+from .branches import Wire
+from .executions import ENVELOPE_BYTES, to_json
+from .mailbox import Mailbox
+from .session import Session
+from .step_context import StepContext
+from .step_runner import CANCELLED, StepRunner
+from .steps import StepCall
+
+# In seconds after the end of its session: an attempt that no host has asked for is stopped, and later forgotten.
+UNCLAIMED_MAX = 30
+KEPT_MAX = 600
+HEARTBEAT_EVERY = 0.05
+# An attempt keeps so much of what it has published for the next host. With more, it fails if its host is lost.
+REPUBLISH_BYTES_MAX = 2 * 1024 * 1024
+# After so many bytes, a source waits until they are stored.
+UNCONFIRMED_BYTES_MAX = 128 * 1024
+
+_STREAM_LOST = {
+    "Error": {
+        "Message": f"The host was lost after the attempt had published more than {REPUBLISH_BYTES_MAX} bytes",
+        "Code": "attempt_lost",
+    }
+}
+
+
+class Attempt:
+    def __init__(self, message: Wire, run_id: str, session: Session, io: Mailbox) -> None:
+        self.id: str = message["ID"]
+        self.step = StepContext(run_id, message["Key"], message["Attempt"], message.get("LastDetails"), self)
+        self.outcome: Wire | None = None
+        self.timers: list[asyncio.TimerHandle] = []
+        self._io = io
+        self._session: Session | None = session
+        self._n: int = message["N"]
+        self._bytes_max = session.bytes_max - ENVELOPE_BYTES
+        # None once they are too many.
+        self._published: list[bytes] | None = []
+        self._published_bytes = 0
+        # For each `Confirm` that the host has not answered, the sources that wait.
+        self._confirms: deque[list[Future[None]]] = deque()
+        self._lock = threading.Lock()
+        self._unconfirmed_bytes = 0
+        self._details = b""
+        self._has_beaten = False
+
+    def heartbeat(self, details: Any) -> None:
+        if details is not None:
+            self._details = b"," + self._fields({"Value": details}, "The details of a heartbeat have")
+        if not self._has_beaten:
+            self._has_beaten = True
+            self._io.post(self._io.loop.call_later, HEARTBEAT_EVERY, self._send_heartbeat)
+
+    def publish(self, stream: str, value: Any) -> Future[None] | None:
+        fields = b"," + self._fields({"Stream": stream, "Value": value}, "A published value has")
+        stored: Future[None] | None = None
+        with self._lock:
+            self._unconfirmed_bytes += len(fields)
+            if self._unconfirmed_bytes >= UNCONFIRMED_BYTES_MAX:
+                self._unconfirmed_bytes, stored = 0, Future()
+                stored.set_running_or_notify_cancel()
+            self._io.post(self._publish, fields, stored)
+        return stored
+
+    def end(self, outcome: Wire) -> None:
+        if self.outcome is None:
+            self._send_heartbeat()
+            self.outcome = outcome
+            self._send_outcome(outcome)
+        self.release_sources()
+
+    def detach(self) -> None:
+        self._session = None
+
+    def attach(self, session: Session, n: int) -> bool:
+        """Tells the next host all that has happened. Returns false if it cannot, and so has failed the attempt."""
+        self._session, self._n = session, n
+        waiting = [one for sources in self._confirms for one in sources]
+        self._confirms = deque([waiting] if waiting else [])
+        if self._published is None:
+            self.outcome = _STREAM_LOST
+        for number, fields in enumerate(published := self._published or [], 1):
+            self._send(b"publish", fields + b',"Confirm":true' if waiting and number == len(published) else fields)
+        if self._details:
+            self._send(b"heartbeat", self._details)
+        if self.outcome is not None:
+            self._send_outcome(self.outcome)
+        return self._published is not None
+
+    def on_stored(self) -> None:
+        for source in self._confirms.popleft() if self._confirms else ():
+            source.set_result(None)
+
+    def release_sources(self) -> None:
+        while self._confirms:
+            self.on_stored()
+
+    def _fields(self, fields: Wire, subject: str) -> bytes:
+        written = to_json(fields)[1:-1]
+        if len(written) > self._bytes_max:
+            raise SlctError("too_large", f"{subject} {len(written)} bytes, and the limit is {self._bytes_max}")
+        return written
+
+    def _send(self, kind: bytes, fields: bytes) -> None:
+        if self._session is not None:
+            self._session.send(b'{"Is":"%b","N":%d%b}' % (kind, self._n, fields))
+
+    def _send_heartbeat(self) -> None:
+        if self._has_beaten and self.outcome is None:
+            self._has_beaten = False
+            self._send(b"heartbeat", self._details)
+
+    def _publish(self, fields: bytes, stored: Future[None] | None) -> None:
+        if self.outcome is None:
+            self._published_bytes += len(fields)
+            if self._published_bytes > REPUBLISH_BYTES_MAX:
+                self._published = None
+            if self._published is not None:
+                self._published.append(fields)
+            self._send(b"publish", fields if stored is None else fields + b',"Confirm":true')
+        if stored is not None:
+            self._confirms.append([stored])
+            if self.outcome is not None or self.step.cancelled:
+                self.release_sources()
+
+    def _send_outcome(self, outcome: Wire) -> None:
+        try:
+            fields = self._fields(outcome, "The error of the step has" if "Error" in outcome else "The result has")
+        except SlctError as error:
+            problem = {"Message": f"{error.message}. Pass a reference to large data", "Code": error.code}
+            fields = to_json({"Error": problem, "Final": True})[1:-1]
+        self._send(b"ended", fields and b"," + fields)
+
+
+class Attempts:
+    def __init__(self, runner: StepRunner, io: Mailbox) -> None:
+        self._runner = runner
+        self._io = io
+        # Those of this session by `N`, and those of earlier ones by `ID`.
+        self._asked: dict[int, Attempt] = {}
+        self._unclaimed: dict[str, Attempt] = {}
+        self._running = 0
+        self._is_idle = asyncio.Event()
+
+    @property
+    def ids(self) -> list[str]:
+        return list(self._unclaimed)
+
+    def begin(self, message: Wire, session: Session, find: Callable[[int, str], tuple[str, StepCall] | None]) -> None:
+        n = message["N"]
+        if (attempt := self._unclaimed.pop(message["ID"], None)) is not None:
+            self._asked[n] = attempt
+            while attempt.timers:
+                attempt.timers.pop().cancel()
+            if not attempt.attach(session, n):
+                self._cancel(attempt)
+        elif (found := find(message["Run"], message["Op"])) is not None:
+            attempt = self._asked[n] = Attempt(message, found[0], session, self._io)
+            self._running += 1
+            self._runner.start(found[1], attempt.step, functools.partial(self._on_end, attempt))
+        else:
+            # Its iteration or its execution has ended in the meantime.
+            session.send(to_json({"Is": "ended", "N": n, **CANCELLED}))
+
+    def take(self, message: Wire) -> None:
+        """Takes `abort`, `stored` or `saved`."""
+        if (attempt := self._asked.get(message["N"])) is None:
+            return
+        if message["Is"] == "stored":
+            attempt.on_stored()
+        elif message["Is"] == "abort":
+            self._cancel(attempt)
+        else:
+            del self._asked[message["N"]]
+            if attempt.outcome is None:
+                self._cancel(attempt)
+
+    def detach_all(self) -> None:
+        """The session has ended."""
+        for attempt in self._asked.values():
+            attempt.detach()
+            if (earlier := self._unclaimed.get(attempt.id)) is not None:
+                self._cancel(earlier)
+            self._unclaimed[attempt.id] = attempt
+            later = self._io.loop.call_later
+            attempt.timers = [later(UNCLAIMED_MAX, self._cancel, attempt), later(KEPT_MAX, self._forget, attempt)]
+        self._asked.clear()
+
+    def cancel_all(self) -> None:
+        for attempt in self._unclaimed.values():
+            self._cancel(attempt)
+            while attempt.timers:
+                attempt.timers.pop().cancel()
+
+    async def until_ended(self, timeout: float) -> None:
+        self._is_idle.clear()
+        if self._running:
+            with suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(self._is_idle.wait(), timeout)
+
+    def _on_end(self, attempt: Attempt, outcome: Wire) -> None:
+        attempt.end(outcome)
+        self._running -= 1
+        if not self._running:
+            self._is_idle.set()
+
+    def _cancel(self, attempt: Attempt) -> None:
+        self._runner.cancel(attempt.step)
+        attempt.release_sources()
+
+    def _forget(self, attempt: Attempt) -> None:
+        if self._unclaimed.get(attempt.id) is attempt:
+            del self._unclaimed[attempt.id]

@@ -1,0 +1,83 @@
+"""Workflows that are a plain `def`. Either the thread of such a function runs or the loop of its run, never both."""
+
+import asyncio
+import contextvars
+import functools
+import inspect
+import threading
+from collections.abc import Awaitable, Callable
+from queue import SimpleQueue
+from typing import Any, NamedTuple, TypeVar
+
+from .branches import branch_for
+
+T = TypeVar("T")
+
+
+class _Outcome(NamedTuple):
+    value: Any = None
+    error: BaseException | None = None
+
+    def get(self) -> Any:
+        if self.error is not None:
+            raise self.error
+        return self.value
+
+
+class _Bridge(threading.local):
+    queues: "tuple[SimpleQueue[Awaitable[Any] | _Outcome], SimpleQueue[_Outcome]] | None" = None
+
+
+_bridge = _Bridge()
+
+
+def block(awaitable: Awaitable[T]) -> T:
+    """Stands for `await` in a workflow that is a plain `def`: `slct.block(slct.inbox("go"))`."""
+    branch = branch_for("slct.block")
+    if _bridge.queues is None:
+        raise RuntimeError("slct.block is for a workflow that is a plain def. In a coroutine, write `await`")
+    branch.place, branch.execution.watched = branch.here(), None
+    asks, answers = _bridge.queues
+    asks.put(awaitable)
+    value: T = answers.get().get()
+    return value
+
+
+def can_block() -> bool:
+    return _bridge.queues is not None
+
+
+async def invoke(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+    """Calls workflow code of any form: a step, an `async def`, a `def`, or a lambda that returns an awaitable."""
+    function = getattr(function, "aio", function)
+    call = functools.partial(function, *args, **kwargs)
+    if inspect.iscoroutinefunction(function) or not branch_for("await").execution.has_thread:
+        result = call()
+    else:
+        result = await _in_thread(call)
+    return await result if inspect.isawaitable(result) else result
+
+
+async def _in_thread(call: Callable[[], Any]) -> Any:
+    asks: SimpleQueue[Awaitable[Any] | _Outcome] = SimpleQueue()
+    answers: SimpleQueue[_Outcome] = SimpleQueue()
+    loop = asyncio.get_running_loop()
+
+    def run() -> None:
+        _bridge.queues = asks, answers
+        # So that the function can build an `asyncio.gather` or a task.
+        asyncio._set_running_loop(loop)
+        try:
+            outcome = _Outcome(call())
+        except BaseException as error:
+            outcome = _Outcome(error=error)
+        asyncio._set_running_loop(None)
+        asks.put(outcome)
+
+    threading.Thread(target=contextvars.copy_context().run, args=(run,), name="slct-workflow", daemon=True).start()
+    while not isinstance(asked := asks.get(), _Outcome):
+        try:
+            answers.put(_Outcome(await asked))
+        except BaseException as error:
+            answers.put(_Outcome(error=error))
+    return asked.get()

@@ -1,0 +1,213 @@
+"""What a workflow does to the world outside of its run: children, activities, other runs, promises and channels."""
+
+from collections.abc import Awaitable, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Generic, TypedDict, TypeVar, overload
+
+from .._cases import Case
+from .._decode import decode
+from .._encode import encode
+from .._errors import Failure
+from .._request import Duration, given, instant, milliseconds
+from .branches import Wire, branch_for
+from .definitions import Workflow
+from .failures import write_error
+from .steps import Retry, write_retry
+from .waits import Issued
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+In = TypeVar("In")
+T = TypeVar("T")
+Answer = TypeVar("Answer")
+
+
+class CallOptions(TypedDict, total=False):
+    """With `queue` the name is that of an activity. Only that has `retry`, `heartbeat` and `within`."""
+
+    queue: str | None
+    version: str | int | None
+    id: str | None
+    start_at: datetime | None
+    timeout: Duration | None
+    priority: int | None
+    labels: Mapping[str, str] | None
+    headers: Mapping[str, str] | None
+    retry: Retry | None
+    heartbeat: Duration | None
+    within: Duration | None
+
+
+@dataclass(frozen=True)
+class Child(Generic[T]):
+    """The handle of a run that `spawn` has started."""
+
+    id: str
+    _op: str = field(repr=False)
+    _returns: Any = field(repr=False)
+
+    def result(self) -> Case[T]:
+        """Await it, or use it as a case of a select."""
+        return Case("result", self._op, returns=self._returns)
+
+    def tell(self, inbox: str, data: object = None) -> Awaitable[None]:
+        return tell(self.id, inbox, data)
+
+    @overload
+    def ask(
+        self, name: str, data: object, returns: type[Answer], *, wait: Duration | None = None
+    ) -> Awaitable[Answer]: ...
+    @overload
+    def ask(
+        self, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None
+    ) -> Awaitable[Any]: ...
+    def ask(self, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None) -> Any:
+        return ask(self.id, name, data, returns, wait=wait)
+
+    def cancel(self, reason: object = None) -> Awaitable[None]:
+        return cancel(self.id, reason)
+
+
+@dataclass(frozen=True, eq=False)
+class Promise(Case[T]):
+    """Anyone who knows its `id` can settle it once. Await it, or use it as a case of a select."""
+
+    id: str = ""
+
+
+@overload
+def call(target: Workflow[In, T], input: In, **options: "Unpack[CallOptions]") -> Case[T]: ...
+@overload
+def call(target: Workflow[None, T], **options: "Unpack[CallOptions]") -> Case[T]: ...
+@overload
+def call(target: str, input: object = None, *, returns: type[T], **options: "Unpack[CallOptions]") -> Case[T]: ...
+@overload
+def call(target: str, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]: ...
+def call(target: Any, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Case[Any]:
+    """Starts a child workflow, or with `queue` an activity. Await its result, or use that as a case of a select.
+
+    Cancelling the task that awaits it cancels the child. A call that loses a select continues.
+    """
+    branch, members = branch_for("slct.call"), _write_start(target, input, options)
+    place, hint = branch.here(), _returns(target, returns)
+    op = branch.issue("call", place, members)
+    branch.scope.unawaited_calls[op] = f"the call of {members['Name']} ({place})"
+    return Case("result", op, returns=hint)
+
+
+@overload
+def spawn(target: Workflow[In, T], input: In, **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
+@overload
+def spawn(target: Workflow[None, T], **options: "Unpack[CallOptions]") -> Awaitable[Child[T]]: ...
+@overload
+def spawn(
+    target: str, input: object = None, *, returns: type[T], **options: "Unpack[CallOptions]"
+) -> Awaitable[Child[T]]: ...
+@overload
+def spawn(
+    target: str, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]"
+) -> Awaitable[Child[Any]]: ...
+def spawn(target: Any, input: object = None, *, returns: Any = Any, **options: "Unpack[CallOptions]") -> Any:
+    """Starts a child that continues on its own. Await it only if you need its handle."""
+    hint = _returns(target, returns)
+    return Issued("spawn", _write_start(target, input, options), lambda op, id: Child(id, op, hint))
+
+
+def _returns(target: object, returns: Any) -> Any:
+    return target.returns if isinstance(target, Workflow) and returns is Any else returns
+
+
+def _write_start(target: object, input: object, options: CallOptions) -> Wire:
+    if unknown := options.keys() - CallOptions.__annotations__.keys():
+        raise TypeError(f"A call has no option {min(unknown)}")
+    version = options.get("version")
+    if isinstance(target, Workflow):
+        version = target.version if version is None else version
+        target = target.name
+    if not isinstance(target, str):
+        raise TypeError(f"A call needs a workflow or a name. Call a step like a function: {target!r}")
+    written = given(
+        id=options.get("id"),
+        startAt=instant(options.get("start_at")),
+        timeout=milliseconds(options.get("timeout")),
+        priority=options.get("priority"),
+        labels=options.get("labels"),
+        headers=options.get("headers"),
+        retry=write_retry(options.get("retry")),
+        heartbeat=milliseconds(options.get("heartbeat")),
+        within=milliseconds(options.get("within")),
+    )
+    return given(
+        Name=target,
+        Value=encode(input, "input"),
+        Version=None if version is None else str(version),
+        Queue=options.get("queue"),
+        Options=encode(written, "options") or None,
+    )
+
+
+@overload
+def result(id: str, returns: type[T]) -> Case[T]: ...
+@overload
+def result(id: str, returns: Any = Any) -> Case[Any]: ...
+def result(id: str, returns: Any = Any) -> Case[Any]:
+    """The result of any run, such as `order/17`. Await it, or use it as a case of a select."""
+    return Case("result_of", id, returns=returns)
+
+
+def tell(id: str, inbox: str, data: object = None) -> Awaitable[None]:
+    """Sends a signal to the run with this ID."""
+    return Issued("tell", {"ID": id, "Name": inbox, "Value": encode(data, "data")}, _nothing, numbers=2)
+
+
+@overload
+def ask(id: str, name: str, data: object, returns: type[T], *, wait: Duration | None = None) -> Awaitable[T]: ...
+@overload
+def ask(
+    id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None
+) -> Awaitable[Any]: ...
+def ask(id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None) -> Any:
+    """Sends a request to the run with this ID. That has the time `wait` to take it, and then any time to answer."""
+    members = given(ID=id, Name=name, Value=encode(data, "data"), Wait=milliseconds(wait))
+    return Issued("ask", members, lambda _, answer: decode(answer, returns, "answer"), numbers=3)
+
+
+def cancel(id: str, reason: object = None) -> Awaitable[None]:
+    """Cancels the run with this ID, even if it starts only later."""
+    return Issued("cancel", given(ID=id, Value=encode(reason, "reason")), _nothing)
+
+
+@overload
+def promise(returns: type[T]) -> Awaitable[Promise[T]]: ...
+@overload
+def promise(returns: Any = Any) -> Awaitable[Promise[Any]]: ...
+def promise(returns: Any = Any) -> Any:
+    """Makes a promise: `decision = await slct.promise(bool)`. Pass `decision.id` on, and then await `decision`."""
+    return Issued("promise", {}, lambda op, id: Promise("result", op, returns=returns, id=id))
+
+
+def resolve(promise: str, value: object = None) -> Awaitable[None]:
+    """Resolves the promise that has this `id`."""
+    return Issued("resolve", {"ID": promise, "Value": encode(value, "value")}, _nothing)
+
+
+def reject(promise: str, error: BaseException | str) -> Awaitable[None]:
+    """The workflow that awaits the promise gets a Failure."""
+    written = write_error(Failure(error) if isinstance(error, str) else error)
+    return Issued("resolve", {"ID": promise, "Error": written}, _nothing)
+
+
+def make_channel(chan: str, buffer: int) -> Awaitable[None]:
+    """Gives a channel a buffer for so many values."""
+    return Issued("make", {"Chan": chan, "Buffer": buffer}, _nothing)
+
+
+def close_channel(chan: str, value: object = None) -> Awaitable[None]:
+    """Current and later receivers get `value` after the buffer's values."""
+    return Issued("close", {"Chan": chan, "Value": encode(value, "value")}, _nothing)
+
+
+def _nothing(op: str, value: Any) -> None:
+    return None

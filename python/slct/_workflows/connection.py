@@ -1,0 +1,102 @@
+"""A connection of HTTP/1.1 for the two routes of sessions. A request of httpx costs more than several steps."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from typing import cast
+
+import httpx
+
+from .._errors import SlctError
+from .._settings import Settings
+from .._unreachable import unreachable
+from .responses import ResponseReader
+
+CONNECT_MAX = 3.0
+REFUSAL_BYTES_MAX = 64 * 1024
+
+
+class Connection(asyncio.Protocol):
+    """It has one request at a time. Every problem is an SlctError."""
+
+    def __init__(self, endpoint: str, settings: Settings, worker: str) -> None:
+        self._endpoint = endpoint
+        self._settings = settings
+        self._url = httpx.URL(endpoint)
+        self._prefix = self._url.raw_path.rstrip(b"/")
+        token = f"Authorization: Bearer {settings.token}\r\n" if settings.token else ""
+        host = self._url.netloc.decode()
+        self._head = f"Host: {host}\r\nSlct-Worker: {worker}\r\n{token}Content-Type: application/json\r\n".encode()
+        self._transport: asyncio.Transport | None = None
+        self._ended: asyncio.Future[None] | None = None
+        self._on_body: Callable[[bytes], object] | None = None
+        self.response = ResponseReader()
+        # The body of a response that is no success.
+        self.refusal = b""
+        self.heard_at = time.monotonic()
+        self.is_closed = False
+
+    async def open(self) -> None:
+        url, loop = self._url, asyncio.get_running_loop()
+        tls = self._settings.tls if url.scheme == "https" else None
+        try:
+            opening = loop.create_connection(
+                lambda: self, url.raw_host.decode(), url.port or (443 if tls else 80), ssl=tls
+            )
+            await asyncio.wait_for(opening, CONNECT_MAX)
+        except (OSError, asyncio.TimeoutError) as error:
+            raise unreachable(self._endpoint, error, self._settings.authority).error from None
+
+    def post(
+        self, path: bytes, body: bytes, on_body: Callable[[bytes], object] | None = None
+    ) -> "asyncio.Future[None]":
+        """The future is done with the response. `on_body` gets the parts of a success."""
+        assert self._transport is not None
+        self.response, self.refusal, self._on_body = ResponseReader(), b"", on_body
+        self.heard_at = time.monotonic()
+        self._ended = asyncio.get_running_loop().create_future()
+        if self.is_closed:
+            self._fail("it has closed the connection")
+        else:
+            head = b"POST %b%b HTTP/1.1\r\n%bContent-Length: %d\r\n\r\n" % (self._prefix, path, self._head, len(body))
+            self._transport.write(head + body)
+        return self._ended
+
+    def close(self) -> None:
+        self.is_closed = True
+        if self._ended is not None and not self._ended.cancel() and not self._ended.cancelled():
+            self._ended.exception()
+        if self._transport is not None:
+            self._transport.abort()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        if self._ended is None or self._ended.done():
+            self.close()
+            return
+        self.heard_at, response = time.monotonic(), self.response
+        try:
+            body = response.feed(data)
+            if response.status >= 300:
+                self.refusal = (self.refusal + body)[:REFUSAL_BYTES_MAX]
+            elif body and self._on_body is not None:
+                self._on_body(body)
+        except (ValueError, LookupError, TypeError) as error:
+            self._fail(f"its response is not the service's: {error!r}", "bad_answer")
+            return
+        if response.is_complete:
+            self._ended.set_result(None)
+            if response.headers.get("connection", "").lower() == "close":
+                self.close()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self.is_closed = True
+        if self.response.status >= 300 and self._ended is not None and not self._ended.done():
+            self._ended.set_result(None)
+        self._fail(str(exc or "it has closed the connection"))
+
+    def _fail(self, reason: str, code: str = "unreachable") -> None:
+        if self._ended is not None and not self._ended.done():
+            self._ended.set_exception(SlctError(code, f"{self._endpoint} is lost: {reason}"))

@@ -1,0 +1,102 @@
+"""What workflow code can do without a wait: read the time and its run, draw numbers, log, and mark changes."""
+
+import logging
+import re
+from collections.abc import Callable, MutableMapping
+from datetime import datetime, timedelta, timezone
+from typing import TYPE_CHECKING, Any, ParamSpec
+from uuid import UUID
+
+from .._encode import encode
+from .blocking import invoke
+from .branches import branch_for, current
+from .execution import Info
+
+P = ParamSpec("P")
+
+_EPOCH = datetime.fromtimestamp(0, timezone.utc)
+_ORDERED = re.compile(r"[0-9]+([.-][0-9]+)*")
+
+if TYPE_CHECKING:
+    _Adapter = logging.LoggerAdapter[logging.Logger]
+else:
+    _Adapter = logging.LoggerAdapter
+
+
+class _Log(_Adapter):
+    def isEnabledFor(self, level: int) -> bool:
+        branch = current.get()
+        is_silent = branch is not None and (branch.execution.is_replay or branch.scope.is_over)
+        return not is_silent and super().isEnabledFor(level)
+
+    def process(self, msg: Any, kwargs: MutableMapping[str, Any]) -> tuple[Any, MutableMapping[str, Any]]:
+        if (branch := current.get()) is not None:
+            kwargs["extra"] = {"run_id": branch.execution.info.id, **(kwargs.get("extra") or {})}
+        return msg, kwargs
+
+
+log = _Log(logging.getLogger("slct.workflow"), {})
+"""Writes to the logger `slct.workflow`, and is silent in replays. In workflow code, its records have `run_id`."""
+
+
+def now() -> datetime:
+    """The time of the last event, in UTC. It does not advance while code runs."""
+    return _EPOCH + timedelta(milliseconds=branch_for("slct.now").execution.now)
+
+
+def random() -> float:
+    """A number from 0 to below 1 that is the same in a replay. Do not use it for secrets."""
+    return branch_for("slct.random").random.random()
+
+
+def uuid() -> UUID:
+    """A UUID that is the same in a replay."""
+    return UUID(int=branch_for("slct.uuid").random.getrandbits(128), version=4)
+
+
+def info() -> Info:
+    """The ID, the key, the version and the headers of this run."""
+    return branch_for("slct.info").execution.info
+
+
+def set_vars(**values: object) -> None:
+    """Sets variables, which clients read with `run.vars()`. The others stay."""
+    branch = branch_for("slct.set_vars")
+    branch.send({"Do": "vars", "Value": encode(values, "vars")}, branch.here())
+
+
+def defer(undo: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
+    """Calls a step or workflow code if the run fails or is cancelled, the last one first. A loop cannot use it."""
+    if not callable(undo):
+        raise TypeError("defer takes a function and its arguments: slct.defer(refund, receipt)")
+    branch = branch_for("slct.defer")
+    key, place = f"undo {len(branch.execution.undos) + 1}", branch.here()
+
+    async def compensate() -> None:
+        branch.place = place
+        await invoke(undo, *args, **kwargs)
+
+    if not branch.scope.is_over:
+        branch.execution.undos[key] = branch, compensate
+        branch.send({"Do": "defer", "Op": branch.path, "Key": key}, place)
+
+
+def since(version: str | int) -> bool:
+    """Marks a change that came with `version`. It is false only for a run that had passed this place before."""
+    branch, version = branch_for("slct.since"), str(version)
+    execution, op = branch.execution, branch.next_op
+    is_old = any(one["Version"] == version and op.startswith(one.get("In") or "") for one in execution.older)
+    moved = execution.moved
+    if not is_old and moved is not None and moved != version and not _is_older(version, than=moved):
+        iteration = re.match(r".*@\d+\.", op)
+        execution.older.append({"Version": version, "In": iteration[0] if iteration else ""})
+        is_old = True
+    branch.send({"Do": "since", "Op": branch.path, "Version": version, "Value": not is_old}, branch.here())
+    return not is_old
+
+
+def _is_older(version: str, *, than: str) -> bool:
+    """Only versions of the same form have an order: 2 and 10, or 1.9 and 1.10."""
+    if not _ORDERED.fullmatch(version) or re.sub("[0-9]+", "0", version) != re.sub("[0-9]+", "0", than):
+        return False
+    return [int(one) for one in re.split("[.-]", version)] < [int(one) for one in re.split("[.-]", than)]

@@ -1,0 +1,258 @@
+"""What a worker declares: workflows with their limits, schedules, batches and debounces."""
+
+import functools
+import inspect
+import sys
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar, overload
+
+from .._activity import resolve_hint, signature_of
+from .._decode import check_readable, decode
+from .._encode import encode
+from .._errors import Failure, SlctError
+from .._request import Duration, check_type, given, milliseconds
+from .branches import Wire
+
+In = TypeVar("In")
+Out = TypeVar("Out")
+
+
+@dataclass(frozen=True)
+class Limit:
+    """A number of runs, or a rate such as `"100/15m"`. `key` and `weight` name fields of the input."""
+
+    limit: int | str
+    key: str | None = None
+    _: KW_ONLY
+    weight: str | None = None
+    name: str | None = None
+    full: Literal["wait", "drop", "replace"] | None = None
+
+
+Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
+
+
+class Workflow(Generic[In, Out]):
+    """What `@slct.workflow` makes of a function. Without an input, `In` is None."""
+
+    def __init__(self, function: Callable[..., Any], name: str, version: str, options: Wire) -> None:
+        check_type(name, "workflow")
+        self.function = function
+        self.name = name
+        self.version = version
+        self.is_async = inspect.iscoroutinefunction(inspect.unwrap(function))
+        self.declaration = {"Name": name, "Version": version, **options}
+        self.__doc__ = function.__doc__
+        parameters = list(signature_of(function).parameters.values())
+        needed = [one for one in parameters if one.default is one.empty and one.kind.name[:3] != "VAR"]
+        self._input = parameters[0] if parameters and "POSITIONAL" in parameters[0].kind.name else None
+        if any(one is not self._input for one in needed):
+            raise TypeError(f"The workflow {name} can have one positional input: make a dataclass of its parameters")
+
+    def __repr__(self) -> str:
+        return f"<workflow {self.name}, version {self.version}>"
+
+    @functools.cached_property
+    def returns(self) -> Any:
+        return hint_of(self.function, signature_of(self.function).return_annotation)
+
+    @functools.cached_property
+    def _accepts(self) -> Any:
+        return Any if self._input is None else hint_of(self.function, self._input.annotation)
+
+    def check_hints(self) -> None:
+        """Raises TypeError if no input can fit."""
+        if self._input is not None and self._input.default is self._input.empty:
+            check_readable(self._accepts)
+
+    def arguments(self, input: Any) -> tuple[Any, ...]:
+        if self._input is None or (input is None and self._input.default is not self._input.empty):
+            return ()
+        try:
+            return (decode(input, self._accepts, "input"),)
+        except SlctError as error:
+            raise Failure(error.message, error.code, error.details) from None
+
+
+def hint_of(function: Callable[..., Any], written: Any) -> Any:
+    """Call it late, because a hint may name a class that is defined after its function."""
+    try:
+        return Any if written is inspect.Parameter.empty else resolve_hint(written, function, {})
+    except NameError as error:
+        raise TypeError(f"The type hints of {function!r} must be known in its module: {error}") from None
+
+
+def need_workflows() -> None:
+    if sys.version_info < (3, 11):
+        raise RuntimeError("Workflows need Python 3.11 or newer. The client and activities also work on 3.10")
+
+
+class _Decorator(Protocol):
+    @overload
+    def __call__(self, function: Callable[[In], Awaitable[Out]], /) -> Workflow[In, Out]: ...
+    @overload
+    def __call__(self, function: Callable[[], Awaitable[Out]], /) -> Workflow[None, Out]: ...
+    @overload
+    def __call__(self, function: Callable[[In], Out], /) -> Workflow[In, Out]: ...
+    @overload
+    def __call__(self, function: Callable[[], Out], /) -> Workflow[None, Out]: ...
+
+
+def workflow(
+    *,
+    version: str | int,
+    name: str | None = None,
+    concurrency: Limits = None,
+    rate: Limits = None,
+    timeout: Duration | None = None,
+    priority: int | None = None,
+    keep: Literal["result"] | None = None,
+    labels: Sequence[str] = (),
+    migrate: bool = False,
+) -> _Decorator:
+    """Makes a workflow of an `async def` or a `def` with at most one parameter. Its code must be deterministic.
+
+    Args:
+        version: Raise it when the code asks for other steps, waits or calls, or in another order.
+        name: Default: that of the function. The versions of a workflow are functions with one name.
+        concurrency: How many runs may have started and not ended, over all workers.
+        rate: How many runs may start in a period, such as `"100/15m"`.
+        timeout: The time for a whole run. After it, the run is cancelled.
+        priority: Higher runs come first at limits and at busy workers.
+        keep: With `"result"`, a run that completes keeps neither its input nor its steps.
+        labels: The names of variables that are also labels of the run.
+        migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
+    """
+    options = given(
+        Concurrency=_write_limits(concurrency),
+        Rate=_write_limits(rate),
+        Timeout=milliseconds(timeout),
+        Priority=priority,
+        Keep=keep,
+        Labels=([labels] if isinstance(labels, str) else list(labels)) or None,
+        Migrate=migrate or None,
+    )
+
+    def define(function: Callable[..., Any], /) -> Workflow[Any, Any]:
+        return Workflow(function, name or function.__name__, str(version), options)
+
+    return define
+
+
+def _write_limits(limits: Limits) -> Wire | list[Wire] | None:
+    if limits is None:
+        return None
+    return _write_limit(limits) if isinstance(limits, int | str | Limit) else [_write_limit(one) for one in limits]
+
+
+def _write_limit(limit: int | str | Limit) -> Wire:
+    one = limit if isinstance(limit, Limit) else Limit(limit)
+    if not isinstance(one.key, str | None) or not isinstance(one.weight, str | None):
+        raise TypeError('The key and the weight of a limit name a field of the input, as in Limit(2, key="tenant")')
+    return given(Limit=one.limit, Key=one.key, Weight=one.weight, Name=one.name, Full=one.full)
+
+
+Target: TypeAlias = Workflow[Any, Any] | str
+
+
+@dataclass(frozen=True)
+class Schedule:
+    """Starts a workflow at an interval, or at the times of a cron expression. See docs/sdk/schedules.md."""
+
+    name: str
+    workflow: Target
+    input: object = None
+    _: KW_ONLY
+    every: Duration | None = None
+    cron: str | None = None
+    time_zone: str | None = None
+    overlap: Literal["skip", "queue", "cancel", "allow"] | None = None
+    missed: Literal["one", "all", "none"] | None = None
+    labels: Mapping[str, str] | None = None
+    headers: Mapping[str, str] | None = None
+
+    def __post_init__(self) -> None:
+        if (self.every is None) == (self.cron is None):
+            raise SlctError("bad_request", f"The schedule {self.name} needs either `every` or `cron`")
+
+    @property
+    def declaration(self) -> Wire:
+        options = given(
+            every=milliseconds(self.every),
+            cron=self.cron,
+            timeZone=self.time_zone,
+            overlap=self.overlap,
+            missed=self.missed,
+            labels=encode(self.labels, "labels"),
+            headers=encode(self.headers, "headers"),
+        )
+        return {**_declare(self.name, self.workflow, options), "Input": encode(self.input, "input")}
+
+
+@dataclass(frozen=True)
+class Batch:
+    """Collects the events of `client.add_event` by key, and starts a workflow with the list of each window."""
+
+    name: str
+    workflow: Target
+    _: KW_ONLY
+    max_size: int
+    max_wait: Duration
+    quiet: Duration | None = None
+    max_bytes: int | None = None
+
+    @property
+    def declaration(self) -> Wire:
+        times = given(maxWait=milliseconds(self.max_wait), quiet=milliseconds(self.quiet))
+        return _declare(self.name, self.workflow, times | given(maxSize=self.max_size, maxBytes=self.max_bytes))
+
+
+@dataclass(frozen=True)
+class Debounce:
+    """Starts a workflow with the last event of a key, once no other has come for `quiet`."""
+
+    name: str
+    workflow: Target
+    _: KW_ONLY
+    quiet: Duration
+    max_wait: Duration | None = None
+
+    @property
+    def declaration(self) -> Wire:
+        times = given(quiet=milliseconds(self.quiet), maxWait=milliseconds(self.max_wait))
+        return _declare(self.name, self.workflow, times)
+
+
+def _declare(name: str, target: Target, options: Wire) -> Wire:
+    if isinstance(target, str):
+        return {"Name": name, "Workflow": target, "Options": options}
+    return {"Name": name, "Workflow": target.name, "Version": target.version, "Options": options}
+
+
+class Definitions:
+    """All that one session declares."""
+
+    def __init__(
+        self,
+        workflows: Sequence[Workflow[Any, Any]],
+        schedules: Sequence[Schedule] = (),
+        batches: Sequence[Batch | Debounce] = (),
+    ) -> None:
+        need_workflows()
+        self.workflows: dict[tuple[str, str], Workflow[Any, Any]] = {}
+        for one in workflows:
+            if not isinstance(one, Workflow):
+                raise TypeError(f"{one!r} is no workflow: decorate it with @slct.workflow(version=1)")
+            if self.workflows.setdefault((one.name, one.version), one) is not one:
+                raise SlctError("bad_request", f"Two workflows have the name {one.name} and the version {one.version}")
+        self._others = given(
+            Schedules=[one.declaration for one in schedules] or None,
+            Batches=[one.declaration for one in batches if isinstance(one, Batch)] or None,
+            Debounces=[one.declaration for one in batches if not isinstance(one, Batch)] or None,
+        )
+
+    def declare(self) -> Wire:
+        for one in self.workflows.values():
+            one.check_hints()
+        return {"Protocol": 1, "Workflows": [one.declaration for one in self.workflows.values()], **self._others}

@@ -1,0 +1,277 @@
+"""The event loop of one execution. It has no I/O, each of its tasks is a branch, and its timers are selects."""
+
+import asyncio
+import contextvars
+import logging
+import math
+import os
+import sys
+import zlib
+from collections import deque
+from collections.abc import AsyncGenerator, Callable, Coroutine
+from contextlib import suppress
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+
+from .branches import Branch, Operation, Scope, current
+
+if TYPE_CHECKING:
+    from .execution import Execution
+
+T = TypeVar("T")
+
+log = logging.getLogger("slct.worker")
+
+# How often in a row the loop runs its callbacks while they send no command.
+ROUNDS_MAX = 100_000
+# How often a task of a scope that is over may catch its cancellation and wait again.
+UNWINDS_MAX = 100
+
+_ASYNCIO = os.path.dirname(asyncio.__file__) + os.sep
+_NO_IO = "Workflow code cannot do I/O or use threads ({}): move this into a step"
+_NO_ORDER = (
+    "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
+    "as_completed([asyncio.create_task(one) for one in coroutines])"
+)
+
+
+class _Future(asyncio.Future[T]):
+    """`asyncio.wait` returns sets. With hashes that come from names, a replay reads them in the same order."""
+
+    def __init__(self, loop: "EventLoop", name: str) -> None:
+        self._hash = zlib.crc32(name.encode())
+        super().__init__(loop=loop)
+
+    def __hash__(self) -> int:
+        return self._hash
+
+
+class _Task(asyncio.Task[T]):
+    def __init__(self, code: Coroutine[Any, Any, T], branch: Branch, **options: Any) -> None:
+        self._hash = zlib.crc32(branch.path.encode())
+        self.branch = branch
+        self.scope = branch.scope
+        super().__init__(code, loop=branch.execution.loop, **options)
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def cancel(self, msg: Any = None) -> bool:
+        return super().cancel(self.branch.execution.interruption() if msg is None else msg)
+
+
+class _Timer(asyncio.TimerHandle):
+    operation: Operation | None = None
+
+
+class EventLoop(asyncio.AbstractEventLoop):
+    """Each method of the base class that is not defined here pauses the run."""
+
+    def __init__(self, execution: "Execution") -> None:
+        self._execution = execution
+        self._ready: deque[asyncio.Handle] = deque()
+        self._idle: deque[Callable[[], object]] = deque()
+        self._unwinding: dict[asyncio.Task[Any], int] = {}
+        self._is_running = False
+        self._was_disturbed = False
+
+    def run(self, begin: Callable[[], object]) -> None:
+        """Calls `begin`, and then runs the code until all of it waits. No task of another loop may be running."""
+        outer, hooks = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+        asyncio._set_running_loop(self)
+        sys.set_asyncgen_hooks(None, self._close_generator)
+        self._is_running = True
+        try:
+            if self._was_disturbed:
+                self._execution.pause(RuntimeError(_NO_IO.format("another thread or run has woken it")))
+            begin()
+            self._run_ready()
+            while self._idle or self._unwinding:
+                self._idle.popleft()() if self._idle else self._unwind_again()
+                self._run_ready()
+        finally:
+            self._is_running = False
+            sys.set_asyncgen_hooks(*hooks)
+            asyncio._set_running_loop(outer)
+
+    def start(
+        self, code: Coroutine[Any, Any, T], branch: Branch, context: contextvars.Context | None = None, name: Any = None
+    ) -> "asyncio.Task[T]":
+        context = contextvars.copy_context() if context is None else context.copy()
+        context.run(current.set, branch)
+        task = _Task(code, branch, name=name, context=context)
+        branch.scope.tasks[task] = None
+        task.add_done_callback(self._on_done, context=context)
+        if branch.scope.is_over:
+            self.unwind(task)
+        return task
+
+    def call_idle(self, callback: Callable[[], object]) -> None:
+        """Calls it when all code waits, which is when an event can come."""
+        self._idle.append(callback)
+
+    def unwind(self, task: "asyncio.Task[Any]") -> None:
+        """Ends a task in this turn. The garbage collector would run its `finally` in the middle of another run."""
+        if not task.done() and task not in self._unwinding:
+            self._unwinding[task] = 0
+            task.cancel()
+
+    def _run_ready(self) -> None:
+        ready, commands = self._ready, self._execution.commands
+        rounds, sent = 0, len(commands)
+        while ready:
+            for _ in range(len(ready)):
+                handle = ready.popleft()
+                try:
+                    if not handle.cancelled():
+                        handle._run()
+                except SystemExit as error:
+                    self._execution.pause(error)
+            rounds, sent = (rounds + 1 if len(commands) == sent else 0), len(commands)
+            if rounds == ROUNDS_MAX:
+                self._execution.pause(RuntimeError("The code spins without a wait, as in a loop of asyncio.sleep(0)"))
+            elif rounds > ROUNDS_MAX + UNWINDS_MAX:
+                ready.clear()
+
+    def _unwind_again(self) -> None:
+        for task, count in list(self._unwinding.items()):
+            if count < UNWINDS_MAX and task.cancel():
+                self._unwinding[task] = count + 1
+                continue
+            del self._unwinding[task]
+            stuck: Any = task
+            stuck._log_destroy_pending = False
+            self._without_effect(stuck.get_coro().close)
+
+    def _close_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
+        """The garbage collector calls this at a moment that a replay cannot repeat."""
+        self._without_effect(lambda: generator.aclose().send(None))
+
+    def _without_effect(self, clean_up: Callable[[], object]) -> None:
+        scope, context = Scope(self._execution, None), contextvars.Context()
+        scope.end()
+        context.run(current.set, Branch(self._execution, "", scope))
+        with suppress(Exception, asyncio.CancelledError):
+            context.run(clean_up)
+
+    def _on_done(self, task: Any) -> None:
+        del task.scope.tasks[task]
+        self._unwinding.pop(task, None)
+        # This is true until somebody has asked for the exception.
+        if task._log_traceback and not task.scope.is_over:
+            task.scope.failed_tasks[task] = None
+            self.call_idle(lambda: self._review(task))
+
+    def _review(self, task: Any) -> None:
+        if not task._log_traceback:
+            task.scope.failed_tasks.pop(task, None)
+        elif not task.scope.is_over:
+            self._execution.warn(f"nothing awaits the task of {task.branch.place} yet: it raised {task._exception!r}")
+
+    def _branch(self) -> Branch:
+        branch = current.get()
+        return branch if branch is not None and branch.execution is self._execution else self._execution.main
+
+    # What asyncio calls.
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
+        handle = asyncio.Handle(callback, args, self, context)
+        if self._is_running:
+            self._ready.append(handle)
+        else:
+            self._disturb()
+        return handle
+
+    def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+        if asyncio._get_running_loop() is self:
+            return self.call_soon(callback, *args, context=context)
+        self._disturb()
+        return asyncio.Handle(callback, args, self, context)
+
+    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+        timer = _Timer(self.time() + delay, callback, args, self, context)
+        if delay < math.inf:
+            branch = self._branch()
+            # `call_at` computes the delay from two times since 1970, so it is off by a fraction of a microsecond.
+            cases = [{"After": max(0, math.ceil(round(delay * 1000, 2)))}]
+            timer.operation = branch.expect(branch.issue("select", branch.here(), {"Cases": cases}))
+            timer.operation.on_event = lambda: self._ready.append(timer)
+        return timer
+
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
+        return self.call_later(when - self.time(), callback, *args, context=context)
+
+    def _timer_handle_cancelled(self, timer: _Timer) -> None:
+        if timer.operation is not None:
+            self._execution.drop(timer.operation)
+
+    def time(self) -> float:
+        return self._execution.now / 1000
+
+    def create_future(self) -> "asyncio.Future[Any]":
+        if sys._getframe(1).f_code is asyncio.wrap_future.__code__:
+            self._execution.refuse(_NO_IO.format("wrap_future"))
+        branch = self._branch()
+        branch.futures += 1
+        return _Future(self, f"{branch.path} {branch.futures}")
+
+    def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> "asyncio.Task[Any]":
+        if not asyncio.iscoroutine(coro):
+            raise TypeError(f"A task needs a coroutine, and asyncio.ensure_future takes any awaitable: {coro!r}")
+        self._execution.watched = None
+        parent, callers = self._branch(), _asyncio_callers(sys._getframe(1))
+        if "as_completed" in callers:
+            coro.close()
+            self._execution.refuse(_NO_ORDER)
+        if "wait_for" in callers:
+            # Only Python 3.11 makes a task here. Without a branch, the operations have the same names in all versions.
+            return self.start(coro, parent, context, name)
+        place = parent.here()
+        branch = Branch(self._execution, parent.issue("branch", place, {}), parent.scope, place)
+        return self.start(coro, branch, context, name)
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Without a handle it is about a task that nobody has awaited, and the end of its scope deals with that."""
+        if "handle" in context and self._is_running:
+            self._execution.pause(context["exception"])
+
+    def is_running(self) -> bool:
+        return True
+
+    def is_closed(self) -> bool:
+        return False
+
+    def get_debug(self) -> bool:
+        return False
+
+    def get_task_factory(self) -> None:
+        return None
+
+    def get_exception_handler(self) -> None:
+        return None
+
+    def _disturb(self) -> None:
+        if not self._was_disturbed and not self._execution.root.is_over:
+            self._was_disturbed = True
+            log.error("Another thread or run has woken %s, which is paused at its next event", self._execution.info.id)
+
+
+def _asyncio_callers(frame: FrameType | None) -> list[str]:
+    """The functions of asyncio between the code and this loop. Their helpers differ with the version of Python."""
+    names = []
+    while frame is not None and frame.f_code.co_filename.startswith(_ASYNCIO):
+        names.append(frame.f_code.co_name)
+        frame = frame.f_back
+    return names
+
+
+def _refusal(name: str) -> Callable[..., NoReturn]:
+    def refuse(loop: EventLoop, *_: Any, **__: Any) -> NoReturn:
+        loop._execution.refuse(_NO_IO.format(name))
+
+    return refuse
+
+
+for _name in vars(asyncio.AbstractEventLoop):
+    if not _name.startswith("_") and _name not in vars(EventLoop):
+        setattr(EventLoop, _name, _refusal(_name))

@@ -1,0 +1,119 @@
+"""The executions of one session: answers `turns`, and keeps each answer within the size of a request."""
+
+import json
+import logging
+from typing import Any
+
+from .branches import Wire
+from .definitions import Definitions
+from .execution import Execution
+from .failures import write_bug
+from .steps import StepCall
+
+log = logging.getLogger("slct.worker")
+
+# Each execution of a plain `def` holds a thread.
+THREADS_KEPT_MAX = 100
+# The bytes of a request that are left for what surrounds a value or the commands of a turn.
+ENVELOPE_BYTES = 256
+
+# The host cannot know the answers to these ahead, so the turns that it has sent after them are void.
+_LAST = frozenset(
+    {"spawn", "promise", "resolve", "tell", "ask", "cancel", "make", "close", "loop", "map", "next"}
+    | {"interrupt", "refuse", "end", "bug"}
+)
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+
+
+def to_json(value: Any) -> bytes:
+    return _encode(value).encode(errors="backslashreplace")
+
+
+class Executions:
+    """One thread calls it, and no task may be running there. Only `step` is for any thread."""
+
+    def __init__(self, definitions: Definitions, bytes_max: int) -> None:
+        self._workflows = definitions.workflows
+        self._bytes_max = bytes_max - ENVELOPE_BYTES
+        self._all: dict[int, Execution] = {}
+        # Those with a thread that the host may keep. The one that has waited longest comes first.
+        self._threaded: dict[int, None] = {}
+
+    def take(self, message: Wire) -> list[bytes]:
+        """Takes `turns` or `forget`, and returns the messages for the host."""
+        run = message["Run"]
+        if message["Is"] == "forget":
+            self._forget(run)
+            return []
+        try:
+            turns = self._run(message)
+        except Exception as error:
+            log.exception("A turn has failed outside of the workflow's code")
+            turns = [to_json([write_bug(error)])]
+        return [b'{"Is":"turns","N":%d,"Turns":[%b]}' % (message["N"], b",".join(turns)), *self._evict()]
+
+    def step(self, run: int, op: str) -> tuple[str, StepCall] | None:
+        """The ID of the run, and what the step calls."""
+        execution = self._all.get(run)
+        call = execution and execution.steps.get(op)
+        return (execution.info.id, call) if execution and call else None
+
+    def forget_all(self) -> None:
+        for run in list(self._all):
+            self._forget(run)
+
+    def _forget(self, run: int) -> None:
+        self._threaded.pop(run, None)
+        if (execution := self._all.pop(run, None)) is not None:
+            execution.forget()
+
+    def _run(self, message: Wire) -> list[bytes]:
+        execution = self._execution(message)
+        execution.is_replay, execution.moved = bool(message.get("Replay")), message.get("Moved")
+        turns: list[bytes] = []
+        size = 0
+        for events in message["Turns"]:
+            commands = execution.turn(events)
+            written = self._write(commands, self._bytes_max - size)
+            if isinstance(written, dict):
+                execution.forget()
+                return [*turns, to_json([written])]
+            turns.append(written)
+            size += len(written) + 1
+            # An early stop leaves most of a request for the next turn, whose size is not known yet.
+            if size > self._bytes_max // 8 or any(command["Do"] in _LAST for command in commands):
+                break
+        return turns
+
+    def _execution(self, message: Wire) -> Execution:
+        run = message["Run"]
+        if run not in self._all:
+            start = message["Turns"][0][0]["Start"]
+            self._all[run] = Execution(self._workflows[start["Workflow"], start["Version"]], start)
+            if self._all[run].has_thread:
+                self._threaded[run] = None
+        elif run in self._threaded:
+            self._threaded[run] = self._threaded.pop(run)
+        return self._all[run]
+
+    def _write(self, commands: list[Wire], bytes_max: int) -> bytes | Wire:
+        """The JSON of a turn, or the `bug` that replaces it."""
+        try:
+            written = to_json(commands)
+        except (TypeError, ValueError) as error:
+            return write_bug(TypeError(f"A name or an option is no JSON: {error}"), commands[-1].get("Place"))
+        if len(written) <= bytes_max:
+            return written
+        largest = max(commands, key=lambda one: len(to_json(one)))
+        what = "its result" if largest["Do"] == "end" else f"a `{largest['Do']}`"
+        problem = (
+            f"The code sends {len(written)} bytes at once, and the limit is {self._bytes_max}. The largest part is "
+            f"{what}. Pass references to large values, and start many calls with slct.map"
+        )
+        return write_bug(ValueError(problem), largest.get("Place"))
+
+    def _evict(self) -> list[bytes]:
+        if len(self._threaded) <= THREADS_KEPT_MAX:
+            return []
+        del self._threaded[oldest := next(iter(self._threaded))]
+        return [to_json({"Is": "evict", "Run": oldest})]

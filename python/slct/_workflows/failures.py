@@ -1,0 +1,135 @@
+"""Exceptions as errors of the protocol and back, and the operations that have caused them."""
+
+import builtins
+import typing
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import Any
+
+from .._decode import decode
+from .._encode import encode
+from .._errors import ATTRIBUTES, Failure, SlctError, describe, main_error, read_error, split_details, trace_of
+from . import places
+from .branches import Wire
+
+# The most exceptions that are followed from one.
+ERRORS_MAX = 2048
+
+_GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
+_COMMON = frozenset({"message", "code", "details", "class_name", "frames"})
+
+
+class Interruption(str):
+    """The message of a CancelledError. Only that passes through `gather`, tasks and `timeout` unchanged."""
+
+    causes: Sequence[str] = ()
+
+
+def leaves_of(error: BaseException) -> list[BaseException]:
+    members: Any = getattr(error, "exceptions", ())
+    return [leaf for one in members for leaf in leaves_of(one)] if isinstance(error, _GROUP) else [error]
+
+
+def bug_in(error: BaseException) -> BaseException | None:
+    return next((leaf for leaf in leaves_of(error) if not isinstance(leaf, Failure)), None)
+
+
+def write_bug(error: BaseException, place: str | None = None) -> Wire:
+    frames = trace_of(error).get("Frames", [])
+    bug = {"Do": "bug", "Message": describe(error)[1], "Class": type(error).__name__, "Frames": frames}
+    return {**bug, "Place": place} if (place := places.of_error(error) or place) else bug
+
+
+def write_error(error: BaseException) -> Wire:
+    """A Failure that an operation has raised is passed on as it came."""
+    code, message = describe(error)
+    main = main_error(error)
+    wire: Wire = {"Message": message, "Code": code, **trace_of(error)}
+    if not isinstance(main, Failure):
+        return wire
+    if received := vars(main).get("_received"):
+        wire = {**received, "Message": received["Message"] if main is error else message, "Code": code}
+    elif type(main) is not Failure:
+        wire["Class"] = _name_of(type(main))
+    try:
+        details = _with_attributes(encode(main.details, "details"), main)
+    except Exception as problem:
+        return {**wire, "Message": f"{message} (its details are left out: {describe(problem)[1]})"}
+    return wire if details is None else {**wire, "Details": details}
+
+
+def read_failure(wire: Wire, causes: Sequence[str]) -> Failure:
+    """A subclass is built without its constructor, which may take anything."""
+    failure = plain = read_error(wire)
+    if (kind := _class_named(wire.get("Class"))) is not None:
+        failure = Exception.__new__(kind)
+        failure.args, failure.__cause__ = plain.args, plain.__cause__
+        vars(failure).update(vars(plain) | _read_attributes(kind, split_details(wire.get("Details"))[1]))
+    vars(failure).update(_received=wire, _causes=causes)
+    return failure.with_traceback(plain.__traceback__)
+
+
+def add_causes(error: BaseException, causes: Sequence[str]) -> None:
+    vars(error)["_more_causes"] = [*vars(error).get("_more_causes", ()), *causes]
+
+
+def causes_of(error: BaseException) -> list[str]:
+    errors, seen = [error], {id(error)}
+    causes: list[str] = []
+    for one in errors:
+        causes += [*vars(one).get("_causes", ()), *vars(one).get("_more_causes", ())]
+        causes += [op for arg in one.args if isinstance(arg, Interruption) for op in arg.causes]
+        # `raise … from None` hides the context from people, but its operation has still led to this error.
+        for other in (*(leaves_of(one) if isinstance(one, _GROUP) else ()), one.__cause__ or one.__context__):
+            if other is not None and id(other) not in seen and len(errors) < ERRORS_MAX:
+                seen.add(id(other))
+                errors.append(other)
+    return list(dict.fromkeys(causes))
+
+
+def _with_attributes(details: Any, failure: Failure) -> Any:
+    """Adds the attributes of a subclass that JSON can hold."""
+    attributes = {}
+    for name, value in vars(failure).items():
+        if type(failure) is not Failure and name not in _COMMON and not name.startswith("_"):
+            with suppress(SlctError):
+                attributes[name] = encode(value, name)
+    if not attributes:
+        return details
+    if isinstance(details, dict) and details:
+        return {**details, ATTRIBUTES: {"values": attributes}}
+    return {ATTRIBUTES: {"values": attributes, "details": details}}
+
+
+def _read_attributes(kind: type, attributes: Wire) -> Wire:
+    read = dict(attributes)
+    with suppress(Exception):
+        hints = typing.get_type_hints(kind.__init__) | typing.get_type_hints(kind)  # type: ignore[misc]
+        for name in read.keys() & hints.keys():
+            with suppress(SlctError):
+                read[name] = decode(read[name], hints[name], name)
+    return read
+
+
+def _subclasses(kind: type[Failure]) -> Iterator[type[Failure]]:
+    for one in kind.__subclasses__():
+        yield one
+        yield from _subclasses(one)
+
+
+def _whole_name(kind: type) -> str:
+    return f"{kind.__module__}.{kind.__qualname__}"
+
+
+def _name_of(kind: type) -> str:
+    """The short name, unless another subclass has it too."""
+    is_shared = any(one is not kind and one.__name__ == kind.__name__ for one in _subclasses(Failure))
+    return _whole_name(kind) if is_shared else kind.__name__
+
+
+def _class_named(name: str | None) -> type[Failure] | None:
+    """Of several classes with one name, the last one counts, as after a module was loaded again."""
+    if name is None:
+        return None
+    kinds = [one for one in _subclasses(Failure) if one.__name__ == name.rpartition(".")[2]]
+    return next(reversed([one for one in kinds if _whole_name(one) == name] or kinds), None)

@@ -1,0 +1,125 @@
+"""`slct.loop`: a run that can go on for years, because it keeps only the state between its iterations."""
+
+import asyncio
+import functools
+import typing
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar, overload
+
+from .._activity import signature_of
+from .._decode import decode
+from .._encode import encode
+from .._hints import form_of
+from .blocking import invoke
+from .branches import Branch, Operation, Scope, Wire, branch_for
+from .definitions import hint_of
+from .failures import causes_of, read_failure
+from .waits import arrival, begin, named, settled
+
+State = TypeVar("State")
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+_CANCELLED = {"Message": "The loop was cancelled", "Code": "cancelled"}
+
+
+@dataclass(frozen=True)
+class Done(Generic[T_co]):
+    """The body of a loop returns this to end the loop with `value`."""
+
+    value: T_co = None  # type: ignore[assignment]
+
+
+@overload
+def loop(body: Callable[[State], Awaitable[State | Done[T]]], state: State) -> Coroutine[Any, Any, T]: ...
+@overload
+def loop(body: Callable[[State], State | Done[T]], state: State) -> Coroutine[Any, Any, T]: ...
+def loop(body: Callable[[Any], Any], state: object) -> Coroutine[Any, Any, Any]:
+    """Calls `body` with `state`, and then with what it has returned, until that is `Done(value)`.
+
+    The state is stored as JSON, and read by the hint of the body's parameter. A replay skips finished iterations, so
+    the body must not change variables outside of it.
+    """
+    place = branch_for("slct.loop").here()
+    return named(_Loop(body, place).run(encode(state, "state")), "slct.loop", place)
+
+
+class _Loop:
+    def __init__(self, body: Callable[[Any], Any], place: str | None) -> None:
+        self._body = body
+        self._place = place
+        signature = signature_of(body)
+        if not signature.parameters:
+            raise TypeError("The body of a loop takes the state as its parameter")
+        self._state_hint = hint_of(body, next(iter(signature.parameters.values())).annotation)
+        self._result_hint = _result_hint(hint_of(body, signature.return_annotation))
+        # A replay skips iterations, so it can only know that a cancellation came before the event of the loop.
+        self._cancellation: asyncio.CancelledError | None = None
+
+    async def run(self, state: Any) -> Any:
+        branch = begin("slct.loop")
+        op = branch.issue("loop", self._place, {"Value": state})
+        operation = branch.expect(op)
+        while "Branch" in (event := await self._event(branch, operation)):
+            iteration = Branch(branch.execution, event["Branch"], Scope(branch.execution, branch.scope), self._place)
+            ending = await self._iterate(branch, iteration, event.get("Value"))
+            iteration.scope.end()
+            branch.send({"Do": "next", "Key": op, **ending}, self._place)
+            operation = branch.expect(op)
+        if "Error" in event:
+            raise self._cancellation or read_failure(event["Error"], operation.causes)
+        return decode(event.get("Value"), self._result_hint, "the result of the loop")
+
+    async def _event(self, branch: Branch, operation: Operation) -> Wire:
+        while operation.event is None:
+            try:
+                await arrival(branch, operation)
+            except asyncio.CancelledError as error:
+                if branch.scope.is_over:
+                    raise
+                self._cancellation = error
+        return operation.event
+
+    async def _iterate(self, branch: Branch, iteration: Branch, state: Any) -> Wire:
+        """The body has a task of its own, so this one learns of each cancellation, even if the body catches it."""
+        execution = branch.execution
+        task = execution.loop.start(settled(iteration.scope, functools.partial(self._call, state)), iteration)
+        if (held := self._cancellation) is not None:
+            execution.loop.call_idle(lambda: task.cancel(*held.args[:1]))
+        while not task.done():
+            try:
+                await asyncio.wait([task])
+            except asyncio.CancelledError as error:
+                if branch.scope.is_over:
+                    raise
+                self._cancellation = error
+                task.cancel(*error.args[:1])
+        try:
+            ending: Wire = task.result()
+        except asyncio.CancelledError as error:
+            if self._cancellation is None and not branch.scope.is_over:
+                execution.pause(error, self._place)
+            ending = {}
+        except BaseException as error:
+            return {} if branch.scope.is_over else execution.outcome_of(error) or {}
+        if self._cancellation is None or "Done" in ending:
+            return ending
+        return {"Error": execution.cancellation or _CANCELLED, "Causes": causes_of(self._cancellation)}
+
+    async def _call(self, state: Any) -> Wire:
+        result = await invoke(self._body, decode(state, self._state_hint, "state"))
+        if isinstance(result, Done):
+            return {"Done": True, "Value": encode(result.value, "the result of the loop")}
+        return {"Value": encode(result, "state")}
+
+
+def _result_hint(returns: Any) -> Any:
+    """`Total` for `State | Done[Total]`."""
+    form = form_of(returns)
+    choices = form.args if form.kind is typing.Union else (returns,)
+    hints = tuple(next(iter(form_of(one).args), Any) for one in choices if form_of(one).kind is Done)
+    with suppress(TypeError):
+        return typing.cast(Any, typing.Union)[hints]
+    return Any

@@ -1,0 +1,164 @@
+"""`slct.map`: a sliding window of branches. Each item has its own number, so its keys do not depend on timing."""
+
+import asyncio
+import contextvars
+import dataclasses
+import functools
+import hashlib
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Set
+from contextlib import suppress
+from typing import Any, TypeVar, overload
+
+from .._encode import encode
+from .._errors import SlctError
+from .._pydantic import is_model
+from .blocking import invoke
+from .branches import Branch, Scope, branch_for
+from .failures import add_causes, bug_in, causes_of
+from .waits import begin, named, settled, wait
+
+Item = TypeVar("Item")
+T = TypeVar("T")
+
+CONCURRENCY_MAX = 1000
+ITEMS_MAX = 1_000_000
+# The fingerprint ignores what is nested deeper in an item.
+FINGERPRINT_DEPTH_MAX = 8
+
+
+@overload
+def map(
+    function: Callable[[Item], Awaitable[T]], items: Iterable[Item], *, concurrency: int = 10
+) -> Coroutine[Any, Any, list[T]]: ...
+@overload
+def map(
+    function: Callable[[Item], T], items: Iterable[Item], *, concurrency: int = 10
+) -> Coroutine[Any, Any, list[T]]: ...
+def map(function: Callable[[Any], Any], items: Iterable[Any], *, concurrency: int = 10) -> Any:
+    """Calls a step or workflow code for each item, some at a time, and gives the results in the order of the items.
+
+    After the first Failure it cancels the running items, waits for them, and raises that Failure.
+    """
+    if not isinstance(concurrency, int) or not 1 <= concurrency <= CONCURRENCY_MAX:
+        raise ValueError(f"The concurrency of a map is a whole number from 1 to {CONCURRENCY_MAX}: {concurrency!r}")
+    if isinstance(items, set | frozenset):
+        raise TypeError("A set has another order in each process. Give slct.map sorted(items)")
+    if len(listed := list(items)) > ITEMS_MAX:
+        raise ValueError(f"A map takes at most {ITEMS_MAX} items. Put it into a slct.loop over pages")
+    place = branch_for("slct.map").here()
+    return named(_map(function, listed, concurrency, place), "slct.map", place)
+
+
+async def _map(function: Callable[[Any], Any], items: list[Any], concurrency: int, place: str | None) -> list[Any]:
+    branch = begin("slct.map")
+    members = {"Count": len(items), "Concurrency": concurrency, "Fingerprint": fingerprint(items)}
+    op = branch.issue("map", place, members)
+    event = await wait(branch, branch.expect(op), "quick")
+    own = Branch(branch.execution, op, Scope(branch.execution, branch.scope), place)
+    try:
+        begin("slct.map")
+        return await settled(own.scope, _Window(own, function, items, event["Value"]).run)
+    finally:
+        own.scope.end()
+        branch.send({"Do": "finish", "Op": op})
+
+
+class _Window:
+    def __init__(self, branch: Branch, function: Callable[[Any], Any], items: list[Any], size: int) -> None:
+        self._branch = branch
+        self._function = function
+        self._items = items
+        self._size = size
+        self._context = contextvars.copy_context()
+        self._results: list[Any] = [None] * len(items)
+        self._running: dict[asyncio.Task[Any], None] = {}
+        self._errors: list[BaseException] = []
+        # The operations that the first error has interrupted.
+        self._interrupted: list[str] = []
+        self._is_empty = asyncio.Event()
+
+    async def run(self) -> list[Any]:
+        cancellation = None
+        self._fill()
+        while self._running:
+            try:
+                await self._is_empty.wait()
+            except asyncio.CancelledError as error:
+                if self._branch.scope.is_over:
+                    raise
+                cancellation = error
+                self._stop(error)
+        if not self._errors:
+            return self._results
+        first = cancellation or self._errors[0]
+        add_causes(first, [*(op for one in self._errors for op in causes_of(one)), *self._interrupted])
+        raise first
+
+    def _fill(self) -> None:
+        branch = self._branch
+        while not self._errors and branch.count < len(self._items) and len(self._running) < self._size:
+            if branch.scope.is_over:
+                break
+            index, op = branch.count, branch.issue("item", None, {})
+            item = Branch(branch.execution, op, branch.scope, branch.place)
+            task = branch.execution.loop.start(invoke(self._function, self._items[index]), item, self._context)
+            task.add_done_callback(functools.partial(self._finish, index, op))
+            self._running[task] = None
+        if not self._running:
+            self._is_empty.set()
+
+    def _finish(self, index: int, op: str, task: "asyncio.Task[Any]") -> None:
+        del self._running[task]
+        try:
+            self._results[index] = task.result()
+            self._branch.send({"Do": "finish", "Op": op})
+        except BaseException as error:
+            if self._branch.scope.is_over:
+                return
+            is_stopped = self._errors and isinstance(error, asyncio.CancelledError)
+            if not is_stopped and (bug := bug_in(error)) is not None:
+                # The other items are not interrupted, so they continue when the code is mended.
+                self._branch.execution.pause(bug, self._branch.place)
+                return
+            self._branch.send({"Do": "finish", "Op": op, "Failed": True})
+            if self._errors:
+                self._errors.append(error)
+            else:
+                self._stop(error)
+        self._fill()
+
+    def _stop(self, error: BaseException) -> None:
+        if not self._errors:
+            self._interrupted = self._branch.execution.interrupted
+        self._errors.append(error)
+        for task in self._running:
+            task.cancel()
+
+
+def fingerprint(items: list[Any]) -> str:
+    """A replay with other items would give the results of some items to others."""
+    digest = hashlib.blake2b(digest_size=6)
+    for item in items:
+        digest.update(f"{_text(item, FINGERPRINT_DEPTH_MAX)},".encode(errors="backslashreplace"))
+    return f"{len(items)} items {digest.hexdigest()}"
+
+
+def _text(value: Any, depth: int) -> str:
+    """The same in every process: it has no address, and no order of a set. An item need not be JSON."""
+    if depth == 0:
+        return ""
+    if value is None or type(value) in (str, int, float, bool, bytes):
+        return repr(value)
+    if is_model(type(value)):
+        value = dict(value)
+    elif dataclasses.is_dataclass(value) and not isinstance(value, type):
+        value = {one.name: getattr(value, one.name, None) for one in dataclasses.fields(value)}
+    if isinstance(value, Mapping):
+        value = value.items()
+    if isinstance(value, Set):
+        return f"{{{','.join(sorted(_text(one, depth - 1) for one in value))}}}"
+    if isinstance(value, list | tuple):
+        return f"[{','.join(_text(one, depth - 1) for one in value)}]"
+    with suppress(SlctError):
+        return repr(encode(value, "item"))
+    return "?"

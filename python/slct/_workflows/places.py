@@ -1,0 +1,59 @@
+"""Finds the line of the user's code that has led to a command, such as `order.py:41`."""
+
+import functools
+import os
+import sys
+import traceback
+from collections.abc import Iterable, Iterator
+from types import FrameType
+from typing import Literal
+
+from .._errors import OWN_FOLDER, STANDARD_FOLDER
+
+_EVENT_LOOP = os.path.join(os.path.dirname(__file__), "event_loop.py")
+
+
+def here(otherwise: str | None = None) -> str | None:
+    """A task of a library has no frame of the user, so `otherwise` should be the place that has started it."""
+    return _first(stack(), otherwise)
+
+
+def of_error(error: BaseException) -> str | None:
+    return _first(reversed(list(traceback.walk_tb(error.__traceback__))), None)
+
+
+def stack() -> Iterator[tuple[FrameType, int]]:
+    """The innermost frame comes first. Those of the worker, below the event loop of the run, are left out."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        code = frame.f_code
+        if code.co_name == "_run_ready" and code.co_filename == _EVENT_LOOP:
+            return
+        if _owner(code.co_filename) != "python":
+            yield frame, frame.f_lineno
+        frame = frame.f_back
+
+
+def _first(frames: Iterable[tuple[FrameType, int]], otherwise: str | None) -> str | None:
+    """The user's own package may be installed like a library, so a line of a library is better than none."""
+    for frame, line in frames:
+        file = frame.f_code.co_filename
+        if (owner := _owner(file)) == "user":
+            return f"{_name(file)}:{line}"
+        if owner == "library" and otherwise is None:
+            otherwise = f"{_name(file)}:{line}"
+    return otherwise
+
+
+@functools.lru_cache(4096)
+def _owner(file: str) -> Literal["user", "library", "python"]:
+    if file.startswith(OWN_FOLDER):
+        return "python"
+    if "site-packages" in file or "dist-packages" in file:
+        return "library"
+    return "python" if file.startswith((STANDARD_FOLDER, "<frozen ", "<remote", "<string>")) else "user"
+
+
+@functools.lru_cache(4096)
+def _name(file: str) -> str:
+    return os.path.basename(file).encode(errors="backslashreplace").decode()

@@ -1,0 +1,147 @@
+"""The select of a workflow, and the cases that only a workflow has."""
+
+import asyncio
+from collections.abc import Coroutine, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Generic, Literal, TypeVar, overload
+
+from .._cases import Case, Place, Selected, write_need
+from .._decode import decode
+from .._encode import encode
+from .._errors import Failure, SlctError, describe
+from .._request import Namespace, milliseconds
+from .branches import Branch, Operation, Wire, branch_for
+from .failures import read_failure
+from .waits import begin, named, wait
+
+T = TypeVar("T")
+
+# The host adds the namespace of the session.
+_LOCAL = Namespace("")
+
+
+@dataclass(frozen=True)
+class Request(Generic[T]):
+    """A request that the run has taken. Answer it at once or after some steps. Only the first answer counts."""
+
+    value: T
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False)
+    _op: str = field(default="", repr=False)
+
+    def reply(self, value: object = None) -> None:
+        self._answer({"Value": encode(value, "the answer")})
+
+    def refuse(self, message: str, code: str = "refused") -> None:
+        """The caller gets a Failure with this message and code."""
+        self._answer({"Error": encode({"Message": message, "Code": code}, "the refusal")})
+
+    def _answer(self, answer: Wire) -> None:
+        branch = branch_for("The answer to a request")
+        branch.send({"Do": "reply", "Op": self._op, **answer}, branch.here())
+
+
+@overload
+def inbox(name: str, returns: type[T]) -> Case[T]: ...
+@overload
+def inbox(name: str, returns: Any = Any) -> Case[Any]: ...
+def inbox(name: str, returns: Any = Any) -> Case[Any]:
+    """Takes the next signal of this name. One that does not fit the type `returns` is refused, and the wait goes on."""
+    return Case("inbox", name, returns=returns)
+
+
+@overload
+def request(name: str, returns: type[T]) -> Case[Request[T]]: ...
+@overload
+def request(name: str, returns: Any = Any) -> Case[Request[Any]]: ...
+def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
+    """Takes the next request of this name. If it does not fit the type `returns`, its caller gets `invalid_value`."""
+    return Case("request", name, returns=returns)
+
+
+def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any]) -> Coroutine[Any, Any, Selected]:
+    """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
+
+    For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.
+    """
+    if not cases or choice not in ("random", "order"):
+        raise TypeError("select takes cases as keywords: select(job=recv('jobs'), late=after(10))")
+    for tag, case in cases.items():
+        if not isinstance(case, Case):
+            if asyncio.iscoroutine(case):
+                case.close()
+            raise TypeError(f"{tag} is no case of a select. To race steps or tasks, use asyncio.wait")
+    place = branch_for("slct.select").here()
+    return named(_select(cases, choice, place), "slct.select", place)
+
+
+def free(place: Place) -> None:
+    """Gives back the place of a take."""
+    if not isinstance(place, Place):
+        raise TypeError("free needs the place that a take has got. A select has it as its value")
+    branch = branch_for("slct.free")
+    branch.send({"Do": "free", "Value": place.name}, branch.here())
+
+
+async def alone(case: Case[Any]) -> Any:
+    """What `await case` does: it gives the bare value, and raises where a select has `ok` false."""
+    selected = await _select({"": case}, "random", branch_for("Awaiting a case").here())
+    if selected.ok:
+        return selected.value
+    if case.op == "recv":
+        raise Failure(f"Channel {case.chan} is closed", "closed", selected.value)
+    raise selected.value
+
+
+async def _select(cases: Mapping[str, Case[Any]], choice: str, place: str | None) -> Selected:
+    branch = begin("slct.select")
+    members: Wire = {"Cases": [_write(case) for case in cases.values()]}
+    for case in cases.values():
+        if case.op == "result":
+            branch.scope.note_awaited(case.chan or "")
+    operation = branch.expect(
+        branch.issue("select", place, members | {"Choice": choice} if choice == "order" else members)
+    )
+    event = await wait(branch, operation, "select")
+    tag = list(cases)[event["Case"]]
+    if "Error" in event:
+        return Selected(tag, read_failure(event["Error"], operation.causes), False)
+    if event.get("Closed"):
+        return Selected(tag, event.get("Value"), False)
+    return Selected(tag, await _read(cases[tag], event, branch, operation), True, event.get("Headers") or {})
+
+
+def _write(case: Case[Any]) -> Wire:
+    match case.op:
+        case "inbox":
+            return {"Inbox": case.chan}
+        case "request":
+            return {"Request": case.chan}
+        case "recv":
+            return {"Recv": case.chan}
+        case "send":
+            return {"Send": case.chan, "Value": case.data}
+        case "result":
+            return {"Result": case.chan}
+        case "result_of":
+            return {"ResultOf": case.chan}
+        case "take":
+            return {"Take": [write_need(need, _LOCAL) for need in case.needs]}
+        case "time":
+            return {"At": case.at} if case.after is None else {"After": milliseconds(case.after)}
+        case "default":
+            return {}
+
+
+async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operation) -> Any:
+    if case.op == "take":
+        return Place(event["Value"])
+    if case.op in ("result", "result_of"):
+        return decode(event.get("Value"), case.returns, "result")
+    try:
+        value = decode(event.get("Value"), case.returns, "value")
+    except SlctError as error:
+        branch.execution.halt({"Do": "refuse", "Op": operation.op, "Message": describe(error)[1]})
+        # The execution is over, and has cancelled this task.
+        await asyncio.sleep(0)
+        raise
+    return Request(value, event.get("Headers") or {}, operation.op) if case.op == "request" else value

@@ -1,0 +1,173 @@
+"""The workflows of a worker from its start to its stop: one session after another. It runs in `_background`.
+
+Workflow code and the coroutines of steps run in the event loop of the program. If that blocks, the session goes on.
+"""
+
+import asyncio
+import logging
+import random
+import time
+from collections.abc import Callable, Mapping
+from concurrent.futures import Future
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from .. import _background
+from .._errors import SlctError
+from .._settings import Settings
+from .attempts import Attempts
+from .branches import Wire
+from .definitions import Definitions
+from .executions import Executions, to_json
+from .mailbox import Mailbox
+from .session import Session
+from .step_runner import StepRunner
+from .steps import Definition
+
+log = logging.getLogger("slct.worker")
+
+# In seconds: the pause after all hosts have failed, and how long a session must last to count as a success.
+PAUSE_FIRST = 0.05
+PAUSE_MAX = 2.0
+STEADY_AFTER = 2.0
+# After the grace, the host has so long to give the runs back. Then steps have so long to notice their cancellation.
+RELEASES_MAX = 3.0
+CLEANUP_MAX = 1.0
+GRACE_MAX = 24 * 86400
+
+_MISCONFIGURED = (400, 401, 403)
+
+
+def is_refusal(error: SlctError) -> bool:
+    return error.status in _MISCONFIGURED and error.code not in ("bad_answer", "unreachable")
+
+
+@dataclass(frozen=True)
+class Setup:
+    definitions: Definitions
+    # Its endpoints are the hosts.
+    settings: Settings
+    # More fields of the first request.
+    options: Wire
+    fakes: Mapping[Definition, Callable[..., Any]]
+
+
+class Service:
+    """Make it in the event loop of the program."""
+
+    def __init__(self, setup: Setup, worker: str, grace: float) -> None:
+        self._setup = setup
+        self._declaration = setup.definitions.declare() | setup.options
+        self._worker = worker
+        self._grace = min(grace, GRACE_MAX)
+        self._program = Mailbox(asyncio.get_running_loop())
+        self._io = Mailbox(_background.loop())
+        self._runner = StepRunner(self._program, self._io, setup.fakes)
+        self._attempts = Attempts(self._runner, self._io)
+        self._session: Session | None = None
+        self._executions: Executions | None = None
+        self._has_opened = False
+        self._has_warned = False
+        self._grace_end: float | None = None
+        self._is_over = asyncio.Event()
+        self.has_tried: Future[None] = Future()
+        """Done when the first session is open, or when each host has failed once."""
+        self.has_tried.set_running_or_notify_cancel()
+
+    def stop(self, *, at_once: bool) -> None:
+        if self._grace_end is None or at_once:
+            grace = 0 if at_once else self._grace
+            self._grace_end = time.monotonic() + grace
+            self._io.loop.call_later(grace + RELEASES_MAX, self._is_over.set)
+            if self._session is not None and self._session.has_opened:
+                self._send_stop(self._session)
+            elif at_once or not self._attempts.ids:
+                self._is_over.set()
+
+    async def run(self) -> None:
+        """Raises SlctError if a host refuses the first session."""
+        serving, waiting = asyncio.create_task(self._serve()), asyncio.create_task(self._is_over.wait())
+        await asyncio.wait([serving, waiting], return_when=asyncio.FIRST_COMPLETED)
+        serving.cancel()
+        waiting.cancel()
+        try:
+            with suppress(asyncio.CancelledError):
+                await serving
+        finally:
+            self._attempts.cancel_all()
+            await self._attempts.until_ended(CLEANUP_MAX)
+            self._runner.close()
+
+    async def _serve(self) -> None:
+        hosts = self._setup.settings.endpoints
+        first, failures, pause = random.randrange(len(hosts)), 0, PAUSE_FIRST
+        while True:
+            session, began = Session(hosts[first % len(hosts)], self._setup.settings, self._worker), time.monotonic()
+            error = await self._hold(session)
+            if is_refusal(error) and not self._has_opened:
+                raise error
+            # Only a host can store what the attempts have done, so a worker that stops looks for one until its end.
+            if self._grace_end is not None and (error.code == "stopped" or not self._attempts.ids):
+                return
+            if session.has_opened and time.monotonic() - began >= STEADY_AFTER:
+                failures, pause, self._has_warned = 0, PAUSE_FIRST, False
+            first, failures = first + 1, failures + 1
+            self._log(error, session)
+            if failures % len(hosts) == 0:
+                self._note_tried()
+                await asyncio.sleep(pause * random.uniform(0.5, 1))
+                pause = min(2 * pause, PAUSE_MAX)
+
+    async def _hold(self, session: Session) -> SlctError:
+        resumed = {"Resumed": True, "Attempts": self._attempts.ids} if self._has_opened else {}
+        self._session = session
+        try:
+            return await session.run(self._declaration | resumed, lambda message: self._take(session, message))
+        finally:
+            self._attempts.detach_all()
+            if self._executions is not None:
+                self._program.post(self._executions.forget_all)
+            self._session = self._executions = None
+
+    def _take(self, session: Session, message: Wire) -> None:
+        kind, executions = message["Is"], self._executions
+        if kind == "session":
+            self._on_open(session)
+        elif executions is None:
+            return
+        elif kind in ("turns", "forget"):
+            self._program.post_soon(self._in_program, session, executions, message)
+        elif kind == "attempt":
+            self._attempts.begin(message, session, executions.step)
+        elif kind in ("abort", "stored", "saved"):
+            self._attempts.take(message)
+
+    def _in_program(self, session: Session, executions: Executions, message: Wire) -> None:
+        if executions is self._executions:
+            for answer in executions.take(message):
+                self._io.post_soon(session.send, answer)
+
+    def _on_open(self, session: Session) -> None:
+        self._executions = Executions(self._setup.definitions, session.bytes_max)
+        self._has_opened = True
+        log.log(logging.INFO if self._has_warned else logging.DEBUG, "Workflows run with %s", session.endpoint)
+        self._note_tried()
+        if self._grace_end is not None:
+            self._send_stop(session)
+
+    def _note_tried(self) -> None:
+        if not self.has_tried.done():
+            self.has_tried.set_result(None)
+
+    def _send_stop(self, session: Session) -> None:
+        left = max(0, (self._grace_end or 0) - time.monotonic())
+        session.send(to_json({"Is": "stop", "Grace": round(left * 1000)}))
+
+    def _log(self, error: SlctError, session: Session) -> None:
+        hint = (
+            ". Nodes of release 0.3.0 cannot host workflows" if error.status == 404 and not session.has_opened else ""
+        )
+        level = logging.DEBUG if self._has_warned else logging.WARNING
+        log.log(level, "The worker has no host for its workflows, and keeps trying: %s%s", error, hint)
+        self._has_warned = True

@@ -1,0 +1,145 @@
+"""One session with a host: reads its lines, sends messages in batches, and keeps it alive. It runs in `_background`."""
+
+import asyncio
+import functools
+import json
+import logging
+import time
+from collections import deque
+from collections.abc import Callable
+from typing import NoReturn
+from urllib.parse import quote
+
+from .._errors import SlctError
+from .._failover import Failed, Response, read_response
+from .._settings import Settings
+from .branches import Wire
+from .connection import Connection
+from .executions import to_json
+
+log = logging.getLogger("slct.worker")
+
+# In seconds. The first line may take longer than the others, because the host starts with its first session.
+SILENCE_MAX = 5.0
+OPENING_MAX = 15.0
+REQUEST_MAX = 20.0
+TICK = 0.5
+KEEP_ALIVE_AFTER = 1.0
+
+_LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warn": logging.WARNING, "error": logging.ERROR}
+
+
+class Session:
+    def __init__(self, endpoint: str, settings: Settings, worker: str) -> None:
+        self.endpoint = endpoint
+        self.bytes_max = 0
+        self._connect = functools.partial(Connection, endpoint, settings, worker)
+        self._lines = self._connect()
+        self._requests = self._connect()
+        self._path: bytes | None = None
+        self._partial: list[bytes] = []
+        self._outbox: deque[bytes] = deque()
+        self._is_due = asyncio.Event()
+        self._end: SlctError | None = None
+        self._on_message: Callable[[Wire], object] = lambda _: None
+
+    @property
+    def has_opened(self) -> bool:
+        return self._path is not None
+
+    def send(self, message: bytes) -> None:
+        """A session that has ended drops it."""
+        self._outbox.append(message)
+        self._is_due.set()
+
+    async def run(self, declaration: Wire, on_message: Callable[[Wire], object]) -> SlctError:
+        """Returns why the session has ended, or could not begin. After `stop` the code is `stopped`."""
+        self._on_message = on_message
+        tasks: list[asyncio.Future[None]] = []
+        try:
+            await self._lines.open()
+            lines = self._lines.post(b"/session", to_json(declaration), self._read)
+            tasks = [lines, asyncio.ensure_future(self._send_all()), asyncio.ensure_future(self._watch())]
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            if tasks[1] in done:
+                # A host that refuses a request may be about to say why it ends the session.
+                await asyncio.wait([lines], timeout=TICK)
+            for task in tasks:
+                if task.done():
+                    task.result()
+            self._check(self._lines)
+            raise SlctError("unreachable", f"{self.endpoint} has ended the session")
+        except SlctError as error:
+            return self._end or error
+        finally:
+            for task in tasks:
+                if not task.cancel() and not task.cancelled():
+                    task.exception()
+            self._lines.close()
+            self._requests.close()
+
+    def _read(self, data: bytes) -> None:
+        *lines, rest = data.split(b"\n")
+        if lines:
+            lines[0] = b"".join([*self._partial, lines[0]])
+            self._partial.clear()
+        self._partial.append(rest)
+        for line in lines:
+            if line.strip():
+                self._take(json.loads(line.decode()))
+
+    def _take(self, message: Wire) -> None:
+        match message["Is"]:
+            case "session":
+                self._path = b"/session/" + quote(message["Session"], safe="").encode()
+                self.bytes_max = message["BytesMax"]
+            case "log":
+                log.log(_LEVELS.get(message.get("Level", ""), logging.WARNING), "%s", message.get("Text"))
+            case "end":
+                reason = message.get("Reason") or "no reason is given"
+                self._end = SlctError(message["Code"], f"{self.endpoint} has ended the session: {reason}")
+        self._on_message(message)
+
+    async def _send_all(self) -> NoReturn:
+        await self._requests.open()
+        while True:
+            await self._is_due.wait()
+            self._is_due.clear()
+            if self._requests.is_closed:
+                self._requests = self._connect()
+                await self._requests.open()
+            if self._path is not None:
+                await self._requests.post(self._path, self._batch())
+                self._check(self._requests)
+
+    def _batch(self) -> bytes:
+        messages, size = [], 2
+        while self._outbox and (size == 2 or size + len(self._outbox[0]) < self.bytes_max):
+            messages.append(self._outbox.popleft())
+            size += len(messages[-1]) + 1
+        if self._outbox:
+            self._is_due.set()
+        return b"[%b]" % b",".join(messages)
+
+    async def _watch(self) -> NoReturn:
+        awake_at = time.monotonic()
+        while True:
+            before = time.monotonic()
+            await asyncio.sleep(TICK)
+            now = time.monotonic()
+            if now - before > 2 * TICK + 1:
+                # This process has stood still, which is no silence of the host.
+                awake_at = now
+            if now - max(awake_at, self._lines.heard_at) > (SILENCE_MAX if self.has_opened else OPENING_MAX):
+                raise SlctError("unreachable", f"{self.endpoint} is silent")
+            quiet = now - self._requests.heard_at
+            if self.has_opened and min(quiet, now - awake_at) > REQUEST_MAX:
+                raise SlctError("timeout", f"{self.endpoint} did not answer in time")
+            if quiet >= KEEP_ALIVE_AFTER:
+                self._is_due.set()
+
+    def _check(self, connection: Connection) -> None:
+        response = connection.response
+        if response.status >= 300:
+            refusal = read_response(self.endpoint, Response(response.status, response.headers, connection.refusal))
+            raise refusal.error if isinstance(refusal, Failed) else refusal

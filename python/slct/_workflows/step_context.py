@@ -1,0 +1,98 @@
+"""What the function of a step knows about its attempt, and can tell from there."""
+
+import asyncio
+import threading
+import uuid
+from collections.abc import Awaitable, Generator
+from concurrent.futures import Future
+from contextvars import ContextVar
+from typing import Any, Protocol
+
+from .._encode import encode
+from .._request import Duration, milliseconds
+from .branches import Wire, current
+
+current_attempt: ContextVar["StepContext | None"] = ContextVar("slct.step", default=None)
+
+
+class Outlet(Protocol):
+    """Takes JSON from any thread. `publish` returns a future if the source has to wait."""
+
+    def heartbeat(self, details: Any) -> None: ...
+    def publish(self, stream: str, value: Any) -> Future[None] | None: ...
+
+
+class _Room:
+    """Unlike a coroutine, it need not be awaited."""
+
+    def __init__(self, stored: Future[None] | None) -> None:
+        self._stored = stored
+
+    def __await__(self) -> Generator[Any, None, None]:
+        if self._stored is not None:
+            yield from asyncio.wrap_future(self._stored).__await__()
+
+
+class StepContext:
+    """One attempt of a step."""
+
+    def __init__(
+        self,
+        run_id: str,
+        idempotency_key: str,
+        attempt: int = 1,
+        last_details: Any = None,
+        outlet: Outlet | None = None,
+    ) -> None:
+        self.run_id = run_id
+        self.idempotency_key = idempotency_key
+        """The same in all attempts. Pass it to the systems that the step changes."""
+        self.attempt = attempt
+        """Counts from 1."""
+        self.last_details = last_details
+        """The details of the last heartbeat of an earlier attempt."""
+        self._outlet = outlet
+        self._cancelled = threading.Event()
+        self._retry_after: int | None = None
+        self._notes: Wire | None = None
+
+    @property
+    def cancelled(self) -> bool:
+        """The function should end: its task is cancelled, a time limit has passed, or the worker has lost the run."""
+        return self._cancelled.is_set()
+
+    def wait_cancelled(self, timeout: float | None = None) -> bool:
+        """Blocks for `timeout` seconds, or until the attempt is cancelled. Returns `cancelled`."""
+        return self._cancelled.wait(timeout)
+
+    def heartbeat(self, details: object = None) -> None:
+        """Says that the work goes on, and with `details` how far it is. It does not block, and can be called often."""
+        written = encode(details, "details")
+        if self._outlet is not None:
+            self._outlet.heartbeat(written)
+
+    def publish(self, stream: str, value: object) -> Awaitable[None]:
+        """Appends a value to a stream of the run.
+
+        While many values are not stored yet, it blocks a thread. A coroutine can await its result to wait as well.
+        """
+        written = encode(value, "value")
+        stored = None if self._outlet is None else self._outlet.publish(stream, written)
+        if stored is not None and asyncio._get_running_loop() is None:
+            stored.result()
+        return _Room(stored)
+
+    def retry_after(self, pause: Duration) -> None:
+        """Sets the pause before the next attempt. Call it before the step raises."""
+        self._retry_after = milliseconds(pause)
+
+    def _note(self, notes: Wire) -> None:
+        """Adds notes for the timeline, such as `{"counts": {"inputTokens": 812, "outputTokens": 40}}`."""
+        self._notes = (self._notes or {}) | encode(notes, "notes")
+
+
+def current_step() -> StepContext:
+    """The attempt that runs this code. Outside of a worker it is a first attempt with a new key, which tells nobody."""
+    if current.get() is not None:
+        raise RuntimeError("slct.current_step works in a step. Workflow code has slct.info()")
+    return current_attempt.get() or StepContext("", uuid.uuid4().hex)

@@ -1,0 +1,127 @@
+"""Calls the function of a step: a `def` in a thread, an `async def` in the event loop of the program."""
+
+import asyncio
+import contextvars
+import functools
+import inspect
+import logging
+from collections.abc import Callable, Coroutine, Mapping
+from typing import Any
+
+from .._encode import encode
+from .._errors import Failure, SlctError, describe, main_error
+from .._request import given
+from .._threads import Threads
+from .branches import Wire
+from .failures import write_error
+from .mailbox import Mailbox
+from .step_context import StepContext, current_attempt
+from .steps import Definition, Step, StepCall, is_async
+
+log = logging.getLogger("slct.worker")
+
+CANCELLED: Wire = {"Error": {"Message": "The attempt was cancelled", "Code": "cancelled"}}
+
+
+def read_fakes(steps: Mapping[Any, Callable[..., Any]]) -> dict[Definition, Callable[..., Any]]:
+    for real in steps:
+        if not isinstance(real, Step):
+            raise TypeError(f"The keys of `steps` are the steps to replace: {real!r}")
+    return {real._definition: fake for real, fake in steps.items()}
+
+
+class StepRunner:
+    """Make it in the event loop of the program, whose context variables the steps then see."""
+
+    def __init__(self, program: Mailbox, io: Mailbox, fakes: Mapping[Definition, Callable[..., Any]]) -> None:
+        self._program = program
+        self._io = io
+        self._fakes = fakes
+        self._context = contextvars.copy_context()
+        self._threads = Threads("slct-step")
+        self._tasks: dict[StepContext, asyncio.Task[Wire]] = {}
+
+    def start(self, call: StepCall, step: StepContext, on_end: Callable[[Wire], object]) -> None:
+        """`on_end` gets the fields of `ended`, in the thread of the I/O. That thread also calls this method."""
+        definition = call.definition
+        fake = self._fakes.get(definition)
+        code = functools.partial(definition.function if fake is None else fake, *call.args, **call.kwargs)
+        context = self._context.copy()
+        context.run(current_attempt.set, step)
+        if definition.is_async if fake is None else is_async(fake):
+            self._program.post_soon(context.run, self._begin, code, definition, step, on_end)
+        else:
+            job = functools.partial(self._in_thread, code, definition, step, on_end)
+            self._threads.start(lambda on_return: context.run(job, on_return))
+
+    def cancel(self, step: StepContext) -> None:
+        """A thread cannot be interrupted, and only sees `cancelled`."""
+        if not step.cancelled:
+            step._cancelled.set()
+            self._program.post(lambda: step in self._tasks and self._tasks[step].cancel())
+
+    def close(self) -> None:
+        self._threads.close()
+
+    def _in_thread(
+        self,
+        code: Callable[[], Any],
+        definition: Definition,
+        step: StepContext,
+        on_end: Callable[[Wire], object],
+        on_return: Callable[[], object],
+    ) -> None:
+        try:
+            value = code()
+            outcome = None if inspect.iscoroutine(value) else _returned(value, definition, step)
+        except BaseException as error:
+            outcome = _raised(error, definition, step)
+        on_return()
+        if outcome is None:
+            # A plain decorator has hidden an `async def`.
+            self._program.post(contextvars.copy_context().run, self._begin, lambda: value, definition, step, on_end)
+        else:
+            self._io.post(on_end, outcome)
+
+    def _begin(
+        self,
+        code: Callable[[], Coroutine[Any, Any, Any]],
+        definition: Definition,
+        step: StepContext,
+        on_end: Callable[[Wire], object],
+    ) -> None:
+        async def run() -> Wire:
+            # A task that raises SystemExit would end the event loop.
+            try:
+                return _returned(await code(), definition, step)
+            except BaseException as error:
+                return _raised(error, definition, step)
+
+        def end(task: "asyncio.Task[Wire]") -> None:
+            del self._tasks[step]
+            self._io.post_soon(on_end, CANCELLED if task.cancelled() else task.result())
+
+        task = self._tasks[step] = self._program.loop.create_task(run())
+        task.add_done_callback(end)
+        if step.cancelled:
+            task.cancel()
+
+
+def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
+    try:
+        return given(Value=encode(value, f"the result of {definition.name}"), Notes=step._notes)
+    except SlctError as error:
+        # Another attempt would repeat the effect, and return the same kind of value.
+        raise Failure(error.message, error.code, error.details) from None
+
+
+def _raised(error: BaseException, definition: Definition, step: StepContext) -> Wire:
+    if step.cancelled and isinstance(error, asyncio.CancelledError):
+        return CANCELLED
+    main = main_error(error)
+    if not step.cancelled and not isinstance(main, Failure):
+        # The host sends a warning, which has only some frames.
+        where = step.attempt, definition.name, step.run_id
+        log.info("Attempt %d of %s (%s) failed: %s: %s", *where, *describe(error), exc_info=error)
+    is_final = isinstance(main, (Failure, *definition.final_errors))
+    return given(Error=write_error(error), Final=is_final or None, RetryAfter=step._retry_after)

@@ -1,0 +1,213 @@
+"""`@slct.step`: a function with side effects, whose result a run stores. attempts.py runs it."""
+
+import asyncio
+import copy
+import functools
+import inspect
+from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import dataclass
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
+
+from .._activity import signature_of
+from .._decode import decode
+from .._request import Duration, given, milliseconds
+from .blocking import block, can_block
+from .branches import Branch, Wire, current
+from .definitions import hint_of
+from .waits import begin, named, wait
+
+P = ParamSpec("P")
+Q = ParamSpec("Q")
+R = TypeVar("R", covariant=True)
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Retry:
+    """By default 10 attempts, with pauses from 1 s that double up to a minute.
+
+    `never` lists errors that are not retried: codes, or classes of exceptions.
+    """
+
+    attempts: int | None = None
+    first: Duration | None = None
+    max: Duration | None = None
+    factor: float | None = None
+    never: Sequence[str | type[BaseException]] = ()
+
+
+def write_retry(retry: Retry | None) -> Wire | None:
+    if retry is None:
+        return None
+    return given(
+        attempts=retry.attempts,
+        first=milliseconds(retry.first),
+        max=milliseconds(retry.max),
+        factor=retry.factor,
+        never=[one if isinstance(one, str) else one.__name__ for one in _never(retry)] or None,
+    )
+
+
+def _never(retry: Retry) -> Sequence[str | type[BaseException]]:
+    return [retry.never] if isinstance(retry.never, str | type) else retry.never
+
+
+class Definition:
+    """What a step shares with the bound methods that are made of it."""
+
+    def __init__(self, function: Callable[..., Any], name: str, retry: Retry | None, times: Wire) -> None:
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError(f"The step {name} cannot yield: return a list, or use slct.current_step().publish")
+        self.function = function
+        self.name = name
+        self.is_async = is_async(function)
+        self.final_errors = tuple(one for one in _never(retry or Retry()) if isinstance(one, type))
+        self.command = {"Name": name, **given(Options=given(retry=write_retry(retry)) | times or None)}
+
+    @functools.cached_property
+    def returns(self) -> Any:
+        try:
+            written = signature_of(self.function).return_annotation
+        except ValueError:
+            # Some functions in C have no signature.
+            return Any
+        return hint_of(self.function, written)
+
+
+def is_async(function: Callable[..., Any]) -> bool:
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
+
+
+class StepCall(NamedTuple):
+    definition: Definition
+    args: tuple[Any, ...]
+    kwargs: dict[str, Any]
+
+
+class Step(Generic[P, R]):
+    """What `@slct.step` makes of a function. Outside of workflow code, and in another step, it is that function."""
+
+    def __init__(self, definition: Definition) -> None:
+        self._definition = definition
+        self._bound: tuple[object, ...] = ()
+        functools.update_wrapper(self, definition.function, updated=())
+        # With these, `inspect` takes it for a function, and frameworks see whether it is a coroutine function.
+        for name in ("__code__", "__defaults__", "__kwdefaults__", "__globals__"):
+            if hasattr(definition.function, name):
+                setattr(self, name, getattr(definition.function, name))
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        definition, branch = self._definition, current.get()
+        result: Any
+        if branch is None:
+            result = definition.function(*self._bound, *args, **kwargs)
+        elif definition.is_async:
+            result = self._in_workflow(branch, args, kwargs)
+        elif can_block():
+            result = block(self._in_workflow(branch, args, kwargs))
+        else:
+            name = definition.name
+            branch.execution.refuse(f"The step {name} is a plain def. In a coroutine, write `await {name}.aio(…)`")
+        return result  # type: ignore[no-any-return]
+
+    @overload
+    def aio(
+        self: "Step[Q, Coroutine[Any, Any, T]]", /, *args: Q.args, **kwargs: Q.kwargs
+    ) -> Coroutine[Any, Any, T]: ...
+    @overload
+    def aio(self, /, *args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, R]: ...
+    def aio(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Gives a coroutine, even if the step is a plain `def`. That runs in a thread."""
+        if (branch := current.get()) is not None:
+            return self._in_workflow(branch, args, kwargs)
+        call = functools.partial(self._definition.function, *self._bound, *args, **kwargs)
+        return call() if self._definition.is_async else asyncio.to_thread(call)
+
+    @overload
+    def __get__(self, instance: None, owner: type | None = None) -> "Step[P, R]": ...
+    @overload
+    def __get__(self: "Step[Concatenate[Any, Q], T]", instance: object, owner: type | None = None) -> "Step[Q, T]": ...
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        if instance is None or self._bound:
+            return self
+        method: Any = copy.copy(self)
+        method._bound, method.__wrapped__ = (instance,), functools.partial(self._definition.function, instance)
+        return method
+
+    def __copy__(self) -> "Step[P, R]":
+        twin = object.__new__(type(self))
+        vars(twin).update(vars(self))
+        return twin
+
+    def __reduce__(self) -> Any:
+        """Pickles it by name, as a function."""
+        function = self._definition.function
+        return (getattr, (self._bound[0], function.__name__)) if self._bound else function.__qualname__
+
+    def __repr__(self) -> str:
+        return f"<step {self._definition.name}>"
+
+    def _in_workflow(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Coroutine[Any, Any, Any]:
+        # The coroutine may run in a task of `gather`, whose stack does not have the calling line.
+        place = branch.here()
+        call = StepCall(self._definition, self._bound + args, kwargs)
+        return named(_perform(call, place), self._definition.name, place)
+
+
+async def _perform(call: StepCall, place: str | None) -> Any:
+    definition = call.definition
+    branch, returns = begin(f"This call of the step {definition.name}"), definition.returns
+    operation = branch.expect(branch.issue("step", place, definition.command))
+    if not branch.scope.is_over:
+        branch.execution.steps[operation.op], operation.step = call, definition.name
+    event = await wait(branch, operation, "step")
+    return decode(event.get("Value"), returns, f"the result of {definition.name}")
+
+
+class _Decorator(Protocol):
+    def __call__(self, function: Callable[P, T], /) -> Step[P, T]: ...
+
+
+@overload
+def step(
+    function: Callable[P, T],
+    /,
+    *,
+    name: str | None = None,
+    retry: Retry | None = None,
+    timeout: Duration | None = None,
+    heartbeat: Duration | None = None,
+) -> Step[P, T]: ...
+@overload
+def step(
+    *,
+    name: str | None = None,
+    retry: Retry | None = None,
+    timeout: Duration | None = None,
+    heartbeat: Duration | None = None,
+) -> _Decorator: ...
+def step(
+    function: Callable[..., Any] | None = None,
+    /,
+    *,
+    name: str | None = None,
+    retry: Retry | None = None,
+    timeout: Duration | None = None,
+    heartbeat: Duration | None = None,
+) -> Any:
+    """Makes a step of a function. A run stores its result as JSON, and reads that by the return hint.
+
+    Args:
+        name: Default: that of the function. Another name is a change of the workflows that call it.
+        retry: For exceptions other than Failure.
+        timeout: An attempt fails if it takes longer.
+        heartbeat: An attempt fails if it does not call `slct.current_step().heartbeat()` for so long.
+    """
+    times = given(timeout=milliseconds(timeout), heartbeat=milliseconds(heartbeat))
+
+    def define(function: Callable[..., Any], /) -> Step[Any, Any]:
+        if not callable(function):
+            raise TypeError(f"slct.step takes a function, and its options as keywords: {function!r}")
+        return Step(Definition(function, name or function.__name__, retry, times))
+
+    return define if function is None else define(function)

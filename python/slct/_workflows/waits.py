@@ -1,0 +1,125 @@
+"""How code waits for an operation, and what the cancellation of its task does to that wait."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from contextlib import suppress
+from typing import Any, Generic, Literal, NamedTuple, TypeVar
+
+from .branches import Branch, Operation, Scope, Wire, branch_for, must_be_awaited
+from .failures import bug_in, read_failure
+
+T = TypeVar("T")
+
+Kind = Literal["step", "select", "quick"]
+"""A quick operation is never interrupted. Only the value of a step gives way to a cancellation."""
+
+
+class Held(NamedTuple):
+    """A cancellation that a value has overtaken. It is void once `task.cancelling()` is below `level`."""
+
+    error: asyncio.CancelledError
+    level: int
+
+
+def named(code: Coroutine[Any, Any, T], name: str, place: str | None) -> Coroutine[Any, Any, T]:
+    """Names a coroutine for Python's own warning, and pauses the run if the calling line drops it."""
+    coroutine: Any = code
+    coroutine.__name__ = coroutine.__qualname__ = name
+    return must_be_awaited(code, name, place)
+
+
+def begin(what: str) -> Branch:
+    """The branch for a new wait. Raises a held cancellation, unless its `asyncio.timeout` has been left since."""
+    branch = branch_for(what)
+    branch.execution.watched = None
+    if branch.execution.held:
+        task: Any = asyncio.current_task()
+        held = branch.execution.held.pop(task, None)
+        if held is not None and task.cancelling() >= held.level:
+            raise held.error
+    return branch
+
+
+def arrival(branch: Branch, operation: Operation) -> "asyncio.Future[None]":
+    """A future of its own for each wait, because the cancellation of a task cancels the future too."""
+    future: asyncio.Future[None] = asyncio.Future(loop=branch.execution.loop)
+    operation.waiters.append(future)
+    return future
+
+
+async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
+    """Even a cancelled task waits for the event: a step may still run, and a value may have left its channel."""
+    task: Any = asyncio.current_task()
+    level, cancellation = task.cancelling() + 1, None
+    while (event := operation.event) is None:
+        try:
+            await arrival(branch, operation)
+        except asyncio.CancelledError as error:
+            if branch.scope.is_over or operation.scope.is_over:
+                raise
+            if cancellation is None and kind != "quick" and operation.event is None:
+                branch.execution.interrupt(operation)
+            level, cancellation = max(1, min(level, task.cancelling())), error
+    if cancellation is not None:
+        if kind == "step" or "Error" in event:
+            raise cancellation
+        _hold(branch, task, Held(cancellation, level))
+    if "Error" in event and "Case" not in event:
+        raise read_failure(event["Error"], operation.causes)
+    return event
+
+
+def _hold(branch: Branch, task: Any, held: Held) -> None:
+    """The next wait raises it: `begin` if that is an operation, and otherwise a new cancellation."""
+
+    def cancel_again() -> None:
+        if branch.execution.held.pop(task, None) is not None and not task.done() and task.cancelling() >= held.level:
+            task.uncancel()
+            task.cancel(*held.error.args[:1])
+
+    branch.execution.held[task] = held
+    branch.execution.loop.call_soon(cancel_again)
+
+
+class Issued(Generic[T]):
+    """A command that was sent at its call. If nothing awaits it, the end of the run does, and raises its error."""
+
+    def __init__(self, what: str, members: Wire, read: Callable[[str, Any], T], *, numbers: int = 1) -> None:
+        branch = branch_for(f"slct.{what}")
+        self._kind: Kind = "select" if what == "ask" else "quick"
+        self._read = read
+        self._operation = branch.expect(branch.issue(what, branch.here(), members, numbers))
+        branch.scope.unawaited[self._operation.op] = self
+
+    def __await__(self) -> Generator[Any, None, T]:
+        operation = self._operation
+        operation.scope.unawaited.pop(operation.op, None)
+        event = yield from wait(branch_for("await"), operation, self._kind).__await__()
+        return self._read(operation.op, event.get("Value"))
+
+
+async def settled(scope: Scope, code: Callable[[], Awaitable[T]]) -> T:
+    """Runs the code of a scope, and then sees to it that nothing which the code has not awaited is lost."""
+    try:
+        value = await code()
+    except (Exception, asyncio.CancelledError) as error:
+        if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
+            for issued in [one for one in scope.unawaited.values() if one._kind == "quick"]:
+                with suppress(Exception):
+                    await issued
+        raise
+    for issued in list(scope.unawaited.values()):
+        await issued
+    if len(scope.tasks) > 1:
+        # A task that was created last has not asked for its step yet.
+        await asyncio.sleep(0)
+    for task in scope.failed_tasks:
+        if task._log_traceback:
+            task.result()
+    if not scope.is_over:
+        execution = branch_for("await").execution
+        for call in scope.unawaited_calls.values():
+            execution.warn(f"nothing has awaited {call}. Use slct.spawn if you need no result")
+        for step in filter(None, (one.step for one in scope.operations.values())):
+            execution.warn(f"nothing has awaited the step {step}, so it is stopped")
+    return value
