@@ -12,6 +12,7 @@ import { failureOf, writtenErrorOf } from "./errors.js";
 import type { Link } from "./link.js";
 import type { AttemptMessage, Ended } from "./messages.js";
 import { wrong } from "./schemas.js";
+import { weightOf } from "./weight.js";
 
 /** Characters that one attempt has published and that wait for room in its stream. */
 const waitingLengthMax = 4 * 1024 * 1024;
@@ -141,7 +142,8 @@ class Publications {
     { Stream, Value = null, Confirm }: { readonly Stream: string; readonly Value?: Json; readonly Confirm?: boolean },
     { onStored, onRefused }: { readonly onStored: () => void; readonly onRefused: () => void },
   ): void {
-    const { length } = JSON.stringify(Value);
+    const text = JSON.stringify(Value);
+    const [length, weight] = [text.length, weightOf(text) + valueWeight];
     const refuse = (error: unknown) => {
       const { message, code = "bad_request" } = writeError(error);
       if (this.#refusal === undefined) onRefused();
@@ -153,7 +155,7 @@ class Publications {
     }
     const weigh = (sign: number) => {
       this.#waiting += sign * length;
-      this.#onWeight(sign * (length + valueWeight));
+      this.#onWeight(sign * weight);
     };
     const publish = async () => {
       if (this.#refusal === undefined) await this.#step.publish(Stream, Value, { buffered: !Confirm });

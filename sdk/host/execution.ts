@@ -14,6 +14,7 @@ import { wireErrorOf } from "./errors.js";
 import { guessedTurns, textOf } from "./events.js";
 import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
+import { weightOf } from "./weight.js";
 
 /** What the executions of a session share. */
 export interface Surroundings {
@@ -95,7 +96,7 @@ export class Execution implements RemoteCode {
   /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
   #emit(event: Event, branch: Branch): void {
     const text = textOf(event);
-    this.#branches.weigh(text.length + messageWeight, branch);
+    this.#branches.weigh(weightOf(text) + messageWeight, branch);
     if (this.#events.push(text) > 1) return;
     this.#instance.turns
       .between(() => this.#exchange())
@@ -117,7 +118,7 @@ export class Execution implements RemoteCode {
       if (isOver(this.#instance.run)) return;
       try {
         const branch = withOrigin({ place: command.Place }, () => this.#commands.perform(command));
-        this.#branches.weigh(JSON.stringify(command).length + messageWeight, branch);
+        this.#branches.weigh(weightOf(JSON.stringify(command)) + messageWeight, branch);
         if (this.#weight > weightMax) throw tooLarge(this.id, weightMax);
       } catch (error) {
         this.#pause(error, command.Place);

@@ -10,6 +10,7 @@ import type { Caller, Connect } from "./connect.js";
 import type { Outlet } from "./link.js";
 import { readHello, readMessages } from "./schemas.js";
 import { endOf, Session, type End } from "./session.js";
+import { weightOf } from "./weight.js";
 
 export type { Caller, End, Outlet };
 
@@ -65,7 +66,8 @@ export class Host {
         if (isOpen) this.#options.onEnd?.({ worker: caller.worker, ...end });
       };
       const limits = { bodyBytesMax, silenceMs, runWeightMax: heldBytesMax / 2 };
-      const own = { id, caller, hello, helloLength: body.length, outlet, onEnd, onGrowth: () => this.#weighSoon() };
+      const helloWeight = weightOf(body);
+      const own = { id, caller, hello, helloWeight, outlet, onEnd, onGrowth: () => this.#weighSoon() };
       const session = new Session({ ...own, ...limits });
       this.#sessions.set(id, session);
       setImmediate(await session.prepare(connect(caller, hello.Namespace)));

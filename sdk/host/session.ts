@@ -25,7 +25,7 @@ export interface SessionOptions {
   readonly caller: Caller;
   readonly hello: Hello;
   /** Of the body with `hello`. */
-  readonly helloLength: number;
+  readonly helloWeight: number;
   readonly outlet: Outlet;
   readonly bodyBytesMax: number;
   readonly silenceMs: number;
@@ -54,7 +54,7 @@ export class Session implements Surroundings {
     this.#options = options;
     this.caller = options.caller;
     this.weightMax = options.runWeightMax;
-    this.#weight = options.helloLength;
+    this.#weight = options.helloWeight;
     const silenceMs = Math.max(options.silenceMs, hello.Lease ?? 0);
     this.link = new Link(outlet, { silenceMs, onSilence: (error) => this.end(endOf(error)) });
     this.attempts = new Attempts(this.link);
