@@ -10,7 +10,7 @@ import pytest
 import slct
 from programs import ROOT, Cluster, running
 
-# Workflows need Python 3.11, and so does the syntax of their tests.
+# Workflows need Python 3.11.
 collect_ignore_glob = ["test_workflow*.py"] if sys.version_info < (3, 11) else []
 
 

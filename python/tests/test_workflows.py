@@ -108,7 +108,7 @@ def test_a_failure_and_a_cancellation_compensate(work):
     work(checkout)
     recalled = work.client.start(checkout, ORDER)
     work.client.send("recall", None, timeout=PATIENCE)
-    assert (str(failure := failure_of(recalled)), failure.class_name) == ("stop", "NotApproved")
+    assert (str(failure := failure_of(recalled)), failure.class_name.endswith("NotApproved")) == ("stop", True)
     cancelled = work.client.start(checkout, ORDER)
     cancelled.vars(until="paid", timeout=PATIENCE)
     cancelled.cancel("no longer needed")

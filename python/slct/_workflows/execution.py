@@ -50,6 +50,8 @@ class Execution:
         self.loop: EventLoop = EventLoop(self)  # type: ignore[abstract]
         self.root = Scope(self, None)
         self.main = Branch(self, "", Scope(self, self.root))
+        # Compensations share a scope, because after a retry one of them can wait while the next ones run.
+        self._undoing = Scope(self, self.root)
         self.commands: list[Wire] = []
         self.open: dict[str, Operation] = {}
         # By operation. The thread of the session reads it.
@@ -142,7 +144,7 @@ class Execution:
             self._task.cancel(message)
         elif "Undo" in event:
             branch, undo = self.undos[event["Undo"]]
-            branch.scope = Scope(self, self.root)
+            branch.scope = self._undoing
             self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
 
     def _answer(self, event: Wire) -> None:
@@ -167,7 +169,8 @@ class Execution:
                 outcome = None if scope.is_over else self.outcome_of(error)
             if outcome is not None and not scope.is_over:
                 branch.send(ending | outcome)
-                scope.end()
+                if scope is not self._undoing:
+                    scope.end()
 
         task = self.loop.start(settled(scope, code), branch, contextvars.Context())
         task.add_done_callback(end)

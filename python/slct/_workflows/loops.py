@@ -3,7 +3,7 @@
 import asyncio
 import functools
 import typing
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
@@ -16,7 +16,7 @@ from .blocking import invoke
 from .branches import Branch, Operation, Scope, Wire, branch_for
 from .definitions import hint_of
 from .failures import causes_of, read_failure
-from .waits import arrival, begin, named, settled
+from .waits import Pending, arrival, begin, named, settled
 
 State = TypeVar("State")
 T = TypeVar("T")
@@ -33,10 +33,10 @@ class Done(Generic[T_co]):
 
 
 @overload
-def loop(body: Callable[[State], Awaitable[State | Done[T]]], state: State) -> Coroutine[Any, Any, T]: ...
+def loop(body: Callable[[State], Awaitable[State | Done[T]]], state: State) -> Pending[T]: ...
 @overload
-def loop(body: Callable[[State], State | Done[T]], state: State) -> Coroutine[Any, Any, T]: ...
-def loop(body: Callable[[Any], Any], state: object) -> Coroutine[Any, Any, Any]:
+def loop(body: Callable[[State], State | Done[T]], state: State) -> Pending[T]: ...
+def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     """Calls `body` with `state`, and then with what it has returned, until that is `Done(value)`.
 
     The state is stored as JSON, and read by the hint of the body's parameter. A replay skips finished iterations, so

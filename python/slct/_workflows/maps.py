@@ -5,7 +5,7 @@ import contextvars
 import dataclasses
 import functools
 import hashlib
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Set
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Set
 from contextlib import suppress
 from typing import Any, TypeVar, overload
 
@@ -15,7 +15,7 @@ from .._pydantic import is_model
 from .blocking import invoke
 from .branches import Branch, Scope, branch_for
 from .failures import add_causes, bug_in, causes_of
-from .waits import begin, named, settled, wait
+from .waits import Pending, begin, named, settled, wait
 
 Item = TypeVar("Item")
 T = TypeVar("T")
@@ -29,11 +29,9 @@ FINGERPRINT_DEPTH_MAX = 8
 @overload
 def map(
     function: Callable[[Item], Awaitable[T]], items: Iterable[Item], *, concurrency: int = 10
-) -> Coroutine[Any, Any, list[T]]: ...
+) -> Pending[list[T]]: ...
 @overload
-def map(
-    function: Callable[[Item], T], items: Iterable[Item], *, concurrency: int = 10
-) -> Coroutine[Any, Any, list[T]]: ...
+def map(function: Callable[[Item], T], items: Iterable[Item], *, concurrency: int = 10) -> Pending[list[T]]: ...
 def map(function: Callable[[Any], Any], items: Iterable[Any], *, concurrency: int = 10) -> Any:
     """Calls a step or workflow code for each item, some at a time, and gives the results in the order of the items.
 

@@ -1,7 +1,7 @@
 """The select of a workflow, and the cases that only a workflow has."""
 
 import asyncio
-from collections.abc import Coroutine, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, TypeVar, overload
 
@@ -12,7 +12,7 @@ from .._errors import Failure, SlctError, describe
 from .._request import Namespace, milliseconds
 from .branches import Branch, Operation, Wire, branch_for
 from .failures import read_failure
-from .waits import begin, named, wait
+from .waits import Pending, begin, named, wait
 
 T = TypeVar("T")
 
@@ -58,7 +58,7 @@ def request(name: str, returns: Any = Any) -> Case[Request[Any]]:
     return Case("request", name, returns=returns)
 
 
-def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any]) -> Coroutine[Any, Any, Selected]:
+def select(choice: Literal["random", "order"] = "random", /, **cases: Case[Any]) -> Pending[Selected]:
     """Waits until one of the cases fires. The others have no effect. `choice` decides if several are ready.
 
     For a call, a child or a promise that has failed, `ok` is false and `value` is the Failure.

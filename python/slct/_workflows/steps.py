@@ -14,7 +14,7 @@ from .._request import Duration, given, milliseconds
 from .blocking import block, can_block
 from .branches import Branch, Wire, current
 from .definitions import hint_of
-from .waits import begin, named, wait
+from .waits import Pending, begin, named, wait
 
 P = ParamSpec("P")
 Q = ParamSpec("Q")
@@ -96,26 +96,25 @@ class Step(Generic[P, R]):
             if hasattr(definition.function, name):
                 setattr(self, name, getattr(definition.function, name))
 
-    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+    @overload
+    def __call__(self: "Step[Q, Coroutine[Any, Any, T]]", /, *args: Q.args, **kwargs: Q.kwargs) -> Pending[T]: ...
+    @overload
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R: ...
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         definition, branch = self._definition, current.get()
-        result: Any
         if branch is None:
-            result = definition.function(*self._bound, *args, **kwargs)
-        elif definition.is_async:
-            result = self._in_workflow(branch, args, kwargs)
-        elif can_block():
-            result = block(self._in_workflow(branch, args, kwargs))
-        else:
+            return definition.function(*self._bound, *args, **kwargs)
+        if definition.is_async:
+            return self._in_workflow(branch, args, kwargs)
+        if not can_block():
             name = definition.name
             branch.execution.refuse(f"The step {name} is a plain def. In a coroutine, write `await {name}.aio(…)`")
-        return result  # type: ignore[no-any-return]
+        return block(self._in_workflow(branch, args, kwargs))
 
     @overload
-    def aio(
-        self: "Step[Q, Coroutine[Any, Any, T]]", /, *args: Q.args, **kwargs: Q.kwargs
-    ) -> Coroutine[Any, Any, T]: ...
+    def aio(self: "Step[Q, Coroutine[Any, Any, T]]", /, *args: Q.args, **kwargs: Q.kwargs) -> Pending[T]: ...
     @overload
-    def aio(self, /, *args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, R]: ...
+    def aio(self, /, *args: P.args, **kwargs: P.kwargs) -> Pending[R]: ...
     def aio(self, /, *args: Any, **kwargs: Any) -> Any:
         """Gives a coroutine, even if the step is a plain `def`. That runs in a thread."""
         if (branch := current.get()) is not None:
@@ -147,7 +146,7 @@ class Step(Generic[P, R]):
     def __repr__(self) -> str:
         return f"<step {self._definition.name}>"
 
-    def _in_workflow(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Coroutine[Any, Any, Any]:
+    def _in_workflow(self, branch: Branch, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Pending[Any]:
         # The coroutine may run in a task of `gather`, whose stack does not have the calling line.
         place = branch.here()
         call = StepCall(self._definition, self._bound + args, kwargs)

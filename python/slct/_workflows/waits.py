@@ -3,12 +3,15 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
-from typing import Any, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Generic, Literal, NamedTuple, TypeAlias, TypeVar
 
 from .branches import Branch, Operation, Scope, Wire, branch_for, must_be_awaited
 from .failures import bug_in, read_failure
 
 T = TypeVar("T")
+
+Pending: TypeAlias = Coroutine[object, None, T]
+"""A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
 """A quick operation is never interrupted. Only the value of a step gives way to a cancellation."""

@@ -1,0 +1,191 @@
+"""The worker of workflows: its sessions, its stop, an application around it, the check, and the types."""
+
+import asyncio
+import json
+import os
+import socket
+import subprocess
+import sys
+import threading
+from contextlib import ExitStack, suppress
+from decimal import Decimal
+
+import httpx
+import pytest
+
+import slct
+from programs import PATIENCE, ROOT, free_ports, wait_for
+from slct._workflows.attempts import REPUBLISH_BYTES_MAX
+
+
+class Relay(ExitStack):
+    """Passes connections on to a node, until the test cuts them."""
+
+    def __init__(self, endpoint):
+        super().__init__()
+        self._target = httpx.URL(endpoint)
+        self._server = self.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self._open = []
+        self.url = f"http://127.0.0.1:{self._server.getsockname()[1]}"
+        self.callback(self.cut)
+        self.callback(self._server.shutdown, socket.SHUT_RDWR)
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def cut(self):
+        for connection in [self._open.pop() for _ in range(len(self._open))]:
+            with suppress(OSError), connection:
+                connection.shutdown(socket.SHUT_RDWR)
+
+    def _accept(self):
+        with suppress(OSError):
+            while True:
+                ends = self._server.accept()[0], socket.create_connection((self._target.host, self._target.port))
+                self._open += ends
+                for pair in (ends, ends[::-1]):
+                    threading.Thread(target=self._pump, args=pair, daemon=True).start()
+
+    def _pump(self, source, sink):
+        with suppress(OSError):
+            while data := source.recv(65536):
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+
+
+class Held:
+    """A workflow with one step, which publishes and then waits for the test."""
+
+    def __init__(self):
+        self.attempts, self.may_end = [], threading.Event()
+
+        @slct.step(retry=slct.Retry(first=0.01))
+        def hold(size: int) -> int:
+            step = slct.current_step()
+            for _ in range(size // 100_000 + 1 if step.attempt == 1 else 1):
+                step.publish("words", "x" * min(size, 100_000))
+            self.attempts.append(step)
+            wait_for(lambda: self.may_end.is_set() or step.cancelled)
+            if step.cancelled:
+                raise InterruptedError
+            return step.attempt
+
+        self.workflow = slct.workflow(version=1, name="held")(lambda size: hold(size))
+
+    def start(self, client, size=1):
+        run = client.start(self.workflow, size)
+        wait_for(lambda: self.attempts)
+        return run
+
+
+@pytest.mark.parametrize("size, attempts", [(1, 1), (REPUBLISH_BYTES_MAX, 2)])
+def test_a_step_outlasts_its_session_unless_it_cannot_publish_again(work, cluster, caplog, size, attempts):
+    held = Held()
+    with Relay(cluster.endpoints[0]) as relay:
+        work(held.workflow, hosts=relay.url)
+        run = held.start(work.client, size)
+        relay.cut()
+        wait_for(lambda: "has no host" in caplog.text)
+        held.may_end.set()
+        run.result(timeout=PATIENCE)
+        assert (len(held.attempts), caplog.text.count("has no host")) == (attempts, 1)
+        values = list(run.subscribe("words"))
+        assert len([one for one in values if not values[-1].supersedes(one)]) == 1
+
+
+def test_a_stop_lets_a_step_end_within_the_grace(work):
+    held = Held()
+    worker = work(held.workflow)
+    run = held.start(work.client)
+    worker.stop()
+    held.may_end.set()
+    worker.thread.join(PATIENCE)
+    assert (worker.thread.is_alive(), run.get().output) == (False, 1)
+
+
+def test_after_the_grace_another_worker_continues(work):
+    held = Held()
+    worker = work(held.workflow, grace=0)
+    run = held.start(work.client)
+    worker.stop()
+    worker.thread.join(PATIENCE)
+    assert held.attempts[0].cancelled
+    held.may_end.set()
+    work(held.workflow)
+    run.result(timeout=10)
+    assert len(held.attempts) == 2
+
+
+def test_a_refusal_raises_and_an_outage_does_not(work, cluster, caplog):
+    with pytest.raises(slct.SlctError) as refusal:
+        slct.Worker(work.client, workflows=[slct.workflow(version=1, name="w", rate="often")(lambda: 1)]).run()
+    assert refusal.value.status == 400
+    one, nowhere = slct.workflow(version=1, name="one")(lambda: 1), f"http://127.0.0.1:{free_ports(1)}"
+    lonely = work(one, hosts=nowhere)
+    wait_for(lambda: "keeps trying" in caplog.text)
+    work(one, hosts=[nowhere, cluster.endpoints[0]])
+    assert (work.client.start(one).result(timeout=PATIENCE), lonely.thread.is_alive()) == (1, True)
+
+
+def test_steps_run_in_the_loop_of_fastapi(cluster, name):
+    fastapi, testclient = pytest.importorskip("fastapi"), pytest.importorskip("fastapi.testclient")
+    client, loops = slct.AsyncClient(cluster.endpoints, namespace=name), set()
+
+    @slct.step
+    async def halve(n: int) -> Decimal:
+        loops.add(asyncio.get_running_loop())
+        return Decimal(n) / 2
+
+    @slct.workflow(version=1)
+    async def half(n: int) -> Decimal:
+        return await halve(n)
+
+    app = fastapi.FastAPI(lifespan=slct.Worker(client, workflows=[half]).lifespan)
+
+    @app.get("/{n}")
+    async def get(n: int) -> str:
+        result = await (await client.start(half, n)).result(timeout=PATIENCE)
+        return f"{result!r} {asyncio.get_running_loop() in loops}"
+
+    for _ in range(2):
+        with testclient.TestClient(app) as web:
+            assert web.get("/5").json() == "Decimal('2.5') True"
+
+
+MODULE = """
+import slct
+
+@slct.step
+def {step}() -> None: ...
+
+@slct.workflow(version=1)
+def order() -> None:
+    {step}()
+    slct.set_vars(waits=True)
+    slct.block(slct.inbox("go"))
+
+workflows = [order]
+"""
+
+
+def test_the_check_finds_a_renamed_step(work, cluster, name, tmp_path):
+    exec(MODULE.format(step="charge"), module := {})
+    work(module["order"])
+    work.client.start(module["order"], id="17").vars(until="waits", timeout=PATIENCE)
+    report = slct.check(work.client, workflows=module["workflows"])
+    assert (report.ok, report.checked.open) == (True, 1)
+
+    (file := tmp_path / "shop.py").write_text(MODULE.format(step="screen"))
+    env = os.environ | {"SLCT_ENDPOINTS": cluster.endpoints[0], "SLCT_NAMESPACE": name}
+    command = sys.executable, "-m", "slct", "check", file
+    text, raw = (
+        subprocess.run([*command, *more], env=env, cwd=ROOT / "python", capture_output=True, text=True)
+        for more in ([], ["--json", "--type", "order", "--samples", "5"])
+    )
+    assert (text.returncode, text.stdout[:6]) == (1, "BREAKS"), text.stderr
+    assert json.loads(raw.stdout)["findings"][0]["place"] == "shop.py:9"
+
+
+def test_mypy_finds_exactly_the_marked_mistakes():
+    pytest.importorskip("mypy")
+    command = sys.executable, "-m", "mypy", "--strict", "--cache-dir", ROOT / ".mypy_cache", "tests/typed_workflows.py"
+    done = subprocess.run(command, cwd=ROOT / "python", capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout
