@@ -5,7 +5,9 @@ import { isLabelName, markLabel } from "../../protocol/labels.js";
 import { partBytesMax, partOf } from "../../protocol/names.js";
 import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
-import type { Requests, Shape, Signals, WorkflowRef } from "../values/shape.js";
+import { checkProcessName } from "../values/reference.js";
+import type { Requests, Shape, Signals, Untyped, WorkflowRef } from "../values/shape.js";
+import { refOf } from "../values/start.js";
 import type { Accepting } from "./accepts.js";
 import type { Incoming, LoopContext, LoopDone, ProcessContext, Requested } from "./context.js";
 import type { MapOptions, Running, ScopeOptions } from "./context.js";
@@ -75,14 +77,39 @@ export function workflow<
   name: string,
   options: WorkflowOptions<Input, S, R, Vars>,
   run: ((p: WorkflowContext<{ signals: S; requests: R; vars: Vars }>, input: Input) => PromiseLike<Output>) & Accepting,
-): Workflow<Input, Output, { signals: S; requests: R; vars: Vars }> {
+): Workflow<Input, Output, { signals: S; requests: R; vars: Vars }>;
+/**
+ * Names a workflow whose code is in another program, such as a Python worker, to start, call or schedule it. The first worker of
+ * each run takes its newest version.
+ * ```ts
+ * const ship = workflow<Order, string>("ship");
+ * ```
+ * @throws SlctError `bad_id`
+ */
+export function workflow<Input = null, Output = void, D extends Shape = Untyped>(
+  name: string,
+): WorkflowRef<Input, Output, D>;
+export function workflow(
+  name: string,
+  options?: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
+  run?: ProcessDefinition<never, unknown>["run"],
+): WorkflowRef<never, unknown> {
+  checkProcessName(name);
+  return options === undefined && run === undefined ? refOf(name) : defined(name, options as never, run as never);
+}
+
+function defined(
+  name: string,
+  options: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
+  run: ProcessDefinition<never, unknown>["run"],
+): WorkflowRef<never, unknown> {
   const { signals, requests } = options;
-  const labels = options.labels as readonly string[] | undefined;
+  const { labels } = options;
   for (const [signal, schema] of Object.entries(signals ?? {})) checkSchema(name, `signals.${signal}`, schema);
   for (const [request, schemas] of Object.entries<Requests[string]>(requests ?? {}))
     checkRequest(name, request, schemas);
   for (const label of labels ?? []) checkLabel(name, label);
-  const definition = define(name, options, run as ProcessDefinition<Input, Output>["run"], workflowKinds);
+  const definition = define(name, options, run, workflowKinds);
   return Object.assign(definition, { signals, requests, labels });
 }
 
