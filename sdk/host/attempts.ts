@@ -46,12 +46,15 @@ interface Held {
 export class Attempts {
   /** Characters of published values that wait. */
   weight = 0;
+  /** The IDs of the attempts that the worker has from earlier sessions. */
+  readonly kept: ReadonlySet<string>;
   readonly #link: Link;
   /** By the ID of the run, while it has an execution. */
   readonly #held = new Map<string, Held>();
 
-  constructor(link: Link) {
+  constructor(link: Link, kept: readonly string[]) {
     this.#link = link;
+    this.kept = new Set(kept);
   }
 
   /** @returns the message with the result. @throws the error of the attempt */
@@ -74,6 +77,7 @@ export class Attempts {
           return take(message);
         },
       });
+      if (signal.aborted) abort();
       signal.addEventListener("abort", abort);
     }).finally(() => signal.removeEventListener("abort", abort));
     const refusal = await stream.done;

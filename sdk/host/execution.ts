@@ -2,11 +2,12 @@
  * The function of a hosted workflow, for one run: it sends the events of each turn to the worker, and performs its commands.
  */
 import { brokenBy, isOver, iterationOf, passedBy } from "../interpreter/for-code.js";
+import type { StepContext } from "../process/context.js";
 import { secret } from "../process/effects.js";
 import { withOrigin } from "../process/guard.js";
 import type { Instance, OwnContext, RemoteCode } from "../process/instance.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
-import type { Attempts } from "./attempts.js";
+import { attemptId, type Attempts } from "./attempts.js";
 import { Branches, type Branch } from "./branches.js";
 import { Commands } from "./commands.js";
 import { Dialogue, type Numbers } from "./dialogue.js";
@@ -72,6 +73,10 @@ export class Execution implements RemoteCode {
 
   cancelled(error: Error): void {
     this.#emit({ Cancel: wireErrorOf(error) }, this.#branches.main);
+  }
+
+  hasBegun(step: Pick<StepContext, "idempotencyKey" | "attempt">): boolean {
+    return this.#surroundings.attempts.kept.has(attemptId(this.id, this.#instance.run.data, step));
   }
 
   stored(): void {

@@ -13,7 +13,7 @@ import type { Connection } from "./connect.js";
 import { withoutMissing } from "./definitions.js";
 import type { Hello } from "./messages.js";
 import { targetOf } from "./starts.js";
-import { KeptAttempts, leasesOf, withNewLock, type Lease } from "./takeover.js";
+import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
 
 export interface ServingOptions extends Connection {
   readonly worker: string;
@@ -47,6 +47,7 @@ export async function prepare(options: ServingOptions): Promise<() => Serving> {
 export class Serving {
   readonly #options: ServingOptions;
   readonly #parts: WorkerParts;
+  readonly #inheritance: Inheritance;
   readonly #leaseMs: number;
 
   constructor(options: ServingOptions, leases: readonly Lease[]) {
@@ -55,9 +56,9 @@ export class Serving {
     const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
     const own = { ...given, ...withoutMissing({ clock, concurrency, cached, lease }) };
     const settings = settingsOf(own);
-    const kept = new KeptAttempts(Attempts);
+    const inheritance = (this.#inheritance = new Inheritance(worker, Attempts));
     const hooks = {
-      opening: kept.resumed.bind(kept),
+      opening: inheritance.resumed.bind(inheritance),
       noContact: (error: unknown) => void (isSlctError(error, "unauthorized", "forbidden") && onEnd(error)),
     };
     const identify = () => ({ worker, hasOwnName: true });
@@ -88,10 +89,13 @@ export class Serving {
 
   /** Never rejects. A run that cannot be taken now is handed out when its lease is over. */
   async #take(leases: readonly Lease[]): Promise<void> {
-    const { client, worker, signal } = this.#options;
+    const { client, worker, hello, signal } = this.#options;
     const options = { worker, signal, leaseMs: this.#leaseMs, timeoutMs: openingMsMax };
-    const take = async (lease: Lease) =>
-      this.#parts.driver.step({ kind: "taken", state: await withNewLock(client, lease, options) });
+    const take = async (lease: Lease) => {
+      const state = await withNewLock(client, lease, options);
+      if (hello.Resumed) this.#inheritance.add(state.ID);
+      this.#parts.driver.step({ kind: "taken", state });
+    };
     await Promise.allSettled(leases.map(take));
   }
 

@@ -57,7 +57,7 @@ export class Session implements Surroundings {
     this.#weight = options.helloWeight;
     const silenceMs = Math.max(options.silenceMs, hello.Lease ?? 0);
     this.link = new Link(outlet, { silenceMs, onSilence: (error) => this.end(endOf(error)) });
-    this.attempts = new Attempts(this.link);
+    this.attempts = new Attempts(this.link, hello.Attempts ?? []);
     this.definitions = definitionsOf(hello, this);
   }
 

@@ -8,7 +8,7 @@ import { died, idempotencyKey } from "../../protocol/attempts.js";
 import { errorOf, isProcessData } from "../../protocol/format.js";
 import { prefixOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
-import type { JournalEntry, StoredData } from "../../protocol/run.js";
+import { returnedIn, type JournalEntry, type StoredData } from "../../protocol/run.js";
 import type { CallOptions, Client } from "../client.js";
 import { attemptId } from "./attempts.js";
 
@@ -48,28 +48,42 @@ export async function withNewLock(
   return client.takeLock(ID, { ...options, for: leaseMs });
 }
 
-/** The attempts that a worker has kept from its earlier sessions. */
-export class KeptAttempts {
-  readonly #byRun = new Map<string, Set<string>>();
+/** A worker keeps an attempt for ten minutes after its session. Half of that leaves room for clocks that differ. */
+const keptMsMin = 5 * 60_000;
 
-  constructor(ids: readonly string[]) {
-    for (const id of ids) {
-      const run = id.slice(id.indexOf(" ") + 1);
-      this.#byRun.set(run, (this.#byRun.get(run) ?? new Set<string>()).add(id));
-    }
+/** What a worker has of its earlier sessions. */
+export class Inheritance {
+  readonly #worker: string;
+  /** By the ID of the run, until it is opened: the IDs of its attempts. */
+  readonly #attempts = new Map<string, Set<string>>();
+
+  constructor(worker: string, attempts: readonly string[]) {
+    this.#worker = worker;
+    for (const id of attempts) this.add(id.slice(id.indexOf(" ") + 1)).add(id);
   }
 
-  /** The state as if no worker had died with it, at the first hand-out of a run whose attempts the worker has. */
+  /** The worker has held this run all the time. */
+  add(run: string): Set<string> {
+    const attempts = this.#attempts.get(run) ?? new Set<string>();
+    this.#attempts.set(run, attempts);
+    return attempts;
+  }
+
+  /** The state without the signs that its worker has died, as far as they are wrong. */
   resumed(state: StateOut): StateOut {
-    const kept = this.#byRun.get(state.ID);
-    this.#byRun.delete(state.ID);
+    const kept = this.#attempts.get(state.ID);
+    this.#attempts.delete(state.ID);
     if (kept === undefined || !isProcessData(state.Data) || "result" in state.Data) return state;
     const data: StoredData = state.Data;
-    // Before a step with one attempt begins, its worker stores that it has died in it.
-    const isKept = (entry: JournalEntry) =>
-      errorOf(entry)?.message === died(entry.is, 1).message &&
-      kept.has(attemptId(state.ID, data, { idempotencyKey: idempotencyKey(data, entry.op), attempt: 1 }));
-    const ended = data.ended?.filter((entry) => !isKept(entry));
-    return { ...state, Attempt: 1, Data: { ...data, ...(ended && { ended }) } as never };
+    const isUnbroken = state.Attempt === 1 && (returnedIn(state.LastDetails) ?? data.interrupted) === undefined;
+    // Before a step with one attempt begins, its host stores that the worker has died in it.
+    const isWrong = (entry: JournalEntry) => {
+      if (errorOf(entry)?.message !== died(entry.is, 1).message) return false;
+      const id = attemptId(state.ID, data, { idempotencyKey: idempotencyKey(data, entry.op), attempt: 1 });
+      const neverCame = isUnbroken && entry.w === this.#worker && state.UpdatedAt - (entry.t ?? 0) < keptMsMin;
+      return kept.has(id) || neverCame;
+    };
+    const ended = data.ended?.filter((entry) => !isWrong(entry));
+    return { ...state, ...(kept.size > 0 && { Attempt: 1 }), Data: { ...data, ...(ended && { ended }) } as never };
   }
 }

@@ -27,9 +27,8 @@ import {
   isCancelled,
 } from "./run.js";
 import { beside, hasLargeValue, noSpill, spilled } from "./spill.js";
-import { atMostOnce } from "./steps.js";
+import { announcementOf, atMostOnce } from "./steps.js";
 import { isMessage } from "../../protocol/names.js";
-import { lostEntry } from "../../protocol/attempts.js";
 
 /** What steps have published, and the lengths of the streams with it. */
 export interface Outgoing extends Pick<RunningData, "streams" | "lastAttempt" | "publishing"> {
@@ -133,7 +132,7 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const common = {
     ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
     // After a put-back no step runs.
-    begun: keepsLock ? atMostOnce(run).map((step) => lostEntry(step)) : [],
+    begun: keepsLock ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
     mark: markOf(run),
     published: outgoing.published,
     bound: [...unstored.bound],

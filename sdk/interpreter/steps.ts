@@ -177,6 +177,11 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
   );
 }
 
+/** What is stored before such a step begins. The next host of the same worker can then ask whether it has begun. */
+export function announcementOf({ origin: { process, worker }, clockMs }: Run, step: OpenStep): JournalEntry {
+  return Object.assign(lostEntry(step), process.isHosted && worker !== undefined && { w: worker, t: clockMs });
+}
+
 /** The record of a step whose attempts up to this one have begun. */
 export function lostRetry(
   run: Run,

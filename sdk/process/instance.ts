@@ -40,7 +40,7 @@ import { readError, SlctError } from "../values/errors.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { causedBy, causesOf } from "./thrown.js";
-import type { LoopContext, Requested } from "./context.js";
+import type { LoopContext, Requested, StepContext } from "./context.js";
 import { callSite, placeOf } from "./guard.js";
 import type { Settings } from "./settings.js";
 import { never, valueOf, type StepCode } from "./step.js";
@@ -65,6 +65,8 @@ export interface RemoteCode {
   readonly mayStay: boolean;
   /** The run is cancelled or has timed out. The code interrupts its operations by itself. */
   cancelled(error: Error): void;
+  /** Whether it has this attempt already, from an earlier host. */
+  hasBegun(attempt: Pick<StepContext, "idempotencyKey" | "attempt">): boolean;
   /** The service has stored a commit. */
   stored(): void;
   /** The code gets no further turn. */

@@ -94,7 +94,9 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
     }
   };
   try {
-    if (step.aborted) throw step.aborted;
+    const key = idempotencyKey(runner.run.data, step.op);
+    if (step.aborted && !runner.instance.remote?.hasBegun({ idempotencyKey: key, attempt })) throw step.aborted;
+    if (step.aborted) controller.abort(step.aborted);
     const retryAfter = (pause: Duration) => void (next = { After: durationMs(pause) });
     const retryAt = (time: number | string | Date) => {
       const At = new Date(time).getTime();
@@ -111,7 +113,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       return given.publish(topicName(stream), stored, options);
     };
     const more = {
-      idempotencyKey: idempotencyKey(runner.run.data, step.op),
+      idempotencyKey: key,
       retryAfter,
       retryAt,
       holdQueue,
