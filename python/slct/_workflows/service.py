@@ -112,6 +112,9 @@ class Service:
                 return
             if session.has_opened and time.monotonic() - began >= STEADY_AFTER:
                 failures, pause, self._has_warned = 0, PAUSE_FIRST, False
+            elif session.is_cut:
+                # The worker's runs wait for the next host, and no host has turned the worker away.
+                pause = PAUSE_FIRST
             first, failures = first + 1, failures + 1
             self._log(error, session)
             if failures % len(hosts) == 0:

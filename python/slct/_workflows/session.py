@@ -47,6 +47,11 @@ class Session:
     def has_opened(self) -> bool:
         return self._path is not None
 
+    @property
+    def is_cut(self) -> bool:
+        """It was open, and the host has not said why it ended."""
+        return self.has_opened and self._end is None
+
     def send(self, message: bytes) -> None:
         """A session that has ended drops it."""
         self._outbox.append(message)
