@@ -1,8 +1,8 @@
 /**
  * Refuses a large body that the heap of the host's thread may have no room for.
  *
- * Node.js ends a thread whose heap is full, and allows it 16 MiB more until then. `JSON.parse` cannot be interrupted, and 4 MiB
- * of `{},` become 90 MiB. Beyond that allowance V8 aborts the whole process, which is the node.
+ * A list of `{}` takes twenty times its length when it is parsed. A full heap ends the thread with all its sessions. And
+ * `JSON.parse` cannot be interrupted: if it goes far beyond the limit, as with 20 MB of such a list, V8 aborts the whole node.
  */
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

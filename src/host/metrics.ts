@@ -16,7 +16,7 @@ const gauges: readonly (readonly [keyof Counts, name: string, help: string])[] =
   [
     "heldBytes",
     "slct_host_held_bytes",
-    "JSON that the host keeps for its sessions; at most a quarter of --host-memory",
+    "Memory that the host counts for the runs of its sessions; at most a quarter of --host-memory",
   ],
   ["heapBytes", "slct_host_heap_bytes", "Heap that the thread of the host uses, garbage included"],
 ];

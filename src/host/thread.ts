@@ -40,6 +40,8 @@ interface Life {
 }
 
 const noCounts: Counts = { sessions: 0, executions: 0, heldBytes: 0, heapBytes: 0 };
+/** A new thread has this much longer for its first message, because it loads the SDK. */
+const loadingMs = 50_000;
 const reasonLengthMax = 1000;
 const mebibyte = 1024 * 1024;
 
@@ -98,9 +100,9 @@ export class HostThread implements SessionHost {
       resourceLimits: { maxOldGenerationSizeMb: Math.ceil(limits.memoryBytes / mebibyte) },
     });
     const watch = setInterval(() => {
-      if ((life.silentMs += beatMs) > hangMs) this.#lose(life, new Error(`it has hung for ${hangMs} ms`));
+      if ((life.silentMs += beatMs) > hangMs) this.#lose(life, new Error(`no message for ${hangMs} ms`), "hung");
     }, beatMs);
-    const life: Life = { worker, watch, calls: new Map(), outlets: new Map(), counts: noCounts, silentMs: 0 };
+    const life: Life = { worker, watch, calls: new Map(), outlets: new Map(), counts: noCounts, silentMs: -loadingMs };
     worker.on("message", (message: FromThread) => this.#life === life && this.#hear(life, message));
     worker.on("error", (error) => this.#lose(life, error));
     worker.on("exit", (code) => this.#lose(life, new Error(`it has exited with the code ${code}`)));
@@ -136,10 +138,10 @@ export class HostThread implements SessionHost {
     }
   }
 
-  #lose(life: Life, err: unknown): void {
+  #lose(life: Life, err: unknown, how = "failed"): void {
     if (this.#life !== life) return;
     const isFull = (err as NodeJS.ErrnoException | null)?.code === "ERR_WORKER_OUT_OF_MEMORY";
-    const reason = `The thread of the host has ${isFull ? "run out of memory (--host-memory)" : "failed"}.`;
+    const reason = `The thread of the host has ${isFull ? "run out of memory (--host-memory)" : how}.`;
     this.#options.logger.error({ event: "host_lost", err }, `${reason} The next session starts a new one.`);
     this.#metrics.restarts.inc();
     void this.#end(life, { code: isFull ? "overloaded" : "internal", reason });

@@ -243,7 +243,7 @@ describe("fields", () => {
     // The routes for runs make no commands of their own: their names reach the node in the other bodies.
     const ofStates = Object.entries(bodySchemas).filter(([body]) => !(body in runBodies));
     const found = ofStates.flatMap(([body, whole]) =>
-      Object.entries("properties" in whole ? whole.properties : {}).flatMap(([member, schema]) =>
+      Object.entries((whole as { properties?: object }).properties ?? {}).flatMap(([member, schema]) =>
         isText(schema as object) ? [`${body}.${member}`] : [],
       ),
     );
