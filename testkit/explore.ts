@@ -48,6 +48,8 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
   readonly plan?: string;
   /** Limit for the virtual time of one run; default one year. */
   readonly within?: Duration;
+  /** @internal The code and the scenario are in another program, and that scenario moves the time. */
+  readonly isRemote?: boolean;
 }
 
 /** Result of an exploration in which every run succeeded. */
@@ -106,14 +108,15 @@ function* plansFor({ putBacks, possible }: Run, options: ExploreOptions): Genera
 
 async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promise<Run> {
   const { activities = [], interceptors = [], namespace, scenario, within = "365 days", failSteps = true } = options;
-  const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1 });
+  const { isRemote = false } = options;
+  const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1, isRemote });
   const silent = () => undefined;
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;
   const begin = () => {
     const processes = workers === 0 ? before : after;
-    if (workers++ < workersMax)
-      cluster.worker({ processes, lease, logger, interceptors, ...(namespace && { namespace }) });
+    const own = { ...(namespace && { namespace }), ...(isRemote && { guard: "off" as const }) };
+    if (workers++ < workersMax) cluster.worker({ processes, lease, logger, interceptors, ...own });
   };
   const own = cluster.newClient();
   let letCancel: (() => void) | undefined;
@@ -131,11 +134,13 @@ async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promi
   begin();
   try {
     const running = scenario(cluster);
-    await cluster.complete(running, { within }).catch((thrown: unknown) => {
-      if (letCancel === undefined) throw thrown;
-      letCancel();
-      return cluster.complete(running, { within });
-    });
+    if (isRemote) await running;
+    else
+      await cluster.complete(running, { within }).catch((thrown: unknown) => {
+        if (letCancel === undefined) throw thrown;
+        letCancel();
+        return cluster.complete(running, { within });
+      });
     const left = [...run.warnings].find((text) => text.endsWith(endsWithout));
     if (left !== undefined) run.error = new Error(left);
   } catch (thrown) {

@@ -29,6 +29,8 @@ export interface MemoryNodeOptions {
   readonly time: Time;
   /** The clock that ends long polls; default `time`. */
   readonly pollTime?: Time;
+  /** The clock that ends the waits of sends and receives; default `time`. */
+  readonly plainTime?: Time;
 }
 
 /** The defaults of a real node (docs/configuration.md). */
@@ -61,12 +63,12 @@ export class MemoryNode implements Node {
   #index = 0;
   #nowMs = 0;
 
-  constructor({ seed = 1, settings, time, pollTime = time }: MemoryNodeOptions) {
+  constructor({ seed = 1, settings, time, pollTime = time, plainTime = time }: MemoryNodeOptions) {
     this.#time = time;
     this.#inspector = new queries.Inspector(this.#store, time, pollTime === time ? undefined : Infinity);
     this.#feed = new Feed(eventsMax, { floor: 0, events: [] }, waitsMax, pollTime);
     this.#polls = this.#newWaits("polls", pollTime);
-    this.#plain = this.#newWaits("plain", time);
+    this.#plain = this.#newWaits("plain", plainTime);
     const bytes = new Uint8Array(16);
     new DataView(bytes.buffer).setFloat64(0, seed);
     this.#commit({ kind: "configure", seed: bytes, settings: { ...defaultSettings, ...settings } });

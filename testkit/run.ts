@@ -3,6 +3,7 @@
  */
 import { isDoneData, isProcessData } from "../protocol/format.js";
 import type { ProcessContext, StepContext } from "../sdk/process/context.js";
+import { callSite } from "../sdk/process/guard.js";
 import { extended, type OwnContext } from "../sdk/process/instance.js";
 import type { AnyProcess } from "../sdk/process/definition.js";
 import { chanceOf, faultTexts, type FaultCode, type Plan } from "./plan.js";
@@ -41,6 +42,8 @@ export class Run {
   readonly #done = new Map<string, string>();
   /** The name of the first step that had each idempotency key. */
   readonly #keys = new Map<string, string>();
+  /** The lines at which code in another program has called its steps. */
+  readonly #places = new Map<string, string | undefined>();
   /** Processes that the scenario has started. */
   readonly #started = new Set<string>();
 
@@ -53,7 +56,7 @@ export class Run {
   async faultFor({ method, path, body = "", worker }: SentRequest): Promise<Fault> {
     const turns = this.plan.seed === 0 ? 0 : Math.floor(this.#chance.next() * (heldTurnsMax + 1));
     for (let turn = 0; turn < turns; turn++) await nextTurn();
-    const id = decodeURIComponent(/^\/state\/([^/?]+)/.exec(path)?.[1] ?? "");
+    const id = decodeURIComponent(/^\/(?:state|run)\/([^/?]+)/.exec(path)?.[1] ?? "");
     if (method === "PUT" && worker === undefined) this.#started.add(id);
     if (method !== "PATCH" || worker === undefined) return undefined;
     const { Data, Journal } = JSON.parse(body) as { Data: unknown; Journal?: { Add: { is: string }[] } };
@@ -76,8 +79,11 @@ export class Run {
 
   #contextOf<P extends ProcessContext>(p: P): P {
     const own: Pick<ProcessContext, "step" | "go" | "scope" | "loop" | "map"> = {
-      step: (name, run, ...options) =>
-        p.step(name, (step) => this.#attempt(p.info.id, name, step, async (own) => run(own)), ...options),
+      step: (name, run, ...options) => {
+        const { id } = p.info;
+        if ((p as P & OwnContext).instance.remote) this.#places.set(`"step ${name}" of ${id}`, callSite().place);
+        return p.step(name, (step) => this.#attempt(id, name, step, async (own) => run(own)), ...options);
+      },
       go: (run) => p.go((inner) => run(this.#contextOf(inner))),
       scope: (run, options) => p.scope((inner) => run(this.#contextOf(inner)), options),
       map: (items, each, options) => p.map(items, (item, inner, n) => each(item, this.#contextOf(inner), n), options),
@@ -110,7 +116,8 @@ export class Run {
     this.possible.push(...faults);
     const fault = faults.find((one) => this.plan.faults.includes(one));
     const code = fault?.at(-1) as FaultCode | undefined;
-    if (code !== undefined) this.told.push(`${fault}: ${faultTexts[code](what)}`);
+    const place = this.#places.get(what);
+    if (code !== undefined) this.told.push(`${fault}: ${faultTexts[code](place ? `${what} (${place})` : what)}`);
     return code;
   }
 }

@@ -24,7 +24,7 @@ import { waitsText } from "./matchers.js";
 import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
-import { nextTurn, realMs, VirtualTime } from "./virtual-time.js";
+import { nextMillisecond, nextTurn, realMs, VirtualTime } from "./virtual-time.js";
 
 /** Options of {@link createTestCluster}. */
 export interface TestClusterOptions {
@@ -38,6 +38,11 @@ export interface TestClusterOptions {
   readonly namespace?: string | undefined;
   /** The cluster version (docs/upgrades.md). Default: that of a new cluster. */
   readonly clusterVersion?: number | undefined;
+  /**
+   * @internal The test is another program (src/host/testing/). Its steps may take any real time. The end of a request's wait,
+   * and of the retention, is no event to which time moves.
+   */
+  readonly isRemote?: boolean;
 }
 
 /** `drop` loses a request, `lose` its answer, and `kill` ends its worker after the request has arrived. */
@@ -65,6 +70,7 @@ const quietWithinMs = 30_000;
 const quietTurns = 4;
 /** Further turns in which code that waited for quiet may begin something new. */
 const idleTurns = 8;
+const centuryMs = 36_500 * 86_400_000;
 const endpoint = "http://memory";
 const token = "slct_test";
 /**
@@ -99,10 +105,21 @@ export class TestCluster {
   #isClosed = false;
 
   constructor(options: TestClusterOptions = {}) {
-    const { seed = 1, attemptsMax, namespace, clusterVersion: version } = options;
+    const { seed = 1, attemptsMax, namespace, clusterVersion: version, isRemote } = options;
     this.#options = options;
-    const settings = { ...(attemptsMax !== undefined && { attemptsMax }), ...(version !== undefined && { version }) };
-    this.#node = new MemoryNode({ seed, settings, time: this.time, pollTime: this.time.pollTime });
+    const settings = {
+      ...(attemptsMax !== undefined && { attemptsMax }),
+      ...(version !== undefined && { version }),
+      ...(isRemote && { retentionMs: centuryMs, requestMemoryMs: centuryMs }),
+    };
+    const { pollTime } = this.time;
+    this.#node = new MemoryNode({
+      seed,
+      settings,
+      time: this.time,
+      pollTime,
+      ...(isRemote && { plainTime: pollTime }),
+    });
     const tokens = new TokenList();
     if (namespace !== undefined) tokens.use(parseTokens(`test write ${namespace}: ${hashOf(token)}`));
     const server = createServer(this.#node, {
@@ -167,12 +184,16 @@ export class TestCluster {
    * @throws Error after 30 s of real time
    */
   async untilQuiescent(): Promise<void> {
-    const end = realMs() + quietWithinMs;
+    const { isRemote } = this.#options;
+    const end = isRemote ? Infinity : realMs() + quietWithinMs;
     for (let quiet = 0; quiet < quietTurns;) {
       await nextTurn();
       const running = [...this.#workers, ...this.guests].reduce((sum, one) => sum + one.running, 0);
       const requests = this.#memory.active + this.#held - this.#node.parked;
       quiet = requests <= 0 && running === 0 ? quiet + 1 : 0;
+      if (isRemote && this.#isClosed) return;
+      // The other program needs the processor.
+      if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
       if (realMs() > end) {
         throw new Error(
           `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
@@ -217,9 +238,20 @@ export class TestCluster {
       if (isOver || this.#advancing > 0 || this.#begun !== begun) continue;
       const next = this.time.nextMs;
       if (next !== undefined && next <= end) this.time.step(next);
-      else throw new Error(`nothing more happens within ${within}: ${await this.#waits()}`);
+      else throw new Error(`nothing more happens within ${within}: ${await this.waits()}`);
     }
     return promise;
+  }
+
+  /** @internal Lists the processes that have not ended, with what they wait for. */
+  async waits(): Promise<string> {
+    const lines = [];
+    for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
+      const why = PausedReason ?? (Status === "pending" && (LastError ?? `no worker runs ${ID.split("/")[0]}`));
+      if (Status !== "done" && Status !== "failed")
+        lines.push(`${ID} is ${Status}${why ? `: ${why}` : ` on ${waitsText(Selects)}`}`);
+    }
+    return lines.join("; ") || "there is no run";
   }
 
   /** Ends the cluster. Open requests fail with `unreachable`. */
@@ -269,17 +301,6 @@ export class TestCluster {
     if (fault === undefined) return response;
     await response.body?.cancel();
     throw this.#failure("answer lost by the test");
-  }
-
-  /** Lists the processes that have not ended, with what they wait for. */
-  async #waits(): Promise<string> {
-    const lines = [];
-    for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
-      const why = PausedReason ?? (Status === "pending" && (LastError ?? `no worker runs ${ID.split("/")[0]}`));
-      if (Status !== "done" && Status !== "failed")
-        lines.push(`${ID} is ${Status}${why ? `: ${why}` : ` on ${waitsText(Selects)}`}`);
-    }
-    return lines.join("; ") || "there is no run";
   }
 
   /** Sends a request of a worker. If the worker is killed, the request is aborted and never settles. */

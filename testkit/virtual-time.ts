@@ -7,9 +7,10 @@ import type { Clock } from "../sdk/client/clock.js";
 import { Sorted } from "./sorted.js";
 
 // The real timers are taken before a test can replace the global ones by faked ones.
-const { setImmediate: soon } = globalThis;
+const { setImmediate: soon, setTimeout: later } = globalThis;
 export const realMs = performance.now.bind(performance);
 export const nextTurn = () => new Promise<void>((resolve) => void soon(resolve));
+export const nextMillisecond = () => new Promise<void>((resolve) => void later(resolve, 1));
 
 interface Timer {
   readonly atMs: number;

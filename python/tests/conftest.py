@@ -9,6 +9,8 @@ import pytest
 
 import slct
 from programs import ROOT, Cluster, running
+from pytest_slct import slct_cluster  # noqa: F401
+from slct.testing import Server
 
 # Workflows need Python 3.11.
 collect_ignore_glob = ["test_workflow*.py"] if sys.version_info < (3, 11) else []
@@ -29,6 +31,12 @@ def cluster(tmp_path_factory):
         running("node", ROOT / "dist/test/e2e/clients/python-callers.js", *cluster.endpoints),
     ):
         yield cluster
+
+
+@pytest.fixture(scope="session")
+def slct_server():
+    with Server(["node", str(ROOT / "dist/src/main.js")]) as server:
+        yield server
 
 
 @pytest.fixture

@@ -49,6 +49,11 @@ export class Host {
     };
   }
 
+  /** Turns and attempts that workers have not answered. */
+  get openQuestions(): number {
+    return [...this.#sessions.values()].reduce((sum, { link }) => sum + link.openQuestions, 0);
+  }
+
   /**
    * Resolves with the name of the session, before the first write to `outlet`.
    * @throws SlctError with a status. The outlet is not used then

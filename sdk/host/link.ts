@@ -47,6 +47,10 @@ export class Link {
     this.#options = options;
   }
 
+  get openQuestions(): number {
+    return this.#questions.size;
+  }
+
   /** Nothing is written before this. */
   begin(first: HostMessage): void {
     const line = `${JSON.stringify(first)}\n`;

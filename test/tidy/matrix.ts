@@ -108,6 +108,7 @@ export const matrix: readonly Row[] = [
     ],
     isClosed: true,
   },
+  { from: within("src/host/testing"), may: [within("src", "api", "testkit"), openSdk, outside] },
   { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
   { from: within("scripts", "test"), may: [anything] },

@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 import functools
 import inspect
+import sys
 import threading
 from collections.abc import Awaitable, Callable
 from queue import SimpleQueue
@@ -26,9 +27,16 @@ class _Outcome(NamedTuple):
 
 class _Bridge(threading.local):
     queues: "tuple[SimpleQueue[Awaitable[Any] | _Outcome], SimpleQueue[_Outcome]] | None" = None
+    profile: Callable[..., object] | None = None
 
 
 _bridge = _Bridge()
+
+
+def set_profile(function: Callable[..., object]) -> None:
+    """As `sys.setprofile`, and also for the threads of the workflows that this thread runs."""
+    _bridge.profile = function
+    sys.setprofile(function)
 
 
 def block(awaitable: Awaitable[T]) -> T:
@@ -61,9 +69,11 @@ async def invoke(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> 
 async def _in_thread(call: Callable[[], Any]) -> Any:
     asks: SimpleQueue[Awaitable[Any] | _Outcome] = SimpleQueue()
     answers: SimpleQueue[_Outcome] = SimpleQueue()
-    loop = asyncio.get_running_loop()
+    loop, profile = asyncio.get_running_loop(), _bridge.profile
 
     def run() -> None:
+        if profile is not None:
+            set_profile(profile)
         _bridge.queues = asks, answers
         # So that the function can build an `asyncio.gather` or a task.
         asyncio._set_running_loop(loop)

@@ -14,11 +14,15 @@ export function addDev(program: Command): void {
     .command("dev [node-flags...]")
     .description("start a cluster on this machine, to try slct")
     .option("--nodes <n>", "how many nodes (default: 1)", whole(1, 9))
-    .option("--port <port>", "port of the first node; the others follow (default: 8081)", whole(1, 65_000))
+    .option("--port <port>", "port of the first node; the others follow (default: 8081)", whole(0, 65_000))
     .option("--data <dir>", "keep the data here (default: delete it at the end)")
     .option("--demo", "run a small shop, and open one of its orders in the console")
+    .option("--test", "serve a cluster in memory with virtual time, for tests in other languages")
     .allowUnknownOption()
-    .action(async (flags, options) => (await import("../local/dev.js")).dev(flags, options));
+    .action(async (flags, { test, ...options }) => {
+      if (test) await (await import("../local/dev-test.js")).devTest(flags, options);
+      else await (await import("../local/dev.js")).dev(flags, options);
+    });
 }
 
 export function addNodes(program: Command): void {

@@ -19,6 +19,7 @@ interface DevOptions extends Wanted {
 const removalsMax = 5;
 
 export async function dev(flags: readonly string[], { data, demo, ...wanted }: DevOptions) {
+  if (wanted.port === 0) throw new UsageError("only --test takes the port 0", "Give a port from 1 to 65000.");
   onSignal(() => undefined);
   // npm does not pass on every signal, so the cluster ends with it. Otherwise it may outlive its shell.
   const isBelowNpm = process.env["npm_command"] !== undefined;

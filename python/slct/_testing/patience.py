@@ -1,0 +1,38 @@
+"""Ends a test whose step never returns. Virtual time waits for steps, so their own time limits cannot do that."""
+
+import sys
+import time
+import traceback
+from collections.abc import Iterable
+
+from .._errors import SlctError
+
+# They are on the stack of a thread that is stopped at a breakpoint.
+_STOPPED_IN = frozenset({"interaction", "do_wait_suspend", "_do_wait_suspend"})
+# After a longer gap between two looks, the test has done something else or the process has stood still.
+GAP_MAX = 2.0
+
+
+class Patience:
+    def __init__(self) -> None:
+        self._since: dict[object, float] = {}
+        self._looked_at = 0.0
+
+    def check(self, running: Iterable[tuple[object, str]], seconds: float) -> None:
+        now, attempts = time.monotonic(), dict(running)
+        if now - self._looked_at > GAP_MAX or _is_in_debugger():
+            self._since = {}
+        self._looked_at = now
+        self._since = {attempt: self._since.get(attempt, now) for attempt in attempts}
+        for attempt, since in self._since.items():
+            if now - since >= seconds:
+                raise SlctError(
+                    "timeout",
+                    f"{attempts[attempt]} has run for {seconds:g} s of real time, and the test waits for it. Replace "
+                    "it with `steps=`, or raise `slct_cluster.patience`. To act while it runs, use `plain_client`",
+                )
+
+
+def _is_in_debugger() -> bool:
+    frames = (frame for top in sys._current_frames().values() for frame, _ in traceback.walk_stack(top))
+    return any(frame.f_code.co_name in _STOPPED_IN for frame in frames)

@@ -1,0 +1,137 @@
+"""A worker in a thread of the test."""
+
+import asyncio
+import functools
+import threading
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from typing import Any, TypeAlias
+
+from .. import _background
+from .._client import Client
+from .._session import Session
+from .._worker import Worker
+from .._workflows.blocking import set_profile
+from .._workflows.service import Service
+from . import guard as guarding
+from .transports import Control, Plain, in_worker
+
+Activities: TypeAlias = Mapping[str, Sequence[Callable[..., Any]] | Mapping[str, Callable[..., Any]]]
+"""By queue: functions, or functions by their names."""
+
+# In seconds. With a lease a worker sends no pulses, which mean nothing in virtual time.
+LEASE = 30
+END_MAX = 5
+
+
+class _Worker(Worker):
+    """Tells when it serves, and ends without a further request."""
+
+    def __init__(self, client: Client, **options: Any) -> None:
+        super().__init__(client, **options)
+        self.full_name = ""
+        self.has_parts: Future[None] = Future()
+
+    async def _run_parts(self, parts: Sequence[Session | Service]) -> None:
+        self.full_name = parts[0]._worker if isinstance(parts[0], Service) else parts[0]._requests.worker
+        for activity in (one for queue in self._queues.values() for one in queue.values()):
+            activity._function = functools.partial(_as_worker, activity._function)
+        self.has_parts.set_result(None)
+        await super()._run_parts(parts)
+
+    def crash(self) -> None:
+        for part in self._parts or ():
+            if isinstance(part, Service):
+                part._is_over.set()
+            else:
+                part.stop(at_once=True)
+
+
+def _as_worker(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+    """Unlike a step, an activity does not get the context of its worker."""
+    in_worker.set(True)
+    return function(*args, **kwargs)
+
+
+class TestWorker:
+    """What `Cluster.worker` has started."""
+
+    __test__ = False
+
+    def __init__(
+        self, url: str, control: Control, activities: Activities, guard: bool, options: dict[str, Any]
+    ) -> None:
+        client = Client(url, namespace="", token="")
+        self._control = control
+        self._transport = client._transport = Plain(url)
+        self._worker = _Worker(client, **{"lease": LEASE, "name": "test", **options}, hosts=url)
+        self._is_killed = False
+        for queue, functions in activities.items():
+            named = functions.items() if isinstance(functions, Mapping) else [(None, one) for one in functions]
+            for name, function in named:
+                self._worker.activity(queue, name)(function)
+        polled: dict[str, Future[None]] = {
+            client._namespace.path("queue", queue, "poll"): Future() for queue in self._worker._queues
+        }
+        self._transport.on_poll = lambda path: None if polled[path].done() else polled[path].set_result(None)
+        self._ended: Future[None] = Future()
+        threading.Thread(target=self._run, args=(guard,), name="slct-test-worker", daemon=True).start()
+        self._until(self._worker.has_parts)
+        for begun in [*(part.has_tried for part in self._services()), *polled.values()]:
+            self._until(begun)
+
+    @property
+    def name(self) -> str:
+        """As timelines show it."""
+        return self._worker.full_name
+
+    def kill(self) -> None:
+        """Ends the worker as a crash does. Its steps are cancelled, and their results are not stored."""
+        if not self._is_killed:
+            self._halt()
+            self._control.call("kill", Worker=self.name)
+            self._join()
+
+    def _halt(self) -> None:
+        async def halt() -> None:
+            self._transport.cut()
+            self._worker.crash()
+
+        if not self._is_killed:
+            self._is_killed = True
+            _background.run(halt())
+
+    def _join(self) -> None:
+        wait([self._ended], END_MAX)
+        _background.run(self._transport.close())
+
+    def _run(self, guard: bool) -> None:
+        in_worker.set(True)
+        if guard:
+            set_profile(guarding.watch)
+        try:
+            self._worker.run(stop_on=())
+            self._ended.set_result(None)
+        except asyncio.CancelledError:
+            self._ended.set_result(None)
+        except BaseException as error:
+            self._ended.set_exception(error)
+
+    def _until(self, begun: "Future[None]") -> None:
+        """Raises what keeps the worker from starting."""
+        wait([begun, self._ended], return_when=FIRST_COMPLETED)
+        if self._ended.done():
+            self._join()
+            self._ended.result()
+
+    def _services(self) -> list[Service]:
+        return [part for part in self._worker._parts or () if isinstance(part, Service)]
+
+    def _running(self) -> Iterator[tuple[object, str]]:
+        """Its attempts that have not ended, with words for them. Call it in `_background`."""
+        for part in () if self._is_killed else self._worker._parts or ():
+            if isinstance(part, Service):
+                attempts = [one for one in part._attempts._asked.values() if one.outcome is None]
+                yield from ((one, f"A step of {one.step.run_id}") for one in attempts)
+            else:
+                yield from ((lease, f"The activity {lease._task.id}") for lease, _ in part._held.values())

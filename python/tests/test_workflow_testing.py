@@ -1,0 +1,294 @@
+"""The fixture `slct_cluster`: virtual time, workers, and what a test sees when a run does not go on."""
+
+import asyncio
+import random
+import threading
+import time
+import traceback
+import uuid
+from datetime import datetime, timedelta, timezone
+
+import pytest
+
+import slct
+
+START = datetime(2030, 1, 1, tzinfo=timezone.utc)
+
+
+@slct.step
+async def charge(total: int) -> str:
+    return "real"
+
+
+@slct.workflow(version=1)
+async def checkout(total: int) -> str:
+    receipt = await charge(total)
+    slct.set_vars(receipt=receipt)
+    match await slct.select(ok=slct.inbox("approve", str), late=slct.after(timedelta(days=3))):
+        case slct.Selected("ok", by):
+            return f"{receipt} {by}"
+        case _:
+            raise slct.Failure("nobody approves", "late")
+
+
+@slct.workflow(version=1)
+async def waiter() -> str:
+    return await slct.inbox("go", str)
+
+
+def test_each_call_leaves_the_settled_state(slct_cluster):
+    slct_cluster.worker(workflows=[checkout], steps={charge: lambda total: "fake"})
+    run, other = (slct_cluster.client.start(checkout, 30) for _ in range(2))
+    assert (run.get().status, run.get().vars) == ("waiting", {"receipt": "fake"})
+    run.tell("approve", "ada")
+    assert (run.get().output, slct_cluster.now) == ("fake ada", START)
+    slct_cluster.advance(timedelta(days=3, seconds=-1))
+    assert other.get().status == "waiting"
+    slct_cluster.advance(timedelta(days=300, seconds=1))
+    assert (other.get().error.code, other.get().ended_at) == ("late", START + timedelta(days=3))
+
+
+def test_result_moves_the_time_through_retries_and_sleeps(slct_cluster):
+    @slct.step(retry=slct.Retry(first=60, max=60))
+    def flaky() -> int:
+        if slct.current_step().attempt < 3:
+            raise ConnectionError
+        return slct.current_step().attempt
+
+    @slct.workflow(version=1)
+    def slow() -> int:
+        slct.block(asyncio.sleep(400 * 86400))
+        return flaky()
+
+    slct_cluster.worker([slow])
+    assert slct_cluster.client.list() == []
+    assert slct_cluster.client.start(slow).result() == 3
+    assert timedelta(days=400) < slct_cluster.now - START < timedelta(days=400, minutes=3)
+
+
+def test_a_wait_that_cannot_end_says_why(slct_cluster):
+    client = slct_cluster.client
+    run = client.start(waiter, id="1")
+    with pytest.raises(slct.SlctError, match="no worker runs waiter"):
+        run.result()
+    slct_cluster.worker([waiter])
+    for wait in (run.result, lambda: run.vars(until="x"), lambda: list(run.subscribe("x")), lambda: client.recv("x")):
+        with pytest.raises(slct.SlctError, match=r"Nothing more can happen: waiter/1 is waiting on .*go"):
+            wait()
+    assert slct_cluster.now - START < timedelta(minutes=1)
+    run.tell("go", "on")
+    assert run.result() == "on"
+
+
+def test_timeouts_are_virtual(slct_cluster):
+    client = slct_cluster.client
+    slct_cluster.worker([checkout])
+    run = client.start(checkout, 1)
+    waits = [
+        run.result,
+        lambda timeout: run.ask("x", timeout=timeout),
+        lambda timeout: client.recv("x", timeout=timeout),
+    ]
+    for hours, wait in enumerate(waits, 1):
+        with pytest.raises(slct.SlctError) as raised:
+            wait(timeout=3600)
+        assert (raised.value.code, slct_cluster.now) == ("not_ready", START + timedelta(hours=hours))
+    assert client.select(x=slct.recv("x"), late=slct.after(3600)).tag == "late"
+    assert slct_cluster.now == START + timedelta(hours=4)
+
+
+def test_ask_waits_for_the_answer(slct_cluster):
+    @slct.workflow(version=1)
+    async def oracle() -> None:
+        await asyncio.sleep(100)
+        request = await slct.request("double", int)
+        await asyncio.sleep(100)
+        request.reply(2 * request.value)
+        await slct.inbox("stop")
+
+    slct_cluster.worker([oracle])
+    assert slct_cluster.client.start(oracle).ask("double", 21, timeout=None) == 42
+    assert slct_cluster.now == START + timedelta(seconds=200)
+
+
+def test_a_paused_run_shows_its_lines_and_goes_on_with_new_code(slct_cluster):
+    def share(total):
+        return 1 // total
+
+    @slct.workflow(version=1, name="split")
+    async def broken(total: int) -> int:
+        return share(total)
+
+    @slct.workflow(version=1, name="split")
+    async def mended(total: int) -> int:
+        return 0
+
+    old = slct_cluster.worker([broken])
+    run = slct_cluster.client.start(broken, 0)
+    with pytest.raises(slct.SlctError, match=r"ZeroDivisionError.*testing.py:\d+") as raised:
+        run.result()
+    assert [frame.name for frame in traceback.extract_tb(raised.value.__cause__.__traceback__)][-2:] == [
+        "broken",
+        "share",
+    ]
+    old.kill()
+    slct_cluster.worker([mended])
+    run.resume()
+    assert run.get().output == 0
+
+
+def test_without_a_cache_every_wake_up_is_a_replay(slct_cluster):
+    begun = []
+
+    @slct.workflow(version=1)
+    async def napper() -> None:
+        begun.append(1)
+        await asyncio.sleep(60)
+        await asyncio.sleep(60)
+
+    slct_cluster.worker([napper], cached=0)
+    slct_cluster.client.start(napper).result()
+    assert len(begun) == 3
+
+
+def test_a_worker_dies_in_a_step(slct_cluster):
+    begun = threading.Event()
+
+    async def hang(total):
+        begun.set()
+        await asyncio.Event().wait()
+
+    old = slct_cluster.worker([checkout], steps={charge: hang})
+    slct_cluster.plain_client.start(checkout, 1, id="1")
+    assert begun.wait(10)
+    old.kill()
+    slct_cluster.worker([checkout])
+    run = slct_cluster.client.run("checkout/1")
+    run.tell("approve", "ada")
+    assert run.result() == "real ada"
+
+
+def test_a_step_that_never_ends_fails_the_test_unless_a_debugger_holds_it(slct_cluster):
+    def interaction(total):
+        """It has the name of the prompt of pdb."""
+        looks.clear()
+        assert thrice.wait(10)
+        return "debugged"
+
+    looks, thrice, watch = [], threading.Event(), slct_cluster._control._watch
+    slct_cluster._control._watch = lambda: (watch(), looks.append(1), len(looks) == 3 and thrice.set())
+    slct_cluster.patience = 0.1
+    first = slct_cluster.worker([checkout], steps={charge: interaction})
+    assert slct_cluster.client.start(checkout, 1).vars() == {"receipt": "debugged"}
+    first.kill()
+    slct_cluster.worker([checkout], steps={charge: lambda total: slct.current_step().wait_cancelled()})
+    with pytest.raises(slct.SlctError, match="A step of checkout/1 has run for"):
+        slct_cluster.client.start(checkout, 1, id="1")
+
+
+def test_the_async_client(slct_cluster):
+    async def test():
+        runs = [await slct_cluster.async_client.start(checkout, n) for n in range(3)]
+        await runs[0].tell("approve", "ada")
+        return await asyncio.gather(*(run.result() for run in runs), return_exceptions=True)
+
+    slct_cluster.worker([checkout])
+    assert [getattr(one, "code", one) for one in asyncio.run(test())] == ["real ada", "late", "late"]
+    assert slct_cluster.now == START + timedelta(days=3)
+
+
+def test_activities_retry_and_use_the_client(slct_cluster):
+    def scan(page: int, task: slct.Task) -> int:
+        if task.attempt == 1:
+            raise ConnectionError
+        slct_cluster.client.start(waiter, id=str(page))
+        return 2 * page
+
+    @slct.workflow(version=1)
+    async def book() -> list[int]:
+        return await asyncio.gather(*(slct.call("scan", page, queue="ocr") for page in range(5)))
+
+    worker = slct_cluster.worker([book, waiter], activities={"ocr": [scan]}, concurrency=2)
+    assert slct_cluster.client.start(book).result() == [0, 2, 4, 6, 8]
+    assert len(slct_cluster.client.list(type="waiter")) == 5
+    worker.kill()
+    slct_cluster.worker(activities={"ocr": {"scan": lambda page: -page}})
+    assert slct_cluster.client.start("ocr", 7, activity="scan").get().output == -7
+
+
+def test_a_step_publishes_much_and_uses_the_client(slct_cluster):
+    @slct.step
+    def talk() -> None:
+        slct_cluster.client.start(waiter, id="1")
+        for _ in range(40):
+            slct.current_step().publish("words", "x" * 20_000)
+
+    @slct.workflow(version=1)
+    def talker() -> None:
+        talk()
+
+    slct_cluster.worker([talker, waiter])
+    assert len(list(slct_cluster.client.start(talker).subscribe("words"))) == 40
+
+
+def test_schedules_batches_and_limits(slct_cluster):
+    @slct.workflow(version=1)
+    async def tick() -> None:
+        pass
+
+    @slct.workflow(version=1)
+    async def insert(rows: list[int]) -> int:
+        return sum(rows)
+
+    @slct.workflow(version=1, concurrency=1)
+    async def alone() -> None:
+        await asyncio.sleep(600)
+
+    client = slct_cluster.client
+    schedule, batch = slct.Schedule("hourly", tick, every=3600), slct.Batch("rows", insert, max_size=9, max_wait=5)
+    slct_cluster.worker([tick, insert, alone], schedules=[schedule], batches=[batch])
+    for row in (1, 2, 3):
+        client.add_event("rows", "all", row)
+    runs = [client.start(alone) for _ in range(3)]
+    slct_cluster.advance(timedelta(hours=3, minutes=1))
+    assert len(client.list(type="tick", status="completed")) == 3
+    assert [client.run(one.id).result() for one in client.list(type="insert")] == [6]
+    assert [run.get().ended_at - START for run in runs] == [timedelta(minutes=n) for n in (10, 20, 30)]
+
+
+@pytest.mark.parametrize("is_async", [True, False])
+@pytest.mark.parametrize(
+    ("read", "advice"),
+    [
+        (lambda: time.time(), "slct.now"),
+        (lambda: datetime.now(), "slct.now"),
+        (lambda: random.choice("ab"), "slct.random"),
+        (lambda: uuid.uuid4(), "slct.uuid"),
+    ],
+)
+def test_the_guard_names_the_line(slct_cluster, read, advice, is_async):
+    def plain() -> None:
+        read()
+
+    async def coroutine() -> None:
+        read()
+
+    careless = slct.workflow(version=1)(coroutine if is_async else plain)
+    slct_cluster.worker([careless])
+    with pytest.raises(slct.SlctError, match=rf"{advice}.*testing.py:{read.__code__.co_firstlineno}"):
+        slct_cluster.client.start(careless).result()
+
+
+def test_the_guard_leaves_steps_logs_and_own_generators_alone(slct_cluster):
+    @slct.workflow(version=1)
+    async def careful() -> None:
+        slct.log.warning("%s %s %s %s", slct.now(), slct.uuid(), slct.random(), random.Random(1).random())
+        await charge(1)
+
+    slct_cluster.worker([careful], steps={charge: lambda _: str(time.time())})
+    slct_cluster.client.start(careful).result()
+
+
+def test_a_wrong_declaration_raises_at_once(slct_cluster):
+    with pytest.raises(slct.SlctError, match="cron"):
+        slct_cluster.worker([waiter], schedules=[slct.Schedule("never", waiter, cron="no")])
