@@ -136,6 +136,12 @@ async def once(tag: str) -> str:
     return await code_of(pay(tag))
 
 
+@workflow()
+async def holding(tag: str) -> str:
+    await hold(tag, "pay", "pay")
+    return "paid"
+
+
 @slct.step(retry=QUICK)
 async def copy() -> dict:
     step = slct.current_step()
@@ -369,6 +375,25 @@ async def owing(tag: str) -> None:
     slct.defer(note, tag, "release")
     slct.defer(if_open, tag, "refund")
     await charge(tag)
+
+
+@slct.step
+def book(tag: str) -> None:
+    write(tag, "book")
+    slct.current_step().wait_cancelled(600)
+
+
+@workflow()
+async def beside(tag: str) -> None:
+    async def hotel():
+        await book.aio(tag)
+        slct.defer(note, tag, "undo")
+
+    async def payment():
+        await slct.inbox("go")
+        await charge(tag)
+
+    await asyncio.gather(hotel(), payment())
 
 
 @workflow(timeout=5)

@@ -74,6 +74,11 @@ const once = workflow("once", v1, (p, tag: string) => {
   return p.step("pay", pay, { retry: { attempts: 1 } }).catch(({ code }: Failure) => code);
 });
 
+const holding = workflow("holding", v1, async (p, tag: string) => {
+  await p.step("hold", (step) => (write(tag, "pay"), opened(tag, "pay", step)));
+  return "paid";
+});
+
 const beating = workflow("beating", v1, (p) => {
   const run = (step: StepContext) => {
     if (step.attempt > 1) return step.lastDetails;
@@ -255,6 +260,14 @@ const owing = workflow("owing", v1, async (p, tag: string) => {
   await charge(p, tag);
 });
 
+const beside = workflow("beside", v1, (p, tag: string) => {
+  const hotel = p.go(async (p) => {
+    await p.step("book", (step) => (write(tag, "book"), opened(tag, "never", step).catch(() => null)));
+    p.defer(() => note(p, tag, "undo"));
+  });
+  return Promise.all([hotel, p.go(async (p) => (await p.inbox("go"), charge(p, tag)))]);
+});
+
 function ifOpen(tag: string, name: string): string {
   if (isOpen(tag, name)) return write(tag, name);
   throw new Failure(write(tag, `${name} fails`));
@@ -335,9 +348,23 @@ const tick = workflow("tick", v1, (p, tag: string) => note(p, tag, "tick"));
 const insert = workflow("insert", v1, (p, rows: number[]) => note(p, "flow-batch", `insert ${rows.join(" ")}`));
 
 const workflows = [
-  ...[flaky, declined, catching, slow, once, beating, writing, sleeping, cases, closing, racing, typed, asked],
+  ...[flaky, declined, catching, slow, once, holding, beating, writing, sleeping, cases, closing, racing, typed, asked],
   ...[fan, partly, double, calling, child, parent, summing, promising, mapping, labelled],
-  ...[cleaning, working, trip, owing, limited, retried, three, buggy, changing, ...versioned, moving, travelling],
+  ...[
+    cleaning,
+    working,
+    trip,
+    owing,
+    beside,
+    limited,
+    retried,
+    three,
+    buggy,
+    changing,
+    ...versioned,
+    moving,
+    travelling,
+  ],
   ...[tenant, rated, tick, insert, batch("rows", insert, { maxSize: 3, maxWait: "1h" })],
   ...(STORY_CODE === "scheduled" ? scheduler.workflows : []),
 ];

@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("slct.worker")
 
+# For `slct.testing`: they get the ID of a run and the exception that pauses it. The service keeps only its first line.
+bug_listeners: list[Callable[[str, BaseException], object]] = []
+
 
 @dataclass(frozen=True)
 class Info:
@@ -49,7 +52,8 @@ class Execution:
         self.now = 0
         self.loop: EventLoop = EventLoop(self)  # type: ignore[abstract]
         self.root = Scope(self, None)
-        self.main = Branch(self, "", Scope(self, self.root))
+        self._main_scope = Scope(self, self.root)
+        self.main = Branch(self, "", self._main_scope)
         # Compensations share a scope, because after a retry one of them can wait while the next ones run.
         self._undoing = Scope(self, self.root)
         self.commands: list[Wire] = []
@@ -87,6 +91,8 @@ class Execution:
             self.root.end()
 
     def pause(self, bug: BaseException, place: str | None = None) -> None:
+        for listen in () if self.root.is_over else tuple(bug_listeners):
+            listen(self.info.id, bug)
         self.halt(write_bug(bug, place))
 
     def pause_here(self, bug: Exception) -> None:
@@ -144,6 +150,7 @@ class Execution:
             self._task.cancel(message)
         elif "Undo" in event:
             branch, undo = self.undos[event["Undo"]]
+            self._main_scope.end()
             branch.scope = self._undoing
             self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
 
@@ -169,7 +176,8 @@ class Execution:
                 outcome = None if scope.is_over else self.outcome_of(error)
             if outcome is not None and not scope.is_over:
                 branch.send(ending | outcome)
-                if scope is not self._undoing:
+                # After a failure, other tasks still get the results of their steps, and can defer their compensation.
+                if scope is self._main_scope and "Error" not in outcome:
                     scope.end()
 
         task = self.loop.start(settled(scope, code), branch, contextvars.Context())
