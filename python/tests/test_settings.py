@@ -2,8 +2,11 @@
 
 import json
 import logging
+import os
 import ssl
 import subprocess
+import sys
+import threading
 import traceback
 
 import pytest
@@ -108,3 +111,45 @@ def test_a_worker_with_a_wrong_token_ends(guarded):
     worker.activity("ocr", "scan")(lambda: None)
     with pytest.raises(slct.SlctError, match="unauthorized"):
         worker.run()
+
+
+needs_workflows = pytest.mark.skipif(sys.version_info < (3, 11), reason="workflows need Python 3.11")
+
+
+@needs_workflows
+def test_workflows_with_a_token_and_a_private_authority(guarded, tmp_path):
+    (file := tmp_path / "shop.py").write_text(
+        "import slct\n@slct.workflow(version=1)\nasync def order() -> str:\n"
+        "    slct.set_vars(waits=True)\n    return await slct.inbox('go')\nworkflows = [order]"
+    )
+    exec(file.read_text(), module := {})
+    client = slct.Client(**guarded)
+    worker = slct.Worker(client, workflows=module["workflows"])
+    (thread := threading.Thread(target=worker.run)).start()
+    try:
+        run = client.start(module["order"])
+        run.vars(until="waits", timeout=PATIENCE)
+
+        file.write_text(file.read_text().replace("'go'", "'stop'"))
+        (tmp_path / "token").write_text(guarded["token"])
+        place = "-e", guarded["endpoints"], "--namespace", "shop", "--token-file", tmp_path / "token"
+        command = "node", ROOT / "dist/src/main.js", "run", "check", file, "--python", sys.executable, *place
+        env = os.environ | {"NODE_EXTRA_CA_CERTS": str(guarded["verify"]), "PYTHONPATH": str(ROOT / "python")}
+        checked = subprocess.run(command, env=env, capture_output=True, text=True)
+        assert (checked.returncode, checked.stdout[:6]) == (1, "BREAKS"), checked.stderr
+        assert "(shop.py:5)" in checked.stdout
+
+        run.tell("go", "done")
+        assert run.result(timeout=PATIENCE) == "done"
+    finally:
+        worker.stop()
+        thread.join()
+
+
+@needs_workflows
+@pytest.mark.parametrize(("wrong", "code"), [({"token": SECRET}, "unauthorized"), ({"namespace": "bank"}, "forbidden")])
+def test_a_worker_of_workflows_without_the_right_ends(guarded, wrong, code):
+    order = slct.workflow(version=1, name="order")(lambda: None)
+    with pytest.raises(slct.SlctError) as caught:
+        slct.Worker(slct.Client(**guarded | wrong), workflows=[order]).run()
+    assert caught.value.code == code

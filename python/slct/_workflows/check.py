@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -103,6 +104,8 @@ def _replay(endpoint: str, settings: Settings, definitions: Definitions, declara
                 executions = Executions(definitions, session.bytes_max)
             elif message["Is"] == "report":
                 report: Wire = message["Report"]
+                for finding in report["findings"]:
+                    finding["message"] = re.sub(r"^p\.since\(", "slct.since(", finding["message"])
                 return report
             elif message["Is"] in ("turns", "forget") and executions is not None:
                 for answer in executions.take(message):

@@ -8,6 +8,7 @@ import { key, whole } from "../arguments.js";
 import { loadCodecs } from "../codecs.js";
 import { noteOf } from "../errors.js";
 import type { Output } from "../output.js";
+import { checkPython } from "../python-check.js";
 import { act } from "../shell.js";
 import { visible } from "../text.js";
 import { loadWorkflows } from "../workflows-file.js";
@@ -27,23 +28,33 @@ export function addCheck(run: Command): void {
     .option("--type <name>", "only runs of this workflow; can be repeated", names)
     .option("--ignore <name>", "leave out a workflow that other workers run; can be repeated", names)
     .option("--samples <n>", "completed runs to replay of each version that has open ones (default: 100)", whole(0))
+    .option("--python <program>", "the interpreter for a file that ends with .py (default: python3)")
     .action(
-      act(async ({ client, out, signal }, file, { type: types, ...flags }, command) => {
+      act(async ({ client, out, signal }, file, { type: types, python, ...flags }, command) => {
+        const options = { ...flags, ...(types && { types }), client, signal };
+        if (file.endsWith(".py")) {
+          const report = await checkPython(file, { ...options, ...(python && { python }) });
+          return typeof report === "number" ? report : print(report, out, "slct.since");
+        }
         // What the code logs must not mix with the report.
         globalThis.console = new Console(process.stderr);
         try {
           const { check, code } = await loadWorkflows(file);
           const codec = await loadCodecs((command.optsWithGlobals() as { codec?: string }).codec);
-          const given = { ...flags, ...(types && { types }), ...(codec.length > 0 && { codec }) };
-          const report = await withProgress((onProgress) => check({ ...code, ...given, client, signal, onProgress }));
-          await (out.format === "json" ? out.json(report) : out.write(textOf(report, out)));
-          for (const advice of adviceFor(report)) process.stderr.write(noteOf(advice));
-          return report.ok ? 0 : 1;
+          const given = { ...code, ...options, ...(codec.length > 0 && { codec }) };
+          return await print(await withProgress((onProgress) => check({ ...given, onProgress })), out, "p.since");
         } finally {
           setTimeout(() => process.exit(), exitMs).unref();
         }
       }),
     );
+}
+
+/** @returns the exit code */
+async function print(report: CheckReport, out: Output, since: string): Promise<number> {
+  await (out.format === "json" ? out.json(report) : out.write(textOf(report, out)));
+  for (const advice of adviceFor(report, since)) process.stderr.write(noteOf(advice));
+  return report.ok ? 0 : 1;
 }
 
 async function withProgress<T>(work: (onProgress: NonNullable<CheckOptions["onProgress"]>) => Promise<T>): Promise<T> {
@@ -76,10 +87,10 @@ function textOf({ ok, findings, checked }: CheckReport, out: Output): string {
   return `${lines.join("")}Checked ${open} open, ${completed} completed and ${failed} failed runs${others}. ${result}\n`;
 }
 
-function* adviceFor({ findings, checked }: CheckReport): Iterable<string> {
+function* adviceFor({ findings, checked }: CheckReport, since: string): Iterable<string> {
   const codes = new Set(findings.flatMap(({ verdict, code }) => (verdict === "breaks" ? code : [])));
   if (codes.has("mismatch") || codes.has("ends"))
-    yield "Give changed code a higher version with migrate: true, and mark each change with p.since.";
+    yield `Give changed code a higher version with migrate: true, and mark each change with ${since}.`;
   if (codes.has("no_workflow")) yield "Leave out a workflow that other workers run: --ignore NAME";
   if (codes.has("unreadable")) yield "Give the codec of the workers: --codec FILE, or export it as codec.";
   if (checked.open === 0) yield "No open run was checked. If you expect some, look at --endpoints and --namespace.";
