@@ -1,6 +1,8 @@
 import { availableParallelism } from "node:os";
+import { posix } from "node:path";
 import { defineConfig } from "vitest/config";
-import { globOf, tiers } from "./test/tiers.js";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { globOf, positionOf, tiers } from "./test/tiers.js";
 
 /** The package under its own name, from source: as in examples/. */
 const resolve = {
@@ -35,4 +37,12 @@ const projects = tiers.map(({ name, paths, runs }, at) => ({
   },
 }));
 
-export default defineConfig({ test: { projects } });
+/** In a new clone vitest starts the largest files first. A short file with a long test would then end alone, on one core. */
+class TierSequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const position = ({ moduleId }: TestSpecification) => positionOf(posix.relative(this.ctx.config.root, moduleId));
+    return (await super.sort(files)).sort((a, b) => position(a) - position(b));
+  }
+}
+
+export default defineConfig({ test: { projects, sequence: { sequencer: TierSequencer } } });

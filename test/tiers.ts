@@ -1,6 +1,6 @@
 /**
  * Which command runs which test file (CONTRIBUTING.md). Each tier is a project of vitest. A file belongs to the first
- * tier that names it or one of its folders.
+ * tier that names it or one of its folders. Files start in the order of their paths here, so put a slow one first.
  */
 
 export interface Tier {
@@ -32,27 +32,23 @@ export const tiers: readonly Tier[] = [
     name: "quick:isolated",
     runs: "isolated",
     paths: [
+      "sdk/life/life",
       "e2e/sdk/kill",
       "runs/place",
       "sdk/limits/conversion",
       "cluster/store/overlay-heap",
-      ...below("sdk", "examples/demos", "features/hooks", "life/life", "worker/memory"),
-      ...below(
-        "sdk",
-        "limits/releases",
-        "programs/programs",
-        "takeover/additions",
-        "takeover/stored",
-        "takeover/takeover",
-      ),
+      ...below("sdk", "examples/demos", "features/hooks", "worker/memory"),
+      ...below("sdk", "limits/releases", "takeover/additions", "takeover/stored"),
     ],
   },
   {
     name: "faults:simulated",
     runs: "background",
     paths: [
+      ...below("sdk", "takeover/everywhere", "programs/programs", "takeover/takeover"),
       ...["raft/seeds", "select/seeds", "sim/seeds", "e2e/sim"],
       ...below("scenarios", "faults", "partitions"),
+      ...below("cluster/log", "log-crash", "log-failed-write"),
       ...below(
         "sdk",
         "schedules-crash",
@@ -66,7 +62,6 @@ export const tiers: readonly Tier[] = [
         "features/windows",
         "flow/crash",
         "flow/undo-crash",
-        "takeover/everywhere",
         "testing/survival",
       ),
       ...below("sdk/process", "endless", "selecting-crash", "threads-crash"),
@@ -76,8 +71,10 @@ export const tiers: readonly Tier[] = [
     name: "faults:isolated",
     runs: "isolated",
     paths: [
-      ...["e2e/crash-sites", "e2e/soak", "sdk/process/messages", "sdk/process/wide"],
-      ...below("cluster", "log/log-crash", "log/log-failed-write", "snapshots/restore", "snapshots/snapshot"),
+      ...["e2e/soak", "e2e/crash-sites", "sdk/process/wide", "sdk/process/messages"],
+      ...below("e2e", "conservation", "disk/failing-disk", "disk/unwritable-log", "disasters/volume"),
+      ...["e2e/chaos-operator", "e2e/sdk/leaving-node", "cluster/disk/enospc", "cluster/disk/process"],
+      ...below("cluster", "snapshots/restore", "snapshots/snapshot"),
       ...below("cluster/members", "changes", "members"),
       ...below(
         "cluster/store",
@@ -94,44 +91,45 @@ export const tiers: readonly Tier[] = [
     name: "faults",
     runs: "alone",
     paths: [
-      ...below("cluster/disk", "enospc", "process"),
-      ...below("e2e", "chaos", "chaos-operator", "conservation", "disk/", "no-quorum", "overload"),
-      ...below("e2e", "disasters/volume", "run-memory", "stall"),
-      ...below("e2e/sdk", "cut-off-node", "frozen-node", "leaving-node", "pulse", "sdk-storm"),
+      ...below("e2e", "chaos", "disk/", "no-quorum", "overload", "run-memory", "stall"),
+      ...below("e2e/sdk", "cut-off-node", "frozen-node", "pulse", "sdk-storm"),
     ],
   },
   {
     name: "integrations",
     runs: "alone",
     paths: [
-      ...below("e2e", "chat/page", "cli/terminal", "clients/", "console/", "tls"),
-      ...below("deploy", "https", "monitoring", "nodes", "readers"),
+      ...below("e2e", "chat/page", "cli/terminal", "clients/", "console/"),
+      ...below("deploy", "https", "monitoring", "readers"),
     ],
   },
   {
     name: "e2e:isolated",
     runs: "isolated",
     paths: [
-      ...["cluster/store/store", "sdk/commonjs", "e2e/chat/transport", "e2e/files", "e2e/systems/"],
-      ...["e2e/compatibility/programs", "e2e/released"],
-      ...["deploy/git-install", "e2e/disasters/lost-nodes"],
+      ...["deploy/git-install", "e2e/disasters/lost-nodes", "e2e/cli/day", "e2e/sdk/tutorial"],
+      ...below("e2e", "compatibility/programs", "released", "backup", "snapshot", "batch", "bench", "cli/values"),
+      ...below("e2e", "sdk/sdk", "tokens", "tokens-switched-on", "tls", "chat/transport", "files", "systems/"),
+      ...["deploy/nodes", "api/backup", "cluster/store/store", "sdk/client/endpoints", "sdk/commonjs"],
       ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "verbs", "why"),
       ...below("e2e/sdk", "leftovers", "places", "renewals", "sdk-backend"),
     ],
   },
   // It builds the declarations again, which the static checks read.
   { name: "e2e:packages", runs: "alone", paths: ["deploy/packages"] },
-  {
-    name: "e2e",
-    runs: "alone",
-    paths: ["e2e/", "api/backup", "cluster/peers/peers", "sdk/client/endpoints"],
-  },
+  { name: "e2e", runs: "alone", paths: ["e2e/", "cluster/peers/peers"] },
   { name: "quick", runs: "shared", paths: [""] },
 ];
 
 /** The glob of a path of a tier, from the root. */
 export function globOf(path: string): string {
   return isFolder(path) ? `test/${path}**/*.test.ts` : `test/${path}.test.ts`;
+}
+
+/** The position of a file, given from the root, among the paths of all tiers. */
+export function positionOf(file: string): number {
+  const names = (path: string) => (isFolder(path) ? file.startsWith(`test/${path}`) : file === globOf(path));
+  return tiers.flatMap(({ paths }) => paths).findIndex(names);
 }
 
 function isFolder(path: string): boolean {

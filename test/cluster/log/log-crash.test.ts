@@ -78,7 +78,6 @@ describe("a crash", () => {
         await expectWritable(log, files);
       }
     },
-    120_000,
   );
 
   test("L1 during the recovery from a crash loses nothing either", async () => {
@@ -99,7 +98,7 @@ describe("a crash", () => {
         await log.close();
       }
     }
-  }, 120_000);
+  });
 
   test("L1 after a killed process was started again finds the names that the killed one did not sync", async () => {
     const killed: MemoryFiles[] = [];
@@ -126,5 +125,5 @@ describe("a crash", () => {
         await found.close();
       }
     }
-  }, 120_000);
+  });
 });

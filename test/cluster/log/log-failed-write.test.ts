@@ -62,5 +62,4 @@ test.each([{ script: runScript }, { script: runCompactions }])(
       await last.close();
     }
   },
-  60_000,
 );
