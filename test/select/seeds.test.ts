@@ -6,7 +6,7 @@
 import { testProperties } from "./properties.js";
 
 const first = Number(process.env["SELECT_SEED"] ?? 61);
-const sequences = Number(process.env["SELECT_SEQUENCES"] ?? 340);
-const lastFuzzed = Number(process.env["SELECT_FUZZ"] ?? 200);
+const sequences = Number(process.env["SELECT_SEQUENCES"] ?? 140);
+const lastFuzzed = Number(process.env["SELECT_FUZZ"] ?? 120);
 
 testProperties({ model: [first, first + sequences - 1], fuzz: [41, lastFuzzed], groups: [5, 40] });

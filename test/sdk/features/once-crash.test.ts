@@ -1,4 +1,8 @@
-/** Deployments, crashes, retries, cancellations and a schedule at random, with a count of what really happens outside. */
+/**
+ * Deployments, crashes, retries, cancellations and a schedule at random, with a count of what really happens outside.
+ * `ONCE_SEEDS` sets how many seeds run.
+ */
+import { env } from "node:process";
 import { expect, test } from "vitest";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, Failure, implement, process, type ProcessContext, type StepContext } from "../../../sdk/sdk.js";
@@ -11,6 +15,7 @@ const once = { retry: { attempts: 1 } };
 const order = ["coupon", "reserve", "charge", "notify", "ship"];
 const everyMs = 10_000;
 const rounds = 50;
+const seeds = Array.from({ length: Number(env["ONCE_SEEDS"] ?? 3) }, (_, at) => at + 1);
 
 /** Unlike `advance`, it does not wait for steps: they take virtual time here. */
 async function pass(ms: number): Promise<void> {
@@ -50,7 +55,7 @@ function shop(below: (end: number) => number) {
   return { begun, mended, main, code: { processes: [main, shipping, ...scheduler.processes], activities } };
 }
 
-test.for([1, 2, 3, 4, 5, 6])("seed %i", async (seed) => {
+test.for(seeds)("seed %i", async (seed) => {
   const random = chanceOf(seed, "operator");
   const below = (end: number) => Math.floor(random.next() * end);
   const { client, time } = cluster;

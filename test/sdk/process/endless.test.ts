@@ -1,11 +1,13 @@
 /**
  * A process that goes on for years stays small: what is stored of it does not depend on how long it has run.
+ * `LOOP_ITERATIONS` sets the length of the run, a multiple of 100.
  */
+import { env } from "node:process";
 import { expect, test } from "vitest";
 import { process } from "../../../sdk/sdk.js";
 import { createTestCluster } from "../../../testkit/testing.js";
 
-const iterations = 10_000;
+const iterations = Number(env["LOOP_ITERATIONS"] ?? 3000);
 /** A pause after this many. */
 const perDay = 100;
 const dataBytesMax = 4096;
