@@ -1,39 +1,6 @@
-/**
- * Runs production code in another process, so that the test can kill it or make its system calls fail. Node 20 does not
- * run TypeScript, so all files that the program imports are transpiled into a directory first.
- */
+/** Runs production code in another process, so that the test can kill it or make its system calls fail. */
 import { spawn, type ChildProcess } from "node:child_process";
-import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
-import { dirname, join, relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
-import ts from "typescript";
-
-const root = resolve(import.meta.dirname, "../../..");
-
-/** @returns the path of the transpiled program in `outDir` */
-export async function transpile(program: string, outDir: string): Promise<string> {
-  const done = new Set<string>();
-  const visit = async (path: string): Promise<void> => {
-    if (done.has(path)) return;
-    done.add(path);
-    const text = await readFile(path, "utf8");
-    const { outputText } = ts.transpileModule(text, {
-      compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022, verbatimModuleSyntax: true },
-    });
-    const target = join(outDir, relative(root, path)).replace(/\.ts$/, ".js");
-    await mkdir(dirname(target), { recursive: true });
-    await writeFile(target, outputText);
-    const imports = ts.preProcessFile(outputText).importedFiles.map(({ fileName }) => fileName);
-    for (const name of imports.filter((name) => name.startsWith(".")))
-      await visit(resolve(dirname(path), name.replace(/\.js$/, ".ts")));
-  };
-  await mkdir(outDir, { recursive: true });
-  await writeFile(join(outDir, "package.json"), `{ "type": "module" }`);
-  await symlink(join(root, "node_modules"), join(outDir, "node_modules"));
-  const source = join(root, program);
-  await visit(source);
-  return join(outDir, program).replace(/\.ts$/, ".js");
-}
 
 export interface Ended {
   readonly code: number | null;

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readIfThere, replaceFile } from "../../../cluster/disk/directory.js";
-import { run, transpile } from "./child.js";
+import { builtFile } from "../../../src/cli/local/project.js";
+import { run } from "./child.js";
 
 let root: string;
 beforeEach(async () => {
@@ -22,7 +23,7 @@ test("a small file is replaced as a whole", () => {
 test("a file keeps its old text if the disk takes only a part of the new one", async () => {
   const file = join(root, "file");
   await writeFile(file, "old");
-  const module = await transpile("cluster/disk/directory.ts", join(root, "out"));
+  const module = builtFile("cluster/disk/directory.js");
   const program = `import(process.argv[1]).then(({ replaceFile }) => replaceFile(process.argv[2], "x".repeat(100_000)))`;
   // No file may be longer than 4 KiB: the first write is cut there, and the next one fails.
   const limited = `trap '' XFSZ; ulimit -f 8; exec "$@"`;

@@ -9,16 +9,16 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
 import { LevelStore } from "../../../cluster/store/level-store.js";
-import { run, transpile } from "./child.js";
+import { builtFile } from "../../../src/cli/local/project.js";
+import { run } from "./child.js";
 import { needs } from "../../needs.js";
 
 const mebibyte = 1024 * 1024;
+const program = builtFile("test/cluster/disk/program.js");
 let root: string;
-let program: string;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), "slct-enospc-"));
-  program = await transpile("test/cluster/disk/program.ts", join(root, "out"));
 });
 afterAll(() => rm(root, { recursive: true }));
 

@@ -4,21 +4,16 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { SegmentLog } from "../../../cluster/log/segment-log.js";
-import { run, transpile, type Ended } from "./child.js";
+import { builtFile } from "../../../src/cli/local/project.js";
+import { run, type Ended } from "./child.js";
 import { Random } from "../../../tools/random.js";
 import { needs } from "../../needs.js";
 
-let outDir: string;
-let program: string;
+const program = builtFile("test/cluster/disk/program.js");
 let dir: string;
 
-beforeAll(async () => {
-  outDir = await mkdtemp(join(tmpdir(), "slct-program-"));
-  program = await transpile("test/cluster/disk/program.ts", join(outDir, "out"));
-});
-afterAll(() => rm(outDir, { recursive: true }));
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), "slct-process-"));
 });
