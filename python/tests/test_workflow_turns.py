@@ -244,6 +244,7 @@ async def large_call():
     "code, message",
     [
         (lambda: asyncio.to_thread(int), "cannot do I/O or use threads (run_in_executor)"),
+        (lambda: asyncio.to_thread(dropped_step), "cannot run dropped_step in a thread"),
         (lambda: asyncio.wrap_future(Future()), "cannot do I/O or use threads (wrap_future)"),
         (using_a_client, "cannot use a client"),
         (spinning, "spins without a wait"),
@@ -264,6 +265,13 @@ async def large_call():
 def test_mistakes_pause_the_run(code, message):
     run = Played(code)
     assert (run.last["Do"], message in run.last["Message"]) == ("bug", True), run.last
+
+
+def test_a_step_that_is_given_to_a_thread_is_a_step():
+    async def threads():
+        await asyncio.gather(asyncio.to_thread(plain), asyncio.get_running_loop().run_in_executor(None, plain))
+
+    assert (Played(threads).last["Do"], Played(threads).last["Name"]) == ("step", "plain")
 
 
 def test_what_is_not_awaited_is_not_lost(caplog):

@@ -2,6 +2,8 @@
 
 import asyncio
 import contextvars
+import functools
+import inspect
 import logging
 import math
 import os
@@ -14,6 +16,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from .branches import Branch, Operation, Scope, current
+from .steps import Step
 
 if TYPE_CHECKING:
     from .execution import Execution
@@ -29,6 +32,7 @@ UNWINDS_MAX = 100
 
 _ASYNCIO = os.path.dirname(asyncio.__file__) + os.sep
 _NO_IO = "Workflow code cannot do I/O or use threads ({}): move this into a step"
+_NO_THREAD = "Workflow code cannot run {0} in a thread: put @slct.step on {0}, or call that code in a step"
 _NO_ORDER = (
     "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
     "as_completed([asyncio.create_task(one) for one in coroutines])"
@@ -229,6 +233,17 @@ class EventLoop(asyncio.AbstractEventLoop):
         place = parent.here()
         branch = Branch(self._execution, parent.issue("branch", place, {}), parent.scope, place)
         return self.start(coro, branch, context, name)
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
+        """Libraries give a plain `def` to a thread. That works if it is a step, which runs in a thread anyway."""
+        call = functools.partial(func, *args)
+        if isinstance(getattr(call.func, "__self__", None), contextvars.Context) and call.args:
+            # This is how `asyncio.to_thread` wraps the function.
+            call = functools.partial(call.args[0], *call.args[1:], **call.keywords)
+        if not isinstance(code := call.func, Step):
+            is_named = inspect.isfunction(code) and code.__name__ != "<lambda>"
+            self._execution.refuse(_NO_THREAD.format(code.__name__) if is_named else _NO_IO.format("run_in_executor"))
+        return self.create_task(code.aio(*call.args, **call.keywords))
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Without a handle it is about a task that nobody has awaited, and the end of its scope deals with that."""
