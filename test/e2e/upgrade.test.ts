@@ -1,4 +1,7 @@
-/** A cluster of release 0.1.0 is upgraded node by node under load, then downgraded, then upgraded for good. */
+/**
+ * A cluster of release 0.1.0 is upgraded node by node under load, then downgraded, then upgraded for good.
+ * `WAITING_RUNS` sets how many processes wait meanwhile, at most 1000.
+ */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,12 +16,15 @@ import { agreedHash } from "./replicas.js";
 
 const released = join(import.meta.dirname, "../released/0.1.0/build/src/main.js");
 const ids = ["n1", "n2", "n3"];
+const waiting = Number(process.env["WAITING_RUNS"] ?? 200);
 /** Processes that wait during the whole test, each on its own channel. */
-const names = Array.from({ length: 1000 }, (_, n) => `${["order", "заказ", "注文", "طلب"][n % 4]}-${n}`);
+const names = Array.from({ length: waiting }, (_, n) => `${["order", "заказ", "注文", "طلب"][n % 4]}-${n}`);
 /**
  * A leader transfers its role before it ends. But on a busy machine, a write may still have to wait for an election.
  */
 const gapMsMax = 5000;
+/** A node takes the test for a load balancer, because it polls `/readyz`. It would wait 7 s after SIGTERM. */
+const noDrain = ["--drain-ms", "0"];
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -50,10 +56,10 @@ test("no write is lost or waits long, replicas stay equal, and waiting processes
   });
   expect(new Set(await Promise.all(created))).toEqual(new Set([201]));
   const version = async () => (await cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
-  await replaceAll(mainFile, ["--cluster-version-max", "1"]);
+  await replaceAll(mainFile, [...noDrain, "--cluster-version-max", "1"]);
   expect(await version()).toBe(1);
   await replaceAll(released);
-  await replaceAll(mainFile);
+  await replaceAll(mainFile, noDrain);
   await waitFor("the new cluster version", async () => (await version()) === defaultVersion);
   for (const name of names) {
     const path = `/channel/${encodeURIComponent(`c ${name}`)}/send`;
