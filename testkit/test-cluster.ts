@@ -247,6 +247,8 @@ export class TestCluster {
   async waits(): Promise<string> {
     const lines = [];
     for await (const { ID, Status, Selects, PausedReason, LastError } of this.client.states()) {
+      // Schedules and limits always wait.
+      if (this.#options.isRemote && Status === "waiting" && ID.startsWith("slct.")) continue;
       const why = PausedReason ?? (Status === "pending" && (LastError ?? `no worker runs ${ID.split("/")[0]}`));
       if (Status !== "done" && Status !== "failed")
         lines.push(`${ID} is ${Status}${why ? `: ${why}` : ` on ${waitsText(Selects)}`}`);

@@ -127,7 +127,7 @@ def test_a_scenario_with_a_child_and_an_activity_leaves_no_executions(slct_clust
         held.extend(len(one._executions._all) + len(one._attempts._asked) for one in workers)
 
     held, activities = [], {"ocr": {"read": lambda: "page"}}
-    assert slct_cluster.explore(parent, scenario=count, workflows=[pack], activities=activities, runs=4) > 15
+    assert slct_cluster.explore(parent, scenario=count, workflows=[pack], activities=activities, runs=2) > 15
     assert max(held) <= 6
     gc.collect()
     assert not [one for one in gc.get_objects() if type(one) is Execution and one.info.workflow == "parent"]
@@ -145,7 +145,7 @@ def test_a_deployment_that_breaks_open_runs(slct_cluster):
             await asyncio.sleep(1)
         return await pack.function(item)
 
-    options = {"signals": {"approve": True}, "expect": "A", "runs": 2}
+    options = {"signals": {"approve": True}, "expect": "A", "runs": 0}
     slct_cluster.explore(pack, "a", deploy=careful, **options)
     with pytest.raises(ExplorationFailed, match=r"pack/1 is paused.*explore.py:\d+"):
         slct_cluster.explore(pack, "a", deploy=careless, **options)

@@ -2,7 +2,7 @@
  * The bodies of the routes below `/test/`.
  */
 import type { IncomingMessage } from "node:http";
-import { Ajv, type ValidateFunction } from "ajv";
+import { Ajv, type SchemaObject } from "ajv";
 import { defaultLimits } from "../../../api/rules.js";
 import { neededBytesOf } from "../../../api/sessions/backlog.js";
 import { SlctError } from "../../../protocol/errors.js";
@@ -28,7 +28,7 @@ const flag = { type: "boolean" };
 const whole = { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER };
 const object = (properties: object, required: readonly string[] = []) => ({ type: "object", properties, required });
 
-const schemas: Readonly<Record<keyof Bodies, object>> = {
+const schemas: Readonly<Record<keyof Bodies, SchemaObject>> = {
   clusters: object({ Seed: whole }),
   advance: object({ For: whole }),
   kill: object({ Worker: text }, ["Worker"]),
@@ -46,7 +46,8 @@ const ajv = new Ajv({ validateSchema: false, meta: false });
 /** @throws SlctError `bad_request` */
 export async function readBody<Name extends keyof Bodies>(name: Name, req: IncomingMessage): Promise<Bodies[Name]> {
   const body = parsed((await neededBytesOf(req, defaultLimits)).toString());
-  const isValid: ValidateFunction<Bodies[Name]> = ajv.compile(schemas[name]);
+  const schema: SchemaObject = schemas[name];
+  const isValid = ajv.compile<Bodies[Name]>(schema);
   if (isValid(body)) return body;
   throw new SlctError("bad_request", `${ajv.errorsText(isValid.errors, { dataVar: "The body" })}.`);
 }
