@@ -1,4 +1,7 @@
-"""Workflows, activities and the client for slct, a service for durable workflows."""
+"""Workflows, activities and the client for slct, a service for durable workflows.
+
+PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package before pytest loads its plugin.
+"""
 
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
