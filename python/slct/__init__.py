@@ -3,6 +3,9 @@
 PYTEST_DONT_REWRITE: otherwise pytest warns if a program imports this package before pytest loads its plugin.
 """
 
+import importlib as _importlib
+import typing as _typing
+
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
@@ -115,3 +118,11 @@ __all__ = [
     "uuid",
     "workflow",
 ]
+
+# A type checker would accept any attribute. It knows `slct.openai` after `import slct.openai`.
+if not _typing.TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        if name != "openai":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return _importlib.import_module(".openai", __name__)

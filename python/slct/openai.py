@@ -1,0 +1,261 @@
+"""Makes agents of the OpenAI Agents SDK durable: each model call is a step, and the rest is workflow code.
+
+It needs the package `openai-agents`, so `import slct` does not import it.
+"""
+
+# Without that package, its classes are `Any`.
+# mypy: disable-error-code="import-not-found", allow-subclassing-any
+
+import time
+from collections.abc import AsyncIterator, Iterator
+from contextlib import aclosing, contextmanager, nullcontext, suppress
+from email.utils import parsedate_to_datetime
+from typing import Any
+
+try:
+    import agents
+except ModuleNotFoundError as missing:
+    if missing.name != "agents":
+        raise
+    raise ModuleNotFoundError("slct.openai needs the Agents SDK: pip install openai-agents", name="agents") from None
+
+from openai import AsyncOpenAI
+from openai.types import responses
+
+from ._errors import Failure, SlctError
+from ._request import Duration
+from ._workflows import agent_tracing
+from ._workflows.branches import Wire, current
+from ._workflows.step_context import current_step
+from ._workflows.steps import Retry, step
+
+__all__ = ["Durable", "as_failures"]
+
+# In seconds.
+RETRY_AFTER_MAX = 3600
+MESSAGE_LENGTH_MAX = 300
+
+_PASSING_STATUSES = frozenset({408, 409, 429})
+_PASSING_CODES = frozenset({"server_error", "rate_limit_exceeded", "vector_store_timeout"})
+
+agent_tracing.install()
+
+
+class Durable(agents.Model):
+    """A model whose calls are steps. Outside of workflow code it is the model itself.
+
+    Args:
+        model: A model, or a name as `Agent` takes it. A name is looked up in the step.
+        name: The name of the steps.
+        retry: For lost connections, broken streams, and the statuses 408, 409, 429 and 5xx.
+        timeout: An attempt fails if it takes longer.
+        stream: The stream of the run that gets the text while the model writes. With None, the model does not stream.
+    """
+
+    def __init__(
+        self,
+        model: agents.Model | str,
+        *,
+        name: str = "model",
+        retry: Retry | None = None,
+        timeout: Duration | None = 600,
+        stream: str | None = "text",
+    ) -> None:
+        if not isinstance(model, str) and not callable(getattr(model, "get_response", None)):
+            raise TypeError(f"Durable takes a Model of the Agents SDK, or the name of one: {type(model).__name__}")
+        self._model = model
+        self._stream = stream
+        self._step = step(self._attempt, name=name, retry=retry, timeout=timeout)
+        # The program may have set another provider since the import.
+        agent_tracing.install()
+
+    async def get_response(self, *args: Any, **kwargs: Any) -> agents.ModelResponse:
+        if current.get() is None:
+            return await self._inner().get_response(*args, **kwargs)
+        return _model_response(await self._ask(args, kwargs))
+
+    async def stream_response(self, *args: Any, **kwargs: Any) -> AsyncIterator[Any]:
+        """In a workflow the events come when the step has ended, with one delta for each text."""
+        if current.get() is None:
+            async with _closing(self._inner().stream_response(*args, **kwargs)) as events:
+                async for event in events:
+                    yield event
+        else:
+            for event in _events_of(await self._ask(args, kwargs)):
+                yield event
+
+    async def close(self) -> None:
+        if not isinstance(self._model, str):
+            await self._model.close()
+
+    def _inner(self) -> agents.Model:
+        return agents.MultiProvider().get_model(self._model) if isinstance(self._model, str) else self._model
+
+    async def _ask(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> responses.Response:
+        stored = await self._step(agent_tracing.position(), args, kwargs)
+        # As in OpenAI's client, nothing is validated: other providers omit fields, and add their own.
+        response = responses.Response.model_construct(**stored["response"])
+        response._request_id = stored.get("request_id")
+        return response
+
+    async def _attempt(self, position: agent_tracing.Position, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Wire:
+        agent_tracing.continue_at(position)
+        try:
+            model: Any = self._inner()
+            if isinstance(self._model, str) and isinstance(getattr(model, "_client", None), AsyncOpenAI):
+                # The client's own retries would multiply those of the step, and would not be in the timeline.
+                model._client = model._client.with_options(max_retries=0)
+            answer = await self._call(model, args, kwargs)
+        except agents.UserError as error:
+            raise Failure(error.message, "model") from error
+        except Exception as error:
+            if not isinstance(status := getattr(error, "status_code", None), int):
+                raise
+            raise _status_error(error, status) from None
+        usage = answer.usage
+        current_step()._note({"counts": {"inputTokens": usage.input_tokens, "outputTokens": usage.output_tokens}})
+        return _write(answer)
+
+    async def _call(self, model: agents.Model, args: tuple[Any, ...], kwargs: dict[str, Any]) -> agents.ModelResponse:
+        if self._stream is None:
+            return await model.get_response(*args, **kwargs)
+        attempt = current_step()
+        if attempt.attempt > 1:
+            # It supersedes the text of the failed attempt, even if this one writes none.
+            await attempt.publish(self._stream, "")
+        if hasattr(model, "stream_response"):
+            with suppress(NotImplementedError):
+                return await _read(model.stream_response(*args, **kwargs), self._stream)
+        answer = await model.get_response(*args, **kwargs)
+        for item in answer.output:
+            for _, text in _texts_of(item):
+                await attempt.publish(self._stream, text)
+        return answer
+
+
+@contextmanager
+def as_failures() -> Iterator[None]:
+    """Raises a `Failure` for the errors that come from an agent's behaviour, which would otherwise pause the run.
+
+    Its code is the name of the class, such as `MaxTurnsExceeded`. A `Failure` that the SDK has wrapped is unwrapped.
+    """
+    try:
+        yield
+    except agents.UserError as error:
+        if not isinstance(failure := error.__cause__, Failure):
+            raise
+    except agents.AgentsException as error:
+        raise Failure(str(error), type(error).__name__) from error
+    else:
+        return
+    raise failure
+
+
+def _closing(events: Any) -> Any:
+    return aclosing(events) if hasattr(events, "aclose") else nullcontext(events)
+
+
+async def _read(events: AsyncIterator[Any], stream: str) -> agents.ModelResponse:
+    attempt, response, problem = current_step(), None, "The stream of the model has ended before its response"
+    async with _closing(events):
+        async for event in events:
+            if event.type == "response.output_text.delta" and event.delta:
+                await attempt.publish(stream, event.delta)
+            elif event.type in ("response.completed", "response.incomplete", "response.failed"):
+                response = event.response
+            elif event.type == "error":
+                problem = event.message
+    if response is None:
+        raise SlctError("model", problem[:MESSAGE_LENGTH_MAX])
+    if (error := getattr(response, "error", None)) is not None:
+        message = f"The model has failed with {error.code}: {error.message[:MESSAGE_LENGTH_MAX]}"
+        raise SlctError("model", message) if error.code in _PASSING_CODES else Failure(message, "model")
+    return _model_response(response)
+
+
+def _status_error(error: Exception, status: int) -> Exception:
+    message = f"The model has answered with {status}"
+    # The messages for these statuses can repeat a part of the key.
+    if status not in (401, 403):
+        body = getattr(error, "body", None)
+        said = body.get("message") if isinstance(body, dict) else None
+        message += f": {str(said or error)[:MESSAGE_LENGTH_MAX]}"
+    if 400 <= status < 500 and status not in _PASSING_STATUSES:
+        return Failure(message, str(status))
+    if (pause := _retry_after(getattr(getattr(error, "response", None), "headers", {}))) is not None and pause >= 0:
+        current_step().retry_after(min(pause, RETRY_AFTER_MAX))
+    return SlctError(str(status), message)
+
+
+def _retry_after(headers: Any) -> float | None:
+    with suppress(KeyError, ValueError):
+        return float(headers["retry-after-ms"]) / 1000
+    with suppress(KeyError, ValueError):
+        return float(headers["retry-after"])
+    with suppress(KeyError, ValueError):
+        return parsedate_to_datetime(headers["retry-after"]).timestamp() - time.time()
+    return None
+
+
+def _write(answer: agents.ModelResponse) -> Wire:
+    """The fields of a `Response` that the SDK reads. The others repeat the request."""
+    usage = answer.usage
+    response = {
+        "id": answer.response_id,
+        "output": [_json_of(item) for item in answer.output],
+        "usage": {
+            "input_tokens": usage.input_tokens,
+            "output_tokens": usage.output_tokens,
+            "total_tokens": usage.total_tokens,
+            "input_tokens_details": _json_of(usage.input_tokens_details),
+            "output_tokens_details": _json_of(usage.output_tokens_details),
+        },
+    }
+    return {"response": response, "request_id": answer.request_id}
+
+
+def _json_of(part: Any) -> Any:
+    """Fields that were not set must stay so, because the next request repeats the items."""
+    if isinstance(part, dict):
+        return part
+    return part.model_dump(mode="json", by_alias=True, exclude_unset=True, warnings=False)
+
+
+def _model_response(response: responses.Response) -> agents.ModelResponse:
+    usage = agents.Usage(requests=1)
+    if (used := response.usage) is not None:
+        usage = agents.Usage(
+            requests=1,
+            input_tokens=used.input_tokens or 0,
+            output_tokens=used.output_tokens or 0,
+            total_tokens=used.total_tokens or 0,
+            input_tokens_details=used.input_tokens_details,
+            output_tokens_details=used.output_tokens_details,
+        )
+    answer = agents.ModelResponse([], usage, response.id, getattr(response, "_request_id", None))
+    # The constructor would validate the items.
+    answer.output = response.output
+    return answer
+
+
+def _texts_of(item: Any) -> list[tuple[int, str]]:
+    parts = item.content if isinstance(item, responses.ResponseOutputMessage) else ()
+    return [(index, part.text) for index, part in enumerate(parts) if part.type == "output_text"]
+
+
+def _events_of(response: responses.Response) -> list[Any]:
+    events: list[Any] = []
+
+    def add(kind: Any, type: str, **fields: Any) -> None:
+        event = kind.model_construct(type=f"response.{type}", sequence_number=len(events))
+        events.append(event.model_copy(update=fields))
+
+    add(responses.ResponseCreatedEvent, "created", response=response.model_copy(update={"output": []}))
+    for index, item in enumerate(response.output):
+        add(responses.ResponseOutputItemAddedEvent, "output_item.added", item=item, output_index=index)
+        for part, text in _texts_of(item):
+            where: Wire = {"item_id": item.id, "output_index": index, "content_index": part, "logprobs": []}
+            add(responses.ResponseTextDeltaEvent, "output_text.delta", delta=text, **where)
+        add(responses.ResponseOutputItemDoneEvent, "output_item.done", item=item, output_index=index)
+    add(responses.ResponseCompletedEvent, "completed", response=response)
+    return events
