@@ -20,6 +20,9 @@ const exitMs = 200;
 const clearLine = "\r\u001b[K";
 const styles = { breaks: "red", warn: "bold", keep: "bold", remove: "green" } as const;
 
+const typeScriptWords = "migrate: true, and mark each change with p.since";
+const pythonWords = "migrate=True, and mark each change with slct.since";
+
 export function addCheck(run: Command): void {
   const names = (name: string, earlier: string[] | undefined) => [...(earlier ?? []), key(name)];
   run
@@ -34,7 +37,7 @@ export function addCheck(run: Command): void {
         const options = { ...flags, ...(types && { types }), client, signal };
         if (file.endsWith(".py")) {
           const report = await checkPython(file, { ...options, ...(python && { python }) });
-          return typeof report === "number" ? report : print(report, out, "slct.since");
+          return typeof report === "number" ? report : print(report, out, pythonWords);
         }
         // What the code logs must not mix with the report.
         globalThis.console = new Console(process.stderr);
@@ -42,7 +45,7 @@ export function addCheck(run: Command): void {
           const { check, code } = await loadWorkflows(file);
           const codec = await loadCodecs((command.optsWithGlobals() as { codec?: string }).codec);
           const given = { ...code, ...options, ...(codec.length > 0 && { codec }) };
-          return await print(await withProgress((onProgress) => check({ ...given, onProgress })), out, "p.since");
+          return await print(await withProgress((onProgress) => check({ ...given, onProgress })), out, typeScriptWords);
         } finally {
           setTimeout(() => process.exit(), exitMs).unref();
         }
@@ -51,9 +54,9 @@ export function addCheck(run: Command): void {
 }
 
 /** @returns the exit code */
-async function print(report: CheckReport, out: Output, since: string): Promise<number> {
+async function print(report: CheckReport, out: Output, words: string): Promise<number> {
   await (out.format === "json" ? out.json(report) : out.write(textOf(report, out)));
-  for (const advice of adviceFor(report, since)) process.stderr.write(noteOf(advice));
+  for (const advice of adviceFor(report, words)) process.stderr.write(noteOf(advice));
   return report.ok ? 0 : 1;
 }
 
@@ -87,10 +90,9 @@ function textOf({ ok, findings, checked }: CheckReport, out: Output): string {
   return `${lines.join("")}Checked ${open} open, ${completed} completed and ${failed} failed runs${others}. ${result}\n`;
 }
 
-function* adviceFor({ findings, checked }: CheckReport, since: string): Iterable<string> {
+function* adviceFor({ findings, checked }: CheckReport, words: string): Iterable<string> {
   const codes = new Set(findings.flatMap(({ verdict, code }) => (verdict === "breaks" ? code : [])));
-  if (codes.has("mismatch") || codes.has("ends"))
-    yield `Give changed code a higher version with migrate: true, and mark each change with ${since}.`;
+  if (codes.has("mismatch") || codes.has("ends")) yield `Give changed code a higher version with ${words}.`;
   if (codes.has("no_workflow")) yield "Leave out a workflow that other workers run: --ignore NAME";
   if (codes.has("unreadable")) yield "Give the codec of the workers: --codec FILE, or export it as codec.";
   if (checked.open === 0) yield "No open run was checked. If you expect some, look at --endpoints and --namespace.";
