@@ -13,7 +13,7 @@ const usage = `usage: npm run soak -- [--minutes M] [--rate R] [--kill-seconds S
   --minutes M       duration of the load (60)
   --rate R          orders, chats and bursts that begin in a second (1)
   --kill-seconds S  mean pause between two kills (15)
-  --python PATH     a Python that has httpx (python3)
+  --python PATH     Python 3.11 or newer, with httpx (python3)
   --seed S          decides the pauses (random)
   --data DIR        a folder on a disk, for data and logs. They stay after a violation (bench-out)
 `;
@@ -37,8 +37,8 @@ const options = {
   python: flags.python,
   print: (line: string) => void process.stderr.write(`${new Date().toISOString()} ${line}\n`),
 };
-if (spawnSync(flags.python, ["-c", "import httpx"]).status !== 0) {
-  process.stderr.write(`${flags.python} cannot import httpx. Install it, or give another Python with --python.\n`);
+if (spawnSync(flags.python, ["-c", "import sys, httpx; assert sys.version_info >= (3, 11)"]).status !== 0) {
+  process.stderr.write(`${flags.python} is not Python 3.11 or newer with httpx. Give another Python with --python.\n`);
   process.exit(2);
 }
 

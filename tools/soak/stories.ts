@@ -5,7 +5,7 @@ import { deepStrictEqual as same, rejects } from "node:assert";
 import { rmSync, writeFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { readUIMessageStream, simulateReadableStream, type UIMessage, type UIMessageChunk } from "ai";
-import type { Client } from "../../sdk/client.js";
+import { supersedes, type Client, type Published } from "../../sdk/client.js";
 import type { Random } from "../random.js";
 import { answers } from "./agent.js";
 import { endStep, type Expected } from "./checks.js";
@@ -23,11 +23,12 @@ export interface World extends Workflows {
 
 type Story = (world: World, n: number) => Promise<unknown>;
 
+const atMostOnce = ["charge", "pay"];
 const beforeApproval = ["reserve", "pack", "tax"];
 
 /** Waits for the result. No step of the run may begin after that. */
 async function finish({ client, dir, expected }: World, run: string, steps: readonly string[]): Promise<unknown> {
-  expected.set(run, { steps, optional: ["charge"], atMostOnce: ["charge"] });
+  expected.set(run, { steps, optional: atMostOnce, atMostOnce });
   return client.result(run).finally(() => addEffect(dir, { run, step: endStep, key: run }));
 }
 
@@ -65,11 +66,37 @@ async function chat(world: World, n: number): Promise<void> {
   same(await finish(world, id, ["ask", "refund", "answer"]), answers.answer);
 }
 
+/** Starts a run of the Python workflow, which calls a TypeScript one. */
+async function startClaim({ client, expected }: World, n: number): Promise<string> {
+  const { id } = await client.start("claim", n, { id: `${n}` });
+  for (let page = 0; page < 4; page++) expected.set(`${id}/${page}`, { steps: ["scan"] });
+  return id;
+}
+
+async function payClaim(world: World, n: number): Promise<void> {
+  const { client, random } = world;
+  const id = await startClaim(world, n);
+  for (const team of ["sales", "finance"]) await pause(random.below(1000)).then(() => client.tell(id, "approve", team));
+  same(await finish(world, id, ["file", "pack", "pay", "write"]), `${n}, approved by sales and finance`);
+  let letter: Published<string>[] = [];
+  for await (const word of client.subscribe<string>(id, "letter"))
+    letter = [...letter.filter((earlier) => !supersedes(word, earlier)), word];
+  same(letter.map(({ value }) => value).join(" "), "Your claim is paid");
+}
+
 const atOnce = (count: number, one: (n: number) => Promise<unknown>) => Promise.all([...Array(count).keys()].map(one));
 
 export const stories: Readonly<Record<string, Story>> = {
   order: sell,
   agent: chat,
+  python: payClaim,
+
+  async "cancel in Python"(world, n) {
+    const id = await startClaim(world, n);
+    await world.client.vars(id, { until: (vars) => vars["isScanned"] });
+    await world.client.cancel(id);
+    await rejects(finish(world, id, ["file", "pack", "withdraw"]), { code: "cancelled" });
+  },
 
   async retry(world, n) {
     const strike = strikeFile(world.dir, `order/${n}`);
