@@ -35,6 +35,7 @@ how
   --rounds N         with --peer, --security, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
+  --python PROGRAM   the interpreter of the Python worker, with --workflows, or none (python3, if it is 3.11 or newer with httpx)
   --peer-cache DIR   where Restate and DBOS are installed when needed (slct-peers in the directory for temporary files)
   --out DIR          for figures.json and profiles (bench-out)
   --cpu-prof         a CPU profile of every node and the worker, and the functions that use the most CPU; also --profile
@@ -72,6 +73,7 @@ export interface BenchOptions {
   /** The number given with the flag of the mode, such as `--rate`. */
   readonly count: number;
   readonly peers: readonly string[];
+  readonly python: string | undefined;
   readonly nodes: readonly number[];
   readonly connections: readonly number[];
   readonly only: readonly string[];
@@ -108,6 +110,7 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
     mode,
     count: typeof count !== "string" ? 0 : positive(`--${flag}`, count),
     peers,
+    python: values.python,
     nodes: (values.nodes ?? usual.nodes).split(",").map(clusterSize),
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
       .split(",")
@@ -181,6 +184,7 @@ function parseFlags(argv: readonly string[]) {
     runs: text,
     data: text,
     "peer-cache": text,
+    python: text,
     out: text,
     "cpu-prof": yes,
     profile: yes,

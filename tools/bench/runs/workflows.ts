@@ -9,6 +9,7 @@ import { openDbos } from "../peers/dbos.js";
 import { openRestateEngine } from "../peers/restate-engine.js";
 import { SlctCluster } from "../slct.js";
 import type { Engine } from "../workflows/engine.js";
+import { canRunWorkflows } from "../workflows/python-worker.js";
 import { measureRound, type Round } from "../workflows/round.js";
 import { openSlct } from "../workflows/slct-engine.js";
 import { figureName, nodesText, workflowLoads, type WorkflowLoad } from "../workflows/workloads.js";
@@ -23,6 +24,7 @@ type Report = (row: Row, round: Round) => void;
 export async function workflows(dir: string, options: BenchOptions, found: Found): Promise<void> {
   const { peers, peerCache: cache } = options;
   if (rowsOf(options).length === 0) throw new Error("--only names no workflow: see --help");
+  const python = pythonOf(options);
   const rates = new Map<string, number>();
   const nameOf = ({ load, connections }: Row, where: string) => figureName(load, connections, where);
   const measurePeer = (engine: Engine, where: string) =>
@@ -37,17 +39,43 @@ export async function workflows(dir: string, options: BenchOptions, found: Found
     const restate = `Restate, ${nodesText(nodes)}`;
     if (peers.includes("restate"))
       await measurePeer(await openRestateEngine({ dir: own, cache, size: nodes }), restate);
-    const profile = options.cpuProf && { profileDir: join(options.out, `nodes-${nodes}`) };
-    const cluster = await SlctCluster.open({ dir: own, nodes, ...profile });
-    try {
-      await measureAndStop(await openSlct(cluster), options, (row, round) => {
-        const others = { restate: rates.get(nameOf(row, restate)), dbos: rates.get(nameOf(row, dbos)) };
-        found(nameOf(row, nodesText(nodes)), { ...round, ...multiples({ slct: round.perSecond, ...others }, nodes) });
+    const inPython = `Python, ${nodesText(nodes)}`;
+    if (python !== undefined)
+      await withCluster({ nodes, name: `python-${nodes}` }, async (cluster) =>
+        measurePeer(await openSlct(cluster, python), inPython),
+      );
+    const report: Report = (row, round) => {
+      const others = { restate: rates.get(nameOf(row, restate)), dbos: rates.get(nameOf(row, dbos)) };
+      const pythonRate = rates.get(nameOf(row, inPython));
+      found(nameOf(row, nodesText(nodes)), {
+        ...round,
+        ...multiples({ slct: round.perSecond, ...others }, nodes),
+        ...(pythonRate !== undefined && { pythonPerSecond: pythonRate, pythonShare: pythonRate / round.perSecond }),
       });
-    } finally {
-      await cluster.stop();
-    }
+    };
+    await withCluster({ nodes, name: `nodes-${nodes}` }, async (cluster) =>
+      measureAndStop(await openSlct(cluster), options, report),
+    );
   }
+
+  async function withCluster(
+    { nodes, name }: { readonly nodes: number; readonly name: string },
+    use: (cluster: SlctCluster) => Promise<void>,
+  ): Promise<void> {
+    const profile = options.cpuProf && { profileDir: join(options.out, name) };
+    const cluster = await SlctCluster.open({ dir: join(dir, name), nodes, ...profile });
+    await use(cluster).finally(() => cluster.stop());
+  }
+}
+
+/** @throws Error if the interpreter that was asked for is unfit */
+function pythonOf({ python }: BenchOptions): string | undefined {
+  if (python === "none") return undefined;
+  if (canRunWorkflows(python ?? "python3")) return python ?? "python3";
+  const lack = `${python ?? "python3"} is not Python 3.11 or newer with httpx`;
+  if (python !== undefined) throw new Error(lack);
+  process.stderr.write(`The column for Python is left out: ${lack}. Give another one with --python.\n`);
+  return undefined;
 }
 
 /** `ratio` compares with the faster peer. DBOS has no replica, so it counts there only against one node. */

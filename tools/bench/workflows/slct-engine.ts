@@ -5,17 +5,19 @@ import { metric } from "../load/usage.js";
 import type { SlctCluster } from "../slct.js";
 import { chain, fanOut, signalled } from "./definitions.js";
 import type { Engine } from "./engine.js";
+import { startPythonWorker } from "./python-worker.js";
 import { startWorker } from "./worker-process.js";
 
 export interface SlctEngine extends Engine {
   readonly client: Client;
 }
 
-export async function openSlct(cluster: SlctCluster): Promise<SlctEngine> {
+/** @param python the interpreter of a Python worker. Default: the worker is in TypeScript */
+export async function openSlct(cluster: SlctCluster, python?: string): Promise<SlctEngine> {
   const program = new URL("slct-worker.js", import.meta.url);
-  const { workerPid, failed, stop } = await startWorker(program, cluster.apis, {
-    execArgv: cluster.profileFlags("worker"),
-  });
+  const { workerPid, failed, stop } = python
+    ? startPythonWorker(python, cluster.apis)
+    : await startWorker(program, cluster.apis, { execArgv: cluster.profileFlags("worker") });
   const client = createClient({ endpoints: cluster.apis });
   return {
     client,

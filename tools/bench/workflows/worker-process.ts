@@ -3,8 +3,11 @@ import { fork, type ChildProcess, type ForkOptions } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 
-export interface WorkerProcess {
+export interface WorkerProcess extends RunningWorker {
   readonly child: ChildProcess;
+}
+
+export interface RunningWorker {
   readonly workerPid: number;
   /** Rejects when the process has ended. */
   readonly failed: Promise<never>;
