@@ -1,0 +1,108 @@
+"""The first workflows of a user, in an empty folder with the wheel and the command of the build.
+
+`REWRITE=1` writes the new output into the tutorial.
+"""
+
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+from contextlib import suppress
+from pathlib import Path
+
+import httpx
+import pytest
+
+import slct
+from programs import PATIENCE, ROOT, free_ports, running
+from test_wheel import python  # noqa: F401
+
+PAGE = ROOT / "docs/python/getting-started.md"
+END = "\x01"
+
+
+def script_of(page):
+    """All commands run in one bash. A block that begins with `# name.py` is a file, or a change of it."""
+    files = {}
+    # npx would take half a second to find the same file.
+    yield 'npx() { node_modules/.bin/"$@"; }'
+    for language, block in re.findall(r"^```(\w+)\n(.*?)^```$", page, re.DOTALL | re.MULTILINE):
+        if language == "console":
+            yield from (f"{command}\necho {END}" for command in re.findall(r"^\$ (.*)", block, re.MULTILINE))
+        elif language != "sh":
+            head, *lines = block.splitlines(keepends=True)
+            name = head.removeprefix("# ").strip()
+            if language == "diff":
+                old, new = ("".join(line[1:] for line in lines if line[0] != sign) for sign in "+-")
+                assert files[name].count(old) == 1, old
+                block = files[name].replace(old, new)
+            files[name] = block
+            yield f"cat > {name} <<'END OF FILE'\n{block}END OF FILE"
+    yield "kill $!; wait $!"
+
+
+def with_outputs(page, outputs):
+    def fill(block):
+        commands = re.findall(r"^\$ .*\n", block[0], re.MULTILINE)
+        return "```console\n" + "".join(command + next(outputs) for command in commands) + "```"
+
+    return re.sub(r"```console\n.*?```", fill, page, flags=re.DOTALL)
+
+
+def masked(page):
+    """Without keys, names of workers, times, and the widths of columns."""
+    page = re.sub(r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "key", page)
+    page = re.sub(r"(?<=laptop:)\d+|^Time .*\n|(then )?[\d.]+ m?s in the queue", "", page, flags=re.MULTILINE)
+    page = re.sub(r"\d{4}-\d\d-\d\d[ T]|\d\d:\d\d:\d\d(\.\d+)?Z?", "", page)
+    page = re.sub(r"(\b[\d.]+ ?(ms|s|min|h|d)\b ?)+", "time ", page)
+    return [line.split() for line in page.splitlines()]
+
+
+@pytest.fixture
+def env(python, tmp_path):  # noqa: F811
+    """The variables of a shell in the folder `tmp_path`, which has both packages."""
+    (tmp_path / "node_modules/.bin").mkdir(parents=True)
+    (tmp_path / "node_modules/slct").symlink_to(ROOT)
+    (tmp_path / "node_modules/.bin/slct").symlink_to(ROOT / "dist/src/main.js")
+    env = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "PYTEST"))}
+    return env | {"PATH": f"{python.parent}:{env['PATH']}", "OPENAI_AGENTS_DISABLE_TRACING": "1"}
+
+
+def test_the_public_names_and_the_code_of_the_readme(env, tmp_path, cluster, name):
+    [readme] = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    (tmp_path / "readme.py").write_text(readme)
+    for file in ("public_names.py", "scripted_agents.py"):
+        shutil.copy(Path(__file__).with_name(file), tmp_path)
+    env |= {"SLCT_ENDPOINTS": ",".join(cluster.endpoints), "SLCT_NAMESPACE": name}
+    command = "python", "-m", "pytest", "-q", "--tb=short", "public_names.py"
+    subprocess.run(command, cwd=tmp_path, env=env, check=True, timeout=5 * PATIENCE)
+
+
+def test_the_commands_of_the_tutorial_print_what_it_shows(env, tmp_path):
+    page, port = PAGE.read_text(), free_ports(1)
+    # The registries may be out of reach, so the fixture installs the wheel, and a link stands for the tarball.
+    assert f"pip install ./slct-{slct.__version__}-py3-none-any.whl pytest\n" in page
+    assert f"npm install ./slct-{slct.__version__}.tgz\n" in page
+    dev = "node_modules/.bin/slct", *re.search(r"^npx slct (dev.*)", page, re.MULTILINE)[1].split(), "--port", str(port)
+    url = f"http://127.0.0.1:{port}"
+    env["SLCT_ENDPOINTS"] = url
+    with running(*dev, cwd=tmp_path, stdout=subprocess.PIPE) as node:
+        next(line for line in node.stdout if url in line)
+        assert httpx.get(f"{url}/console", follow_redirects=True, trust_env=False).status_code == 200
+        pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+        script = "\n".join(script_of(page))
+        with subprocess.Popen(["bash", "-c", script], cwd=tmp_path, env=env, start_new_session=True, **pipes) as shell:
+            try:
+                printed = shell.communicate(timeout=8 * PATIENCE)[0]
+            finally:
+                with suppress(ProcessLookupError):
+                    os.killpg(shell.pid, signal.SIGKILL)
+    # bash reports the killed worker at some later command.
+    printed = re.sub(r".*: line \d+: +\d+ Killed.*\n", "", printed).replace(f":{port}", ":8081")
+    printed = printed.replace(f" {socket.gethostname()}:", " laptop:")
+    seen = with_outputs(page, iter(printed.split(f"{END}\n")))
+    if os.environ.get("REWRITE") == "1":
+        PAGE.write_text(page := seen)
+    assert masked(seen) == masked(page)
