@@ -6,7 +6,7 @@ import type { WrittenError } from "../../protocol/run.js";
 import { shortened } from "../../protocol/shorten.js";
 import { errorOut } from "../../protocol/summary.js";
 import { causesMax, traceIn, traceLines, withBoundedTrace } from "../../protocol/trace.js";
-import { readError, SlctError, writeError, type Failure } from "../values/errors.js";
+import { readError, remoteError, SlctError, writeError, type Failure } from "../values/errors.js";
 import type { WireError } from "./messages.js";
 
 /** Characters of a message. The rest is cut, as for the errors of activities. */
@@ -35,8 +35,9 @@ export function failureOf(error: WireError): Failure {
 
 /** The error that pauses a run whose code has thrown `error` at `place`. */
 export function bugAt(place: string | undefined, error: WireError, cause?: unknown): SlctError {
-  const out = errorOut(writtenErrorOf(error));
+  const written = writtenErrorOf(error);
+  const out = errorOut(written);
   const title = `${bugReason}${out.Class === undefined ? "" : `${out.Class}: `}${out.Message}`;
   const lines = place === undefined ? [title] : [`${title} (${place})`, ...traceLines(out)];
-  return new SlctError("bug", lines.join("\n    "), { cause });
+  return new SlctError("bug", lines.join("\n    "), { cause: cause ?? remoteError(written) });
 }

@@ -101,7 +101,7 @@ const commands: Record<Command["Do"], SchemaObject> = {
   vars: object({ Value: record }),
   next: object({ Key: name }, { Done: flag, ...outcome }),
   end: object({}, outcome),
-  bug: object({ Message: text }, trace),
+  bug: object({ Message: text }, { ...trace, Cause: error }),
 };
 const command = { ...union("Do", commands), properties: { Place: name } };
 

@@ -93,6 +93,8 @@ class Execution:
     def pause(self, bug: BaseException, place: str | None = None) -> None:
         for listen in () if self.root.is_over else tuple(bug_listeners):
             listen(self.info.id, bug)
+        if not self.root.is_over:
+            log.info("The code of run %s has raised an exception", self.info.id, exc_info=bug)
         self.halt(write_bug(bug, place))
 
     def pause_here(self, bug: Exception) -> None:

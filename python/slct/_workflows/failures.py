@@ -35,8 +35,7 @@ def bug_in(error: BaseException) -> BaseException | None:
 
 
 def write_bug(error: BaseException, place: str | None = None) -> Wire:
-    frames = trace_of(error).get("Frames", [])
-    bug = {"Do": "bug", "Message": describe(error)[1], "Class": type(error).__name__, "Frames": frames}
+    bug = {"Do": "bug", "Message": describe(error)[1], "Frames": [], **trace_of(error), "Class": type(error).__name__}
     return {**bug, "Place": place} if (place := places.of_error(error) or place) else bug
 
 
