@@ -178,8 +178,9 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
 }
 
 /** What is stored before such a step begins. The next host of the same worker can then ask whether it has begun. */
-export function announcementOf({ origin: { process, worker }, clockMs }: Run, step: OpenStep): JournalEntry {
-  return Object.assign(lostEntry(step), process.isHosted && worker !== undefined && { w: worker, t: clockMs });
+export function announcementOf({ origin, clockMs }: Run, step: OpenStep): JournalEntry {
+  const { worker: w } = origin;
+  return Object.assign(lostEntry(step), origin.process.isHosted && w !== undefined && { w, t: clockMs });
 }
 
 /** The record of a step whose attempts up to this one have begun. */

@@ -89,11 +89,7 @@ export function workflow<
 export function workflow<Input = null, Output = void, D extends Shape = Untyped>(
   name: string,
 ): WorkflowRef<Input, Output, D>;
-export function workflow(
-  name: string,
-  options?: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
-  run?: ProcessDefinition<never, unknown>["run"],
-): WorkflowRef<never, unknown> {
+export function workflow(name: string, options?: object, run?: unknown): WorkflowRef<never, unknown, Shape> {
   checkProcessName(name);
   return options === undefined && run === undefined ? refOf(name) : defined(name, options as never, run as never);
 }
@@ -102,7 +98,7 @@ function defined(
   name: string,
   options: WorkflowOptions<never, Signals, Requests, Record<string, string>>,
   run: ProcessDefinition<never, unknown>["run"],
-): WorkflowRef<never, unknown> {
+): WorkflowRef<never, unknown, Shape> {
   const { signals, requests } = options;
   const { labels } = options;
   for (const [signal, schema] of Object.entries(signals ?? {})) checkSchema(name, `signals.${signal}`, schema);

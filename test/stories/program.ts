@@ -11,7 +11,8 @@ import type { ProcessContext, StepContext } from "../../sdk/sdk.js";
 
 const { SLCT_ENDPOINTS = "", SLCT_NAMESPACE, STORY_CACHED, STORY_CODE, STORY_DIR = "" } = process.env;
 const isNew = STORY_CODE === "new";
-const v1 = { version: 1 };
+const signals = { go: z.unknown(), never: z.unknown(), value: z.string(), signal: z.string(), first: z.number() };
+const v1 = { version: 1, signals };
 const quick = { retry: { first: 1 } };
 
 function write(tag: string, line: string): string {
@@ -106,7 +107,7 @@ const sleeping = workflow("sleeping", v1, async (p) => {
 });
 
 const cases = workflow("cases", v1, async (p, tag: string) => {
-  const both = () => ({ signal: p.inbox<string>("signal"), received: p.recv<string>(`${tag}.in`) });
+  const both = () => ({ signal: p.inbox("signal"), received: p.recv<string>(`${tag}.in`) });
   await note(p, tag, (await p.select({ ...both(), default: otherwise() })).tag);
   await note(p, tag, (await p.select({ ...both(), timer: p.after(50) })).tag);
   for (let n = 0; n < 2; n++) {
@@ -182,7 +183,7 @@ const calling = workflow("calling", v1, async (p) => [
 ]);
 
 const child = workflow("child", { ...v1, requests: { half } }, async (p) => {
-  const first = await p.inbox<number>("first" as never);
+  const first = await p.inbox("first");
   const { value, reply } = await p.request("half");
   reply(value / 2);
   return first;
@@ -308,7 +309,7 @@ const versioned = [
   ...(isNew ? [workflow("versioned", { version: 2 }, () => Promise.resolve(2))] : []),
 ];
 
-const moving = workflow("moving", isNew ? { version: 3, migrate: true } : v1, async (p, tag: string) => {
+const moving = workflow("moving", isNew ? { ...v1, version: 3, migrate: true } : v1, async (p, tag: string) => {
   const early = isNew && p.since(2);
   if (early) await note(p, tag, "early");
   await note(p, tag, "a");
