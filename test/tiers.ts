@@ -96,13 +96,15 @@ export const tiers: readonly Tier[] = [
     ],
   },
   {
-    name: "integrations",
-    runs: "alone",
+    name: "integrations:isolated",
+    runs: "isolated",
     paths: [
-      ...below("e2e", "chat/page", "cli/terminal", "clients/", "console/"),
-      ...below("deploy", "https", "monitoring", "readers"),
+      ...below("e2e", "clients/python-workflows", "stories/", "console/", "chat/page"),
+      ...below("e2e/clients", "bash-worker", "browser", "foreign-page", "receivers"),
+      ...below("deploy", "monitoring", "readers"),
     ],
   },
+  { name: "integrations", runs: "alone", paths: ["e2e/cli/terminal", "e2e/clients/", "deploy/https"] },
   {
     name: "e2e:isolated",
     runs: "isolated",

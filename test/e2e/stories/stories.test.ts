@@ -12,12 +12,15 @@ import { TestCluster } from "../harness.js";
 const ways = ["plain", "with replays", "with new sessions"] as const;
 const python = (version: string) => [`python${version}`, "python/tests/stories.py"];
 const given = process.env["STORY_PROGRAM"]?.split(" ");
+/** By default each SDK plays in one way, because a way starts some 30 programs. */
+const waysOr = (usual: (typeof ways)[number], all: readonly string[] = ways) =>
+  process.env["STORY_WAYS"] === "all" ? all : [usual];
 const sdks = given
   ? [{ name: "the given SDK", command: given, ways }]
   : [
-      { name: "TypeScript", command: reference, ways: ways.slice(0, 2) },
-      { name: "the oldest Python", command: python("3.11"), ways },
-      { name: "the newest Python", command: python("3.14"), ways },
+      { name: "TypeScript", command: reference, ways: waysOr("plain", ways.slice(0, 2)) },
+      { name: "the oldest Python", command: python("3.11"), ways: waysOr("with new sessions") },
+      { name: "the newest Python", command: python("3.14"), ways: waysOr("with replays") },
     ];
 
 let cluster: TestCluster;
