@@ -153,7 +153,7 @@ test("every route of the running service is covered", async () => {
   // The client makes batches by itself: batcher.test.ts.
   // Its workers run the code of tasks themselves.
   const forOthers = [
-    "GET /queue/{queue}/poll",
+    ...["POST /session", "POST /session/{id}", "GET /queue/{queue}/poll"],
     ...["heartbeat", "complete", "fail", "release"].map((action) => `POST /run/{id}/${action}`),
   ];
   // It does these itself with runs/, because it has the codecs.
