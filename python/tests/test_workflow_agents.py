@@ -252,7 +252,7 @@ def test_only_passing_errors_are_retried(start, provider, answer, code, attempts
 def test_retry_after_sets_the_pause(start, provider):
     provider.script += [(429, {"retry-after": "1800"})]
     run = start(running_of(Agent(name="agent", model=Durable("some-model"))))
-    problem = wait_for(lambda: run.get().problem)
+    problem = wait_for(lambda: (problem := run.get().problem) and problem.next_at and problem)
     assert 1700 < (problem.next_at - problem.since).total_seconds() < 2200
 
 

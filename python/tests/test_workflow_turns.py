@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 import threading
+import uuid
 from concurrent.futures import Future
 
 import pytest
@@ -386,8 +387,111 @@ def test_an_iteration_ends_its_tasks_and_may_catch_a_task_group():
 
     run = Played(code)
     assert run(iteration(0)) == "branch 1@0.1, branch 1@0.2, select 1@0.1.1, step 1@0.2.1"
-    assert (run(error("1@0.2.1")), run.last["Value"], seen[1:]) == ("next 1", 1, ["unwound"])
+    assert (run(error("1@0.2.1")), run.last["Value"], seen[1:]) == ("drop 1@0.1.1, next 1", 1, ["unwound"])
     assert run(value("1@0.1.1")) == ""
+
+
+async def tidy():
+    try:
+        await slct.inbox("never")
+    finally:
+        await asyncio.gather(echo())
+
+
+@pytest.mark.parametrize("event", [value("2"), error("2", {"Message": "no"})])
+def test_the_end_of_a_run_waits_for_the_cleanup_of_its_tasks(event):
+    async def code():
+        task = asyncio.create_task(tidy())
+        await echo()
+        return task.done()
+
+    run = Played(code)
+    assert (run(event), run(error("1.1"))) == ("interrupt 1.1", "branch 1.2, step 1.2.1")
+    assert (run(value("1.2.1")), set(run.last.get("Causes", ()))) == (
+        "end",
+        {"1.1", "2"} if "Error" in event else set(),
+    )
+
+
+def test_the_end_of_a_run_does_not_interrupt_a_cleanup():
+    async def code():
+        await asyncio.gather(tidy(), echo())
+
+    run = Played(code)
+    assert (run(CANCEL), run(error("1.1"))) == ("interrupt 1.1, interrupt 2.1", "branch 1.2, step 1.2.1")
+    assert (run(error("2.1")), run(value("1.2.1")), run.last["Error"]) == ("", "end", CANCELLED)
+
+
+def test_a_timer_that_could_not_be_set_pauses_the_run():
+    async def code():
+        await asyncio.sleep(60)
+
+    run = Played(code)
+    assert (run(error("1", {"Message": "too many waits"})), run.last["Place"]) == ("bug", line_of(code, 1))
+    assert "too many waits" in run.last["Message"]
+
+
+@pytest.mark.parametrize("delay", [1e13, float("inf")])
+def test_a_timer_beyond_the_longest_never_fires(delay):
+    assert Played(lambda: slct.block(asyncio.sleep(delay))).last["Cases"] == [{"Recv": None}]
+
+
+def test_a_library_may_cancel_in_each_round_until_the_step_has_ended():
+    async def code():
+        def insist():
+            if task.cancel():
+                asyncio.get_running_loop().call_soon(insist)
+
+        task = asyncio.create_task(echo())
+        await slct.inbox("go")
+        insist()
+        await asyncio.wait([task])
+
+    run = Played(code)
+    assert (run(value("2")), run(error("1.1"))) == ("interrupt 1.1", "end")
+
+
+def test_a_task_can_be_made_of_a_case():
+    async def code():
+        return await asyncio.create_task(slct.inbox("go"))
+
+    run = Played(code)
+    assert (run(value("1.1", "a")), run.last["Value"]) == ("end", "a")
+
+
+@dataclasses.dataclass
+class Ticket:
+    seats: int = 1
+    id: uuid.UUID = dataclasses.field(default_factory=uuid.uuid4)
+
+
+def test_a_default_that_differs_in_each_replay_must_be_sent():
+    async def code(_: Ticket):
+        await slct.inbox("more", Ticket)
+
+    assert "input lacks a field whose default changes" in Played(code, start={"Input": {}}).last["Error"]["Message"]
+    run = Played(code, start={"Input": {"id": str(uuid.uuid4())}})
+    assert (run.first, run(value("1", {}))) == ("select 1", "refuse 1")
+
+
+def test_a_limit_names_a_field_as_python_does():
+    pydantic = pytest.importorskip("pydantic")
+
+    class Usage(pydantic.BaseModel):
+        tenant_id: str = pydantic.Field(alias="tenantId")
+
+    @dataclasses.dataclass
+    class Job:
+        usage: Usage
+
+    def declared(key):
+        def code(_: Job): ...
+
+        return slct.workflow(version=1, concurrency=slct.Limit(1, key))(code).declare()["Concurrency"]
+
+    assert declared("usage.tenant_id") == declared("usage.tenantId") == [{"Limit": 1, "Key": "usage.tenantId"}]
+    with pytest.raises(TypeError, match="names the field tenant, but Usage has"):
+        declared("usage.tenant")
 
 
 def test_a_map_waits_for_its_running_items_after_a_failure():

@@ -49,7 +49,7 @@ def must_be_awaited(awaitable: T, what: str, place: str | None = None) -> T:
 class Operation:
     """A command that waits for its event."""
 
-    __slots__ = ("causes", "event", "on_event", "op", "scope", "step", "waiters")
+    __slots__ = ("causes", "event", "is_interrupted", "on_event", "op", "scope", "step", "waiters")
 
     def __init__(self, op: str, scope: "Scope") -> None:
         self.op = op
@@ -57,6 +57,7 @@ class Operation:
         self.event: Wire | None = None
         # This operation, and those that were interrupted because of its event.
         self.causes: list[str] = []
+        self.is_interrupted = False
         self.waiters: list[asyncio.Future[None]] = []
         self.on_event: Callable[[], object] | None = None
         self.step: str | None = None
@@ -78,6 +79,8 @@ class Scope:
         self._execution = execution
         self._parent = parent
         self._children: dict[Scope, None] = {}
+        # Its function has ended, and the tasks that are left clean up.
+        self.is_ending = False
         # From then on its code sends no commands, and gets no events.
         self.is_over: bool = parent is not None and parent.is_over
         self.tasks: dict[asyncio.Task[Any], None] = {}

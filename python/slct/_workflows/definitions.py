@@ -8,11 +8,12 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar, overload
 
 from .._activity import resolve_hint, signature_of
-from .._decode import check_readable, decode
+from .._decode import check_readable
 from .._encode import encode
 from .._errors import Failure, SlctError
 from .._request import Duration, check_type, given, milliseconds
 from .branches import Wire
+from .inputs import decode_repeatably, sent_as
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -42,7 +43,7 @@ class Workflow(Generic[In, Out]):
         self.name = name
         self.version = version
         self.is_async = inspect.iscoroutinefunction(inspect.unwrap(function))
-        self.declaration = {"Name": name, "Version": version, **options}
+        self._options = options
         self.__doc__ = function.__doc__
         parameters = list(signature_of(function).parameters.values())
         needed = [one for one in parameters if one.default is one.empty and one.kind.name[:3] != "VAR"]
@@ -61,16 +62,25 @@ class Workflow(Generic[In, Out]):
     def _accepts(self) -> Any:
         return Any if self._input is None else hint_of(self.function, self._input.annotation)
 
-    def check_hints(self) -> None:
-        """Raises TypeError if no input can fit."""
+    def declare(self) -> Wire:
+        """Raises TypeError if no input can fit, or if a limit names a field that the input does not have."""
         if self._input is not None and self._input.default is self._input.empty:
             check_readable(self._accepts)
+        limits: Wire = {
+            kind: [self._with_json_fields(one) for one in self._options[kind]]
+            for kind in ("Concurrency", "Rate")
+            if kind in self._options
+        }
+        return {"Name": self.name, "Version": self.version, **self._options, **limits}
+
+    def _with_json_fields(self, limit: Wire) -> Wire:
+        return limit | {part: sent_as(limit[part], self._accepts) for part in ("Key", "Weight") if part in limit}
 
     def arguments(self, input: Any) -> tuple[Any, ...]:
         if self._input is None or (input is None and self._input.default is not self._input.empty):
             return ()
         try:
-            return (decode(input, self._accepts, "input"),)
+            return (decode_repeatably(input, self._accepts, "input"),)
         except SlctError as error:
             raise Failure(error.message, error.code, error.details) from None
 
@@ -140,10 +150,10 @@ def workflow(
     return define
 
 
-def _write_limits(limits: Limits) -> Wire | list[Wire] | None:
+def _write_limits(limits: Limits) -> list[Wire] | None:
     if limits is None:
         return None
-    return _write_limit(limits) if isinstance(limits, int | str | Limit) else [_write_limit(one) for one in limits]
+    return [_write_limit(one) for one in ([limits] if isinstance(limits, int | str | Limit) else limits)]
 
 
 def _write_limit(limit: int | str | Limit) -> Wire:
@@ -253,6 +263,4 @@ class Definitions:
         )
 
     def declare(self) -> Wire:
-        for one in self.workflows.values():
-            one.check_hints()
-        return {"Protocol": 1, "Workflows": [one.declaration for one in self.workflows.values()], **self._others}
+        return {"Protocol": 1, "Workflows": [one.declare() for one in self.workflows.values()], **self._others}

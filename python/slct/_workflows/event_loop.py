@@ -10,7 +10,7 @@ import os
 import sys
 import zlib
 from collections import deque
-from collections.abc import AsyncGenerator, Callable, Coroutine
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from contextlib import suppress
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
@@ -27,12 +27,17 @@ log = logging.getLogger("slct.worker")
 
 # How often in a row the loop runs its callbacks while they send no command.
 ROUNDS_MAX = 100_000
+# After so many of these rounds they wait for the event of an interrupted operation. Anyio cancels a task in each round.
+ROUNDS_BEFORE_EVENT = 200
+# A longer timer never fires. The service takes at most 1,000 years.
+DELAY_MAX = 999 * 365 * 86400
 # How often a task of a scope that is over may catch its cancellation and wait again.
 UNWINDS_MAX = 100
 
 _ASYNCIO = os.path.dirname(asyncio.__file__) + os.sep
 _NO_IO = "Workflow code cannot do I/O or use threads ({}): move this into a step"
 _NO_THREAD = "Workflow code cannot run {0} in a thread: put @slct.step on {0}, or call that code in a step"
+_NO_TIMER = "A timer could not be set: {}. Each sleep and each timeout is a wait, and slct.map limits their number"
 _NO_ORDER = (
     "asyncio.as_completed starts coroutines in an order that a replay cannot repeat. Give it tasks: "
     "as_completed([asyncio.create_task(one) for one in coroutines])"
@@ -55,6 +60,7 @@ class _Task(asyncio.Task[T]):
         self._hash = zlib.crc32(branch.path.encode())
         self.branch = branch
         self.scope = branch.scope
+        self.creator = asyncio.current_task()
         super().__init__(code, loop=branch.execution.loop, **options)
 
     def __hash__(self) -> int:
@@ -132,6 +138,8 @@ class EventLoop(asyncio.AbstractEventLoop):
                 except SystemExit as error:
                     self._execution.pause(error)
             rounds, sent = (rounds + 1 if len(commands) == sent else 0), len(commands)
+            if rounds == ROUNDS_BEFORE_EVENT and any(one.is_interrupted for one in self._execution.open.values()):
+                return
             if rounds == ROUNDS_MAX:
                 self._execution.pause(RuntimeError("The code spins without a wait, as in a loop of asyncio.sleep(0)"))
             elif rounds > ROUNDS_MAX + UNWINDS_MAX:
@@ -172,6 +180,13 @@ class EventLoop(asyncio.AbstractEventLoop):
         elif not task.scope.is_over:
             self._execution.warn(f"nothing awaits the task of {task.branch.place} yet: it raised {task._exception!r}")
 
+    def _fire(self, timer: _Timer, operation: Operation, place: str | None) -> None:
+        """Asyncio has no way to tell the code that a timer could not be set."""
+        if error := (operation.event or {}).get("Error"):
+            self._execution.pause(RuntimeError(_NO_TIMER.format(error["Message"])), place)
+        else:
+            self._ready.append(timer)
+
     def _branch(self) -> Branch:
         branch = current.get()
         return branch if branch is not None and branch.execution is self._execution else self._execution.main
@@ -194,12 +209,12 @@ class EventLoop(asyncio.AbstractEventLoop):
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
         timer = _Timer(self.time() + delay, callback, args, self, context)
-        if delay < math.inf:
-            branch = self._branch()
-            # `call_at` computes the delay from two times since 1970, so it is off by a fraction of a microsecond.
-            cases = [{"After": max(0, math.ceil(round(delay * 1000, 2)))}]
-            timer.operation = branch.expect(branch.issue("select", branch.here(), {"Cases": cases}))
-            timer.operation.on_event = lambda: self._ready.append(timer)
+        branch = self._branch()
+        place = branch.here()
+        # `call_at` computes the delay from two times since 1970, so it is off by a fraction of a microsecond.
+        case = {"After": math.ceil(round(max(0, delay) * 1000, 2))} if delay <= DELAY_MAX else {"Recv": None}
+        operation = timer.operation = branch.expect(branch.issue("select", place, {"Cases": [case]}))
+        operation.on_event = lambda: self._fire(timer, operation, place)
         return timer
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> Any:  # type: ignore[override]
@@ -221,7 +236,9 @@ class EventLoop(asyncio.AbstractEventLoop):
 
     def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> "asyncio.Task[Any]":
         if not asyncio.iscoroutine(coro):
-            raise TypeError(f"A task needs a coroutine, and asyncio.ensure_future takes any awaitable: {coro!r}")
+            if not inspect.isawaitable(coro):
+                raise TypeError(f"A task needs a coroutine, a case or a call: {coro!r}")
+            coro = _awaited(coro)
         self._execution.watched = None
         parent, callers = self._branch(), _asyncio_callers(sys._getframe(1))
         if "as_completed" in callers:
@@ -269,6 +286,10 @@ class EventLoop(asyncio.AbstractEventLoop):
         if not self._was_disturbed and not self._execution.root.is_over:
             self._was_disturbed = True
             log.error("Another thread or run has woken %s, which is paused at its next event", self._execution.info.id)
+
+
+async def _awaited(awaitable: Awaitable[T]) -> T:
+    return await awaitable
 
 
 def _asyncio_callers(frame: FrameType | None) -> list[str]:

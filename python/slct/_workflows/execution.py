@@ -14,9 +14,10 @@ from . import places
 from .blocking import invoke
 from .branches import Branch, Operation, Scope, Wire
 from .definitions import Workflow
+from .endings import settled
 from .event_loop import EventLoop
 from .failures import Interruption, bug_in, causes_of, write_bug, write_error
-from .waits import Held, settled
+from .waits import Held
 
 if TYPE_CHECKING:
     from .steps import StepCall
@@ -117,6 +118,7 @@ class Execution:
             self.commands.append({"Do": "drop", "Op": operation.op})
 
     def interrupt(self, operation: Operation) -> None:
+        operation.is_interrupted = True
         self.causes.append(operation.op)
         self.interrupted.append(operation.op)
         self.commands.append({"Do": "interrupt", "Op": operation.op})
@@ -152,7 +154,6 @@ class Execution:
             self._task.cancel(message)
         elif "Undo" in event:
             branch, undo = self.undos[event["Undo"]]
-            self._main_scope.end()
             branch.scope = self._undoing
             self._begin(branch, undo, {"Do": "next", "Key": event["Undo"]})
 
@@ -178,10 +179,9 @@ class Execution:
                 outcome = None if scope.is_over else self.outcome_of(error)
             if outcome is not None and not scope.is_over:
                 branch.send(ending | outcome)
-                # After a failure, other tasks still get the results of their steps, and can defer their compensation.
-                if scope is self._main_scope and "Error" not in outcome:
+                if scope is self._main_scope:
                     scope.end()
 
-        task = self.loop.start(settled(scope, code), branch, contextvars.Context())
+        task = self.loop.start(settled(scope, code, is_shared=scope is self._undoing), branch, contextvars.Context())
         task.add_done_callback(end)
         return task

@@ -15,8 +15,9 @@ from .._hints import form_of
 from .blocking import invoke
 from .branches import Branch, Operation, Scope, Wire, branch_for
 from .definitions import hint_of
+from .endings import settled
 from .failures import causes_of, read_failure
-from .waits import Pending, arrival, begin, named, settled
+from .waits import Pending, arrival, begin, named
 
 State = TypeVar("State")
 T = TypeVar("T")

@@ -14,8 +14,9 @@ from .._errors import SlctError
 from .._pydantic import is_model
 from .blocking import invoke
 from .branches import Branch, Scope, branch_for
+from .endings import settled
 from .failures import add_causes, bug_in, causes_of
-from .waits import Pending, begin, named, settled, wait
+from .waits import Pending, begin, named, wait
 
 Item = TypeVar("Item")
 T = TypeVar("T")

@@ -12,6 +12,7 @@ from .._errors import Failure, SlctError, describe
 from .._request import Namespace, milliseconds
 from .branches import Branch, Operation, Wire, branch_for
 from .failures import read_failure
+from .inputs import decode_repeatably
 from .waits import Pending, begin, named, wait
 
 T = TypeVar("T")
@@ -138,7 +139,7 @@ async def _read(case: Case[Any], event: Wire, branch: Branch, operation: Operati
     if case.op in ("result", "result_of"):
         return decode(event.get("Value"), case.returns, "result")
     try:
-        value = decode(event.get("Value"), case.returns, "value")
+        value = decode_repeatably(event.get("Value"), case.returns, "value")
     except SlctError as error:
         branch.execution.halt({"Do": "refuse", "Op": operation.op, "Message": describe(error)[1]})
         # The execution is over, and has cancelled this task.

@@ -1,12 +1,11 @@
 """How code waits for an operation, and what the cancellation of its task does to that wait."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Generator
-from contextlib import suppress
+from collections.abc import Callable, Coroutine, Generator
 from typing import Any, Generic, Literal, NamedTuple, TypeAlias, TypeVar
 
-from .branches import Branch, Operation, Scope, Wire, branch_for, must_be_awaited
-from .failures import bug_in, read_failure
+from .branches import Branch, Operation, Wire, branch_for, must_be_awaited
+from .failures import read_failure
 
 T = TypeVar("T")
 
@@ -53,7 +52,7 @@ def arrival(branch: Branch, operation: Operation) -> "asyncio.Future[None]":
 async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
     """Even a cancelled task waits for the event: a step may still run, and a value may have left its channel."""
     task: Any = asyncio.current_task()
-    level, cancellation = task.cancelling() + 1, None
+    level, cancellation, was_ending = task.cancelling() + 1, None, branch.scope.is_ending
     while (event := operation.event) is None:
         try:
             await arrival(branch, operation)
@@ -64,7 +63,9 @@ async def wait(branch: Branch, operation: Operation, kind: Kind) -> Wire:
                 branch.execution.interrupt(operation)
             level, cancellation = max(1, min(level, task.cancelling())), error
     if cancellation is not None:
-        if kind == "step" or "Error" in event:
+        # The code has not asked for the cancellation at the end of its scope, and may still defer a compensation.
+        is_overtaken = kind != "step" or branch.scope.is_ending != was_ending
+        if not is_overtaken or "Error" in event:
             raise cancellation
         _hold(branch, task, Held(cancellation, level))
     if "Error" in event and "Case" not in event:
@@ -99,30 +100,3 @@ class Issued(Generic[T]):
         operation.scope.unawaited.pop(operation.op, None)
         event = yield from wait(branch_for("await"), operation, self._kind).__await__()
         return self._read(operation.op, event.get("Value"))
-
-
-async def settled(scope: Scope, code: Callable[[], Awaitable[T]]) -> T:
-    """Runs the code of a scope, and then sees to it that nothing which the code has not awaited is lost."""
-    try:
-        value = await code()
-    except (Exception, asyncio.CancelledError) as error:
-        if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
-            for issued in [one for one in scope.unawaited.values() if one._kind == "quick"]:
-                with suppress(Exception):
-                    await issued
-        raise
-    for issued in list(scope.unawaited.values()):
-        await issued
-    if len(scope.tasks) > 1:
-        # A task that was created last has not asked for its step yet.
-        await asyncio.sleep(0)
-    for task in scope.failed_tasks:
-        if task._log_traceback:
-            task.result()
-    if not scope.is_over:
-        execution = branch_for("await").execution
-        for call in scope.unawaited_calls.values():
-            execution.warn(f"nothing has awaited {call}. Use slct.spawn if you need no result")
-        for step in filter(None, (one.step for one in scope.operations.values())):
-            execution.warn(f"nothing has awaited the step {step}, so it is stopped")
-    return value

@@ -1,0 +1,79 @@
+"""What happens between the end of a function and the end of its scope, so that nothing which it has begun is lost."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import Any, TypeVar
+
+from .branches import Scope, branch_for
+from .failures import add_causes, bug_in
+
+T = TypeVar("T")
+
+
+async def settled(scope: Scope, code: Callable[[], Awaitable[T]], *, is_shared: bool = False) -> T:
+    """Runs the code of a scope. If the scope `is_shared` with other code, its tasks go on."""
+    try:
+        value = await code()
+        await _finish(scope, is_shared)
+    except (Exception, asyncio.CancelledError) as error:
+        if not scope.is_over and (isinstance(error, asyncio.CancelledError) or bug_in(error) is None):
+            if not is_shared and (interrupted := await _stop_tasks(scope)):
+                add_causes(error, interrupted)
+            for issued in [one for one in scope.unawaited.values() if one._kind == "quick"]:
+                with suppress(Exception):
+                    await issued
+        raise
+    return value
+
+
+async def _finish(scope: Scope, is_shared: bool) -> None:
+    """After code that has returned. It raises the errors that nothing has awaited."""
+    if len(scope.tasks) > 1:
+        # A task that was created last has not asked for its step yet.
+        await asyncio.sleep(0)
+    if scope.is_over:
+        return
+    execution = branch_for("await").execution
+    for step in filter(None, (one.step for one in scope.operations.values())):
+        execution.warn(f"nothing has awaited the step {step}, so it is stopped")
+    if not is_shared:
+        await _stop_tasks(scope)
+    for issued in list(scope.unawaited.values()):
+        await issued
+    for task in scope.failed_tasks:
+        if task._log_traceback:
+            task.result()
+    for call in () if scope.is_over else scope.unawaited_calls.values():
+        execution.warn(f"nothing has awaited {call}. Use slct.spawn if you need no result")
+
+
+async def _stop_tasks(scope: Scope) -> list[str]:
+    """Cancels the other tasks and waits for them, as `asyncio.run` does. Returns the operations that this interrupts.
+
+    A task is cancelled only after its creator has ended, because it may be a part of the cleanup of that creator.
+    """
+    execution, own = branch_for("await").execution, asyncio.current_task()
+    scope.is_ending, cancellation = True, None
+    interrupted: list[list[str]] = []
+    while outermost := _outermost([one for one in scope.tasks if one is not own and not one.done()]):
+        interrupted.append(execution.interrupted)
+        for task in outermost:
+            if not task.cancelling():
+                task.cancel()
+        try:
+            await asyncio.wait(outermost)
+        except asyncio.CancelledError as error:
+            if scope.is_over:
+                raise
+            cancellation = error
+    operations = list(dict.fromkeys(op for ops in interrupted for op in ops))
+    if cancellation is not None:
+        add_causes(cancellation, operations)
+        raise cancellation
+    return operations
+
+
+def _outermost(tasks: list[Any]) -> list["asyncio.Task[Any]"]:
+    known = set(tasks)
+    return [one for one in tasks if one.creator not in known]

@@ -1,0 +1,42 @@
+"""How the type hints of a workflow meet the JSON that others send to it."""
+
+from contextlib import suppress
+from typing import Any
+
+from .._decode import decode
+from .._encode import encode, invalid
+from .._errors import SlctError
+from .._hints import form_of
+from .._shapes import fields, is_record
+
+_VARIES = (
+    "lacks a field whose default changes, such as a new UUID or the current time, so a replay would read another "
+    "value. Send that field, or give it the default None"
+)
+
+
+def decode_repeatably(value: Any, hint: Any, path: str) -> Any:
+    """As `decode`, but it also raises `invalid_value` if each replay would get another result."""
+    read = decode(value, hint, path)
+    if read is not value and (written := _json_of(read)) != value and _json_of(decode(value, hint, path)) != written:
+        raise invalid(path, _VARIES)
+    return read
+
+
+def _json_of(value: Any) -> Any:
+    with suppress(SlctError):
+        return encode(value, "")
+    return None
+
+
+def sent_as(path: str, hint: Any) -> str:
+    """The path in JSON of a field such as `usage.tokens`. Raises TypeError if a record has no such field."""
+    name, dot, rest = path.partition(".")
+    kind = form_of(hint).kind
+    if not is_record(kind) or name in getattr(kind, "model_computed_fields", ()):
+        return path
+    for field in fields(hint):
+        if name in (field.name, field.key) or (name,) in field.places:
+            key = field.key if name == field.name else name
+            return key + dot + (rest and sent_as(rest, field.hint))
+    raise TypeError(f"A limit names the field {name}, but {kind.__name__} has {[one.name for one in fields(hint)]}")
