@@ -94,7 +94,13 @@ export class Commands {
         const ask = async (p: OwnContext) => ({ Value: await p.run(command.ID).ask(command.Name, Value, options) });
         return this.#wait(command, branch, ask);
       }
-      default:
+      case "cancel":
+      case "close":
+      case "make":
+      case "map":
+      case "promise":
+      case "resolve":
+      case "spawn":
         return this.#wait(command, branch, (p, operation) =>
           Promise.resolve(this.#atOnce(command, branch, p, operation)),
         );

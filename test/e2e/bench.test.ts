@@ -21,7 +21,8 @@ function hasProgram(pid: number): boolean {
 test("workflows are measured on a real node and worker", async () => {
   const dir = mkdtempSync(join(tmpdir(), "slct-bench-test-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  const flags = "--only W2,signal,W5 --nodes 1 --connections 2 --rounds 1 --seconds 0.01 --warmup 0.01 --python none".split(" ");
+  const flags =
+    "--only W2,signal,W5 --nodes 1 --connections 2 --rounds 1 --seconds 0.01 --warmup 0.01 --python none".split(" ");
   await promisify(execFile)(process.execPath, [script, ...flags, "--data", dir, "--out", dir]);
   const figures = readFigures(join(dir, "figures.json"));
   expect(figures.map(({ name }) => name.split(",")[0])).toEqual(["W2 ten steps", "W4 signal", "W5 children"]);

@@ -7,7 +7,8 @@ import { createTestCluster, type TestCluster } from "../../testkit/testing.js";
 import type { Line } from "./raw-worker.js";
 
 /** It yields the commands of a turn, and gets the next event. `Op` counts up by itself unless it is given. */
-export type Code = (input: never) => Generator<Line | readonly Line[], unknown, Line>;
+export type Code = (input: never) => Running;
+type Running = Generator<Line | readonly Line[], unknown, Line>;
 
 export interface ScriptedOptions {
   readonly name?: string;
@@ -38,7 +39,7 @@ export class Scripted {
   readonly #host: Host;
   readonly #workflows: Readonly<Record<string, Code>>;
   readonly #options: ScriptedOptions;
-  readonly #executions = new Map<unknown, { readonly code: ReturnType<Code>; count: number }>();
+  readonly #executions = new Map<unknown, { readonly code: Running; count: number }>();
 
   /** Each workflow has the version 1. */
   static async open(host: Host, workflows: Readonly<Record<string, Code>>, options: ScriptedOptions = {}) {
