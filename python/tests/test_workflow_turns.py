@@ -433,7 +433,10 @@ def test_a_timer_that_could_not_be_set_pauses_the_run():
 
 @pytest.mark.parametrize("delay", [1e13, float("inf")])
 def test_a_timer_beyond_the_longest_never_fires(delay):
-    assert Played(lambda: slct.block(asyncio.sleep(delay))).last["Cases"] == [{"Recv": None}]
+    async def code():
+        await asyncio.sleep(delay)
+
+    assert Played(code).last["Cases"] == [{"Recv": None}]
 
 
 def test_a_library_may_cancel_in_each_round_until_the_step_has_ended():
