@@ -244,7 +244,10 @@ export function leaveCancellationToCode(run: Run): Answer[] {
   return loops.map((open) => ({ open, entry: { op: open.op, is: open.is, value: null } }));
 }
 
-/** Interrupts one operation. A step goes on to its end. @returns the end of a select, unless its result comes first */
+/**
+ * Interrupts one operation. The run still waits until the attempt of a step has ended.
+ * @returns the error that ends a select, unless its result comes first
+ */
 export function interruptOne(run: Run, open: Open, error: Error): Answer | undefined {
   if (open.kind === "step") abortStep(run, open, error);
   return open.kind === "select" && interruptSelect(run, open) ? { open, error } : undefined;

@@ -177,7 +177,7 @@ export function atMostOnce(run: Run): readonly OpenStep[] {
   );
 }
 
-/** What is stored before such a step begins. The next host of the same worker can then ask whether it has begun. */
+/** The entry that a run stores before an announced step. It names the worker, so the next host can ask that worker. */
 export function announcementOf({ origin, clockMs }: Run, step: OpenStep): JournalEntry {
   const { worker: w } = origin;
   return Object.assign(lostEntry(step), origin.process.isHosted && w !== undefined && { w, t: clockMs });

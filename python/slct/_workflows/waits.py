@@ -13,7 +13,7 @@ Pending: TypeAlias = Coroutine[object, None, T]
 """A coroutine. With `Any` in its type, mypy would lose the result type in overloaded calls such as `gather`."""
 
 Kind = Literal["step", "select", "quick"]
-"""A quick operation is never interrupted. Only the value of a step gives way to a cancellation."""
+"""A quick operation is never interrupted. A cancellation can hide the result of a step, but not that of a select."""
 
 
 class Held(NamedTuple):
