@@ -99,7 +99,7 @@ export const tiers: readonly Tier[] = [
     name: "integrations:isolated",
     runs: "isolated",
     paths: [
-      ...below("e2e", "clients/python-workflows", "stories/", "console/", "chat/page"),
+      ...below("e2e", "clients/python-workflows", "services/", "stories/", "console/", "chat/page"),
       ...below("e2e/clients", "bash-worker", "browser", "foreign-page", "receivers"),
       ...below("deploy", "monitoring", "readers"),
     ],
@@ -109,6 +109,7 @@ export const tiers: readonly Tier[] = [
     name: "e2e:isolated",
     runs: "isolated",
     paths: [
+      ...below("e2e", "embedded/", "continuous/", "cells/", "archive/"),
       ...["deploy/git-install", "e2e/disasters/lost-nodes", "e2e/cli/day", "e2e/sdk/tutorial"],
       ...below("e2e", "compatibility/programs", "released", "backup", "snapshot", "batch", "bench", "cli/values"),
       ...below("e2e", "sdk/sdk", "tokens", "tokens-switched-on", "tls", "chat/transport", "files", "systems/"),

@@ -16,7 +16,7 @@ interface Row {
 const anything = /^/;
 const builtin = /^node:/;
 const syntax = /^(estree|eslint-scope)$/;
-const outside = /^(?!(api|cluster|console|examples|raft|runs|scripts|sdk|select|src|test|testkit|tools)\/)/;
+const outside = /^(?!(api|cluster|console|examples|objects|raft|runs|scripts|sdk|select|src|test|testkit|tools)\/)/;
 const within = (...folders: readonly string[]) => new RegExp(`^(${folders.join("|")})/`);
 const sdk = (...folders: readonly string[]) => within(...folders.map((name) => `sdk/${name}`));
 /** The only files through which other folders enter the interpreter. */
@@ -59,6 +59,7 @@ const library = [sdk("library", "process", "values"), client];
 export const matrix: readonly Row[] = [
   { from: within("protocol"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/invariant\.ts$/], isClosed: true },
+  { from: within("objects"), may: [within("objects"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/] },
   { from: within("runs"), may: [within("runs")] },
   { from: within("select"), may: [within("select")] },
   ...clusterRows,
@@ -102,14 +103,14 @@ export const matrix: readonly Row[] = [
     may: [
       within("examples"),
       builtin,
-      /^slct\/(client|sdk|otel|ai|ai\/chat|schedules|testing)$/,
-      /^(vitest|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
+      /^slct\/(client|embedded|sdk|otel|ai|ai\/chat|schedules|testing)$/,
+      /^(vitest|pg|pino|prom-client|@opentelemetry\/sdk-trace-node)$/,
       /^(ai|ai\/test|zod|esbuild|preact|@ai-sdk\/openai-compatible)$/,
     ],
     isClosed: true,
   },
   { from: within("src/host/testing"), may: [within("src", "api", "testkit"), openSdk, outside] },
-  { from: within("src"), may: [within("src", "api", "cluster", "select", "raft"), openSdk, outside] },
+  { from: within("src"), may: [within("src", "api", "cluster", "objects", "select", "raft"), openSdk, outside] },
   { from: within("tools"), may: [/^(?!(scripts|test)\/)/] },
   { from: within("scripts", "test"), may: [anything] },
   { from: /^[^/]+$/, may: [anything] },

@@ -1,0 +1,58 @@
+/**
+ * What slct asks of a folder or a bucket. Backups and the archive of runs are written against this contract.
+ */
+
+export interface ObjectStore {
+  /** The URL that was opened, for messages. It has no secret and no final `/`. */
+  readonly url: string;
+  /** Creates or replaces an object. It is durable when this resolves, and a reader never sees a part of it. */
+  put(key: string, bytes: Uint8Array, options?: CallOptions): Promise<void>;
+  /** @returns undefined if there is no such object */
+  get(key: string, options?: CallOptions): Promise<Uint8Array | undefined>;
+  /** The objects whose keys begin with `prefix`, in the order of their UTF-8 bytes. It reads only as far as the caller does. */
+  list(prefix: string, options?: ListOptions): AsyncIterable<Listed>;
+  /** Does nothing if there is no such object. */
+  delete(key: string, options?: CallOptions): Promise<void>;
+}
+
+export interface CallOptions {
+  /** Ends the call and its retries. The call then rejects with the reason of the signal. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ListOptions extends CallOptions {
+  /** Lists only the keys that sort behind this one, which need not exist. */
+  readonly after?: string | undefined;
+}
+
+/** Keys are relative to the URL of the store. */
+export interface Listed {
+  readonly key: string;
+  readonly bytes: number;
+}
+
+export type StoreErrorKind =
+  /** The URL or a key cannot be used. */
+  | "bad_url"
+  /** Credentials are missing, wrong or expired. */
+  | "credentials"
+  /** The credentials or the user may not do this. */
+  | "denied"
+  | "no_bucket"
+  /** The disk or the quota is full. */
+  | "full"
+  /** The store did not answer, or answered that it is busy, until the retries ended. */
+  | "unreachable"
+  /** Any other refusal. */
+  | "refused";
+
+/** The only error of a store. Its message names the store, the cause and what to do. */
+export class StoreError extends Error {
+  override readonly name = "StoreError";
+  readonly kind: StoreErrorKind;
+
+  constructor(kind: StoreErrorKind, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.kind = kind;
+  }
+}
