@@ -254,7 +254,7 @@ export function createClient(options: ClientOptions | string): Client {
     ...limitCalls(access),
   };
   const own = checked(all, warn);
-  return withTarget<Client>(transport.target, {
+  return withTarget<Client>(transport, {
     get index() {
       return transport.index;
     },

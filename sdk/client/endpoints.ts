@@ -26,9 +26,14 @@ export class Endpoints {
     if (this.#inOrder[0] === endpoint) this.#inOrder = rotated(this.#inOrder, 1);
   }
 
+  /** From now on it is the only one. */
+  moveTo(endpoint: string): void {
+    this.#inOrder = [checkedEndpoint(endpoint)];
+  }
+
   /** It has served a call that had failed before. */
   prefer(endpoint: string): void {
-    this.#inOrder = rotated(this.#inOrder, this.#inOrder.indexOf(endpoint));
+    this.#inOrder = rotated(this.#inOrder, Math.max(0, this.#inOrder.indexOf(endpoint)));
   }
 }
 

@@ -8,14 +8,45 @@ export interface Target {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+/** The part of a transport that knows its target. */
+interface Route {
+  readonly target: Target | undefined;
+  moveTo(endpoint: string): void;
+}
+
+interface Hidden {
+  (): Target | undefined;
+  /** The clients of earlier releases lack these. */
+  readonly moveTo?: (endpoint: string) => void;
+  readonly listeners?: Set<() => void>;
+}
+
 /** The same in the copies of the SDK that `import` and `require` load. */
 const key = Symbol.for("slct.target");
 
 /** The headers have the token, so the property is left out where the client is printed or copied. */
-export function withTarget<C extends object>(target: Target | undefined, client: C): C {
-  return Object.defineProperty(client, key, { value: () => target });
+export function withTarget<C extends object>(route: Route, client: C): C {
+  const moves = { moveTo: (endpoint: string) => route.moveTo(endpoint), listeners: new Set<() => void>() };
+  return Object.defineProperty(client, key, { value: Object.assign(() => route.target, moves) satisfies Hidden });
 }
 
 export function targetOf(client: object): Target | undefined {
-  return (client as { [key]?: () => Target | undefined })[key]?.();
+  return hiddenOf(client)?.();
+}
+
+/** Sends all further attempts of the client to `endpoint`. An embedded node may come back at another port. */
+export function moveClient(client: object, endpoint: string): void {
+  const hidden = hiddenOf(client);
+  hidden?.moveTo?.(endpoint);
+  for (const listener of hidden?.listeners ?? []) listener();
+}
+
+/** @returns a function that removes the listener */
+export function onMove(client: object, listener: () => void): () => void {
+  const listeners = hiddenOf(client)?.listeners?.add(listener);
+  return () => listeners?.delete(listener);
+}
+
+function hiddenOf(client: object): Hidden | undefined {
+  return (client as { [key]?: Hidden })[key];
 }

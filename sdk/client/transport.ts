@@ -111,6 +111,7 @@ export class Transport {
   readonly #endpoints: Endpoints;
   readonly #fetch: Fetch;
   readonly #exchange: Ask<Answer>;
+  readonly #addBatcher: (endpoint: string) => void;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #retry: Required<RetryOptions>;
   readonly #isDirect: boolean;
@@ -136,7 +137,9 @@ export class Transport {
     this.#fetch = (input, init) => (own ?? fetch)(input, init);
     const shared: Exchange = (url, sent) => ownRequest(interceptors, () => single(url, sent));
     const { inOrder } = this.#endpoints;
-    const batchers = new Map(batch ? inOrder.map((one) => [one, new Batcher(one, { single, shared })]) : []);
+    const batchers = new Map<string, Batcher>();
+    this.#addBatcher = (endpoint) => batch && batchers.set(endpoint, new Batcher(endpoint, { single, shared }));
+    for (const endpoint of inOrder) this.#addBatcher(endpoint);
     this.#exchange = (endpoint, path, sent) =>
       batchers.get(endpoint)?.send(path, sent) ?? single(endpoint + path, sent);
     this.#headers = { ...(token && { authorization: `Bearer ${token}` }), ...options.headers };
@@ -165,6 +168,12 @@ export class Transport {
     return this.#isDirect ? { endpoints: this.#endpoints.inOrder, headers: this.#headers } : undefined;
   }
 
+  /** Replaces the only endpoint. Calls that are under way follow with their next attempt. */
+  moveTo(endpoint: string): void {
+    this.#endpoints.moveTo(endpoint);
+    this.#addBatcher(endpoint);
+  }
+
   /** @throws SlctError; the reason of `call.signal` when it aborts */
   send(call: Call): Promise<Answer> {
     return this.#persist(call, this.#exchange);
@@ -184,10 +193,12 @@ export class Transport {
     const init = this.#init(call);
     const end = clock.now() + (call.waitMs ?? 0) + (call.timeoutMs ?? this.#retry.timeoutMs);
     let pauseMs = this.#retry.pauseMs;
-    const { inOrder } = this.#endpoints;
+    let { inOrder } = this.#endpoints;
     let limited: SlctError | undefined;
     for (let tries = 0, silences = 0; ;) {
       call.signal?.throwIfAborted();
+      // The only endpoint may have moved.
+      if (inOrder.length === 1) ({ inOrder } = this.#endpoints);
       // If one node after the other seems silent, the question may be queued behind the call in a full pool of connections.
       const isWatched = call.endless ?? (call.retry !== false && silences < inOrder.length);
       const attempt = { call, init, leftMs: end - clock.now(), isRepeated: tries > 0, isWatched };

@@ -7,7 +7,7 @@
 import type { Client } from "../client.js";
 import { systemClock } from "../client/clock.js";
 import { workerHeader } from "../client/request.js";
-import { targetOf, type Target } from "../client/target.js";
+import { onMove, targetOf, type Target } from "../client/target.js";
 
 export interface Pulse {
   /** Resolves when the service knows the worker, or after a short time. */
@@ -33,11 +33,14 @@ export function startPulse(client: Client, worker: string, warn: (message: strin
   const target = targetOf(client);
   if (target === undefined || (thread ??= startThread(warn)) === undefined) return undefined;
   const headers = { ...target.headers, "slct-worker": workerHeader(worker) };
-  thread.postMessage({ worker, target: { ...target, headers } });
+  const aim = () => thread?.postMessage({ worker, target: { ...target, ...targetOf(client), headers } });
+  aim();
+  const stopFollowing = onMove(client, aim);
   const begun = new Promise<void>((resolve) => beating.set(worker, resolve));
   const onBegun = () => beating.get(worker)?.();
   const stop = () => {
     onBegun();
+    stopFollowing();
     beating.delete(worker);
     thread?.postMessage({ worker });
     if (beating.size > 0) return;
