@@ -13,6 +13,7 @@ export default {
     "sdk/ai.ts",
     "sdk/ai/chat.ts",
     "sdk/schedules.ts",
+    "src/embedded/embed.ts",
     "testkit/testing.ts",
     "sdk/eslint.ts",
   ],

@@ -8,6 +8,7 @@ import { globOf, positionOf, tiers } from "./test/tiers.js";
 const resolve = {
   alias: [
     { find: /^slct\/(client|sdk|otel|ai|ai\/chat|schedules)$/, replacement: `${import.meta.dirname}/sdk/$1.ts` },
+    { find: "slct/embedded", replacement: `${import.meta.dirname}/src/embedded/embed.ts` },
     { find: "slct/testing", replacement: `${import.meta.dirname}/testkit/testing.ts` },
   ],
 };

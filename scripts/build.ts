@@ -30,12 +30,14 @@ const { values: flags } = parseArgs({ options: { declarations: { type: "boolean"
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
 const footer = { js: `module.exports = Object.defineProperty({ ...module.exports }, "__esModule", { value: true });` };
 
+const define = { "import.meta.url": "undefined" };
+
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
 await Promise.all([
   flags.declarations && declare(),
   transpile(folders.flatMap(sourcesIn), { format: "esm", outdir: "dist", sourcemap: true }),
-  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer })),
+  sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
 // npx does this only the first time in a folder, so a new clone at the same place could not run `npx slct`.
@@ -55,7 +57,7 @@ function sourcesIn(folder: string): string[] {
 /** The SDK and all that it imports, which includes the engine for `slct/testing`. */
 async function sdkSources(): Promise<string[]> {
   const modules = sourcesIn("sdk").filter((path) => posix.dirname(path) === "sdk");
-  const entryPoints = [...modules, "sdk/ai/chat.ts", "testkit/testing.ts"];
+  const entryPoints = [...modules, "sdk/ai/chat.ts", "src/embedded/embed.ts", "testkit/testing.ts"];
   const { metafile } = await build({
     ...{ absWorkingDir: root, entryPoints, outdir: "dist", platform: "node", format: "esm", packages: "external" },
     ...{ bundle: true, splitting: true, metafile: true, write: false },

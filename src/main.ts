@@ -15,7 +15,7 @@ const ofNode = first.startsWith("--") && !beforeCommand.test(first);
 if (first === "serve") process.argv.splice(2, 1);
 if (ofNode || first === "serve") {
   for (const signal of idleSignals) process.on(signal, () => undefined);
-  await import("./program.js");
+  await (await import("./program.js")).runProgram();
 } else {
   // A script would take exit code 0 for the first case of its select.
   onSignal(() => process.exit(130));

@@ -12,7 +12,7 @@ import { translated } from "../api/earlier-limits.js";
 import { checkNewFields } from "../api/features.js";
 import { withRunTraits } from "../api/run-traits.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
-import type { NodeHooks } from "../cluster/assemble.js";
+import type { NodeHooks, OpenLinks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import { serveNode, StartError } from "../cluster/start.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
@@ -57,7 +57,16 @@ function readConfig(): Config {
   }
 }
 
-async function run(config: Config, logger: Logger, onFatal: (error: unknown) => never): Promise<void> {
+/** What an embedded node does in another way. */
+export interface Embedding {
+  readonly openLinks?: OpenLinks;
+  readonly onStopping?: () => void;
+}
+
+/** Begins the normal shutdown. */
+type Stop = (reason: string) => void;
+
+async function run(config: Config, logger: Logger, onFatal: (error: unknown) => never, how: Embedding): Promise<Stop> {
   const registry = new Registry();
   const rules = { limits: config.api.limits, checkCallback: createCallbackCheck(config.node.callback.allow) };
   const credentials = new Credentials(config.api, logger);
@@ -82,7 +91,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
       return tokens.checkAnswer(withRunTraits(translated(command, clusterVersion), clusterVersion), state, node);
     },
   };
-  const starting = serveNode(config.node, hooks, credentials.peerLinks(config.node));
+  const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
   const memberUrl = (id: string) => node.memberUrl(id);
   const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry, memberUrl });
@@ -94,6 +103,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const stop = (reason: string) => {
     if (stopping) return hurry.abort();
     stopping = true;
+    how.onStopping?.();
     logger.info({ event: "stopping", reason }, "stopping");
     // SIGINT comes from a person at a terminal, who does not want to wait for a load balancer.
     const drained = reason === "SIGTERM" ? drain(listener, config.api.drainMs, hurry.signal) : Promise.resolve();
@@ -105,13 +115,15 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   else removal.signal.addEventListener("abort", leave);
   // A node that the cluster script started has an IPC channel. It stops when the script has ended.
   process.on("disconnect", () => stop("parent is gone"));
+  return stop;
 }
 
-process.umask(0o077);
-const argv = process.argv.slice(2);
-if (argv.includes("--help") || argv[0] === "-h") process.stdout.write(helpText());
-else if (argv.includes("--version")) process.stdout.write(`${version}\n`);
-else {
+/** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */
+export async function runProgram(how: Embedding = {}): Promise<Stop | undefined> {
+  process.umask(0o077);
+  const argv = process.argv.slice(2);
+  if (argv.includes("--help") || argv[0] === "-h") return void process.stdout.write(helpText());
+  if (argv.includes("--version")) return void process.stdout.write(`${version}\n`);
   const config = readConfig();
   const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat);
   const onFatal = stopOn(logger, "the node stops");
@@ -120,7 +132,7 @@ else {
       logger.info({ event: "signal", signal }, `${signal} is not needed: changed files are read within a second`),
     );
   for (const warning of config.warnings) logger.warn({ event: "configuration" }, warning);
-  await run(config, logger, onFatal).catch((error: unknown) => {
+  return run(config, logger, onFatal, how).catch((error: unknown) => {
     if (!(error instanceof StartError)) return onFatal(error);
     logger.fatal({ event: "configuration" }, hideSecrets(error.message));
     process.exit(exitConfig);

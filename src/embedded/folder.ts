@@ -1,0 +1,81 @@
+/**
+ * The folder of an embedded node. It is an ordinary data directory with a few more files, and this file tells it from
+ * other folders.
+ */
+import { randomBytes } from "node:crypto";
+import { mkdirSync, readdirSync, realpathSync } from "node:fs";
+import { join } from "node:path";
+import { identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
+import { hasAddress } from "../../cluster/members/start-check.js";
+import { SlctError } from "../../sdk/values/errors.js";
+
+/** `npm start` has `.slct`. */
+export const defaultDir = ".slct-data";
+
+export const fileNames = {
+  endpoint: "endpoint.json",
+  tokens: "tokens",
+  log: "node.log",
+  /** `slct init --from` writes it. */
+  handOver: "moved-to-cluster",
+} as const;
+
+/** The first name that `slct init` gives, so that the folder fits into a cluster later. */
+export const nodeId = "n1";
+
+/** What a new folder may contain: the leftovers of a start that failed early, and the files of volumes and tools. */
+const harmless = /^(node\.log(\.1)?|process-lock|endpoint\.json\.tmp|lost\+found|\.git(ignore|keep)|\.DS_Store)$/;
+
+/** The form of the ID marks a folder as embedded, also one that a restore has made. */
+export function newClusterId(): string {
+  return `embedded-${randomBytes(8).toString("hex")}`;
+}
+
+/**
+ * Creates the folder if it is missing, and checks it.
+ * @returns its path without symbolic links
+ * @throws SlctError `bad_request`
+ */
+export function openFolder(dir: string): string {
+  let problem: string | undefined;
+  try {
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const real = realpathSync(dir);
+    problem = problemOf(real);
+    if (problem === undefined) return real;
+  } catch (error) {
+    problem = `${dir} cannot be the folder of an embedded node: ${(error as Error).message}`;
+  }
+  throw new SlctError("bad_request", problem);
+}
+
+/**
+ * Why no embedded node may run in this folder; undefined if one may.
+ * @throws Error if the folder cannot be read, or its identity is damaged
+ */
+export function problemOf(dir: string): string | undefined {
+  const names = readdirSync(dir);
+  const identity = names.includes(identityName) ? readIdentity(dir) : undefined;
+  const connect = "Connect to it with createClient({ endpoints, token })";
+  if (names.includes("cluster.json"))
+    return `${dir} has the local cluster of npm start or slct dev. ${connect}, or give embed another dir.`;
+  if (identity !== undefined && !/^embedded-[0-9a-f]{16}$/.test(identity.clusterId))
+    return `${dir} is the data directory of node ${identity.nodeId} of cluster ${identity.clusterId}, which slct serve runs. ${connect}, or give embed another dir.`;
+  if (identity !== undefined && hasGrown(identity))
+    return `${dir} has become node ${identity.nodeId} of a cluster, which slct serve runs. ${connect} in place of embed.`;
+  if (names.includes(fileNames.handOver))
+    return (
+      `slct init --from has given ${dir} to a cluster. ${connect} in place of embed. ` +
+      `If that cluster has never run, you can delete ${join(dir, fileNames.handOver)} and continue with embed.`
+    );
+  if (identity !== undefined || names.includes(fileNames.endpoint)) return undefined;
+  const other = names.find((name) => !harmless.test(name));
+  return (
+    other && `${dir} has other files, such as ${other}. An embedded node needs a folder of its own: give another dir.`
+  );
+}
+
+/** A node that others can reach has an address, and a node that joined has no founders. */
+function hasGrown({ members }: Identity): boolean {
+  return members.length !== 1 || members.some(hasAddress);
+}

@@ -1,0 +1,63 @@
+/**
+ * Starts the process of an embedded node. It may lose the race for the folder's lock, and then ends at once.
+ */
+import { spawn } from "node:child_process";
+import { closeSync, fstatSync, openSync } from "node:fs";
+import { join } from "node:path";
+import { fileNames } from "./folder.js";
+import type { Installation } from "./installation.js";
+import { lastLine, rotateLog } from "./log-file.js";
+import { exitLocked } from "./messages.js";
+import { environmentOf, type Settings } from "./settings.js";
+
+/** The node that a program asks for. */
+export interface Wanted {
+  /** Without symbolic links. */
+  readonly dir: string;
+  readonly settings: Settings;
+  readonly installation: Installation;
+  readonly fingerprint: string;
+}
+
+/** `locked`: another node has the folder. */
+export type Launched =
+  { readonly kind: "serving" | "locked" | "late" } | { readonly kind: "failed"; readonly reason: string };
+
+/** Resolves when the node serves or has ended, or after `waitMs`. From then on it does not keep the program alive. */
+export async function launch({ dir, settings, installation, fingerprint }: Wanted, waitMs: number): Promise<Launched> {
+  const logFile = join(dir, fileNames.log);
+  rotateLog(logFile);
+  const log = openSync(logFile, "a", 0o600);
+  const offset = fstatSync(log).size;
+  const child = spawn(process.execPath, [installation.main, dir, fingerprint], {
+    // In its own process group the node does not get the Ctrl-C of the program, whose workers can then finish.
+    detached: true,
+    windowsHide: true,
+    stdio: ["ignore", "pipe", log],
+    env: environmentOf(settings, process.env),
+  });
+  closeSync(log);
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    return await new Promise<Launched>((resolve) => {
+      timer = setTimeout(resolve, waitMs, { kind: "late" });
+      let printed = "";
+      child.once("error", (error) => resolve({ kind: "failed", reason: error.message }));
+      // The node prints an empty line when it serves. A failure before it has a log is printed here too.
+      child.stdout?.setEncoding("utf8").on("data", (chunk: string) => {
+        printed += chunk;
+        if (printed === "\n") resolve({ kind: "serving" });
+      });
+      child.once("close", (code, signal) => {
+        if (code === exitLocked) return resolve({ kind: "locked" });
+        const line = printed.trim() || lastLine(logFile, offset);
+        const end = signal === null ? `exit code ${code}` : signal;
+        resolve({ kind: "failed", reason: line === undefined ? end : `${line} (${end})` });
+      });
+    });
+  } finally {
+    clearTimeout(timer);
+    child.stdout?.destroy();
+    child.unref();
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * `node.log`, the standard error of an embedded node: its limit, and its last line.
+ */
+import { copyFileSync, readFileSync, statSync, truncateSync } from "node:fs";
+
+/** A larger log moves to `node.log.1`, and replaces the one before. */
+export const logBytesMax = 4 * 1024 * 1024;
+
+/** It copies and truncates, because a process cannot open its standard error again. That is open for appending. */
+export function rotateLog(file: string): void {
+  try {
+    if (statSync(file).size <= logBytesMax) return;
+    try {
+      copyFileSync(file, `${file}.1`);
+    } finally {
+      truncateSync(file);
+    }
+  } catch {
+    // A missing log or a full disk must not stop the node.
+  }
+}
+
+/** The last line behind `offset`, for people. Undefined if there is none. */
+export function lastLine(file: string, offset: number): string | undefined {
+  const log = statSync(file, { throwIfNoEntry: false }) ? readFileSync(file) : Buffer.alloc(0);
+  const written = log.subarray(offset <= log.length ? offset : 0).toString();
+  const line = written.trimEnd().split("\n").at(-1)?.trim();
+  if (!line) return undefined;
+  try {
+    const { msg, err } = JSON.parse(line) as { msg?: string; err?: { message?: string } };
+    return err?.message ?? msg ?? line;
+  } catch {
+    return line;
+  }
+}

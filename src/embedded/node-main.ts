@@ -1,0 +1,111 @@
+/**
+ * The process of an embedded node: `node-main.js DIR FINGERPRINT`, with its settings in `SLCT_*` variables. It takes the
+ * folder, and then runs the program of every node. launch.ts starts it, and reads its standard output and exit code.
+ */
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { hashOf } from "../../api/access/tokens.js";
+import type { OpenLinks } from "../../cluster/assemble.js";
+import { replaceFile } from "../../cluster/disk/directory.js";
+import { readIdentity } from "../../cluster/disk/identity.js";
+import { storageErrorKind } from "../../cluster/disk/storage-error.js";
+import { closedLinks } from "../../cluster/links.js";
+import { freePorts, isFree } from "../cli/local/free-ports.js";
+import { newToken } from "../cli/token.js";
+import { idleSignals } from "../signals.js";
+import { readEndpoint, writeEndpoint, type Endpoint } from "./endpoint-file.js";
+import { fileNames, newClusterId, nodeId, problemOf } from "./folder.js";
+import { findInstallation } from "./installation.js";
+import { rotateLog } from "./log-file.js";
+import { exitLocked } from "./messages.js";
+import type { Settings } from "./settings.js";
+import { Users } from "./users.js";
+
+const exitFailed = 70;
+/** How often the node looks at its folder. It is less than the time that another node needs to open a new one. */
+const watchMs = 200;
+
+/** The node is alone, so it opens no port for peers. */
+const noLinks: OpenLinks = () => Promise.resolve({ ...closedLinks, close: async () => {}, queuedBytes: () => 0 });
+
+const [dir = "", fingerprint = ""] = process.argv.splice(2);
+process.umask(0o077);
+for (const signal of idleSignals) process.on(signal, () => undefined);
+// The program that started the node may have ended.
+process.stdout.on("error", () => undefined);
+try {
+  await run();
+  process.stdout.write("\n");
+} catch (error) {
+  if (storageErrorKind(error) === "in_use") process.exit(exitLocked);
+  process.stdout.write((error as Error).message, () => process.exit(exitFailed));
+}
+
+async function run(): Promise<void> {
+  const lock = await (await import("../../cluster/disk/lock.js")).lockDirectory(dir);
+  // This keeps the lock from the garbage collector, which would release it.
+  process.once("exit", () => lock);
+  const problem = problemOf(dir);
+  if (problem !== undefined) throw new Error(problem);
+  const users = new Users({ dir, fingerprint });
+  const endpoint = await takeFolder(users);
+  const hasSecrets = Object.keys(endpoint.settings).some((name) => name.startsWith("SLCT_CALLBACK_SECRETS"));
+  if (!hasSecrets) process.env["SLCT_CALLBACK_SLOTS"] ??= "0";
+  Object.assign(process.env, {
+    SLCT_ID: nodeId,
+    SLCT_CLUSTER_ID: endpoint.clusterId,
+    SLCT_DATA_DIR: dir,
+    SLCT_PORT: String(endpoint.port),
+    SLCT_TOKENS_FILE: join(dir, fileNames.tokens),
+    SLCT_DRAIN_MS: "0",
+  });
+  setInterval(() => watchFolder(endpoint), watchMs);
+  const { runProgram } = await import("../program.js");
+  const stop = await runProgram({ openLinks: noLinks, onStopping: () => users.onStopping() });
+  users.serve((reason) => {
+    watchFolder(endpoint);
+    stop?.(reason);
+  });
+}
+
+/** Writes the files of an embedded folder. From then on, programs wait for this node and start no other. */
+async function takeFolder(users: Users): Promise<Endpoint> {
+  const before = readEndpoint(dir);
+  const settings = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith("SLCT_")));
+  const endpoint: Endpoint = {
+    release: findInstallation().release,
+    pid: process.pid,
+    clusterId: readIdentity(dir)?.clusterId ?? before?.clusterId ?? newClusterId(),
+    port: await choosePort(settings["SLCT_PORT"], before?.port),
+    token: before?.token ?? newToken("embedded", { admin: true }).Token,
+    settings: settings as Settings,
+    control: await users.listen(),
+  };
+  writeEndpoint(dir, endpoint);
+  replaceFile(join(dir, fileNames.tokens), `embedded admin ${hashOf(endpoint.token)}\n`);
+  if (!existsSync(join(dir, ".gitignore"))) writeFileSync(join(dir, ".gitignore"), "*\n");
+  return endpoint;
+}
+
+async function choosePort(given: string | undefined, before: number | undefined): Promise<number> {
+  if (given !== undefined) {
+    if (await isFree(Number(given))) return Number(given);
+    throw new Error(`port ${given} is in use or not allowed. Give embed another port, or none`);
+  }
+  if (before !== undefined && (await isFree(before))) return before;
+  const [port = 0] = await freePorts(1, new Set());
+  return port;
+}
+
+/**
+ * People delete or move the folder to begin again, while the node still waits for its next program. A normal shutdown
+ * would then write into the new folder at the same path, so the process ends at once.
+ */
+function watchFolder({ control }: Endpoint): void {
+  rotateLog(join(dir, fileNames.log));
+  try {
+    if (readEndpoint(dir)?.control.key !== control.key) process.exit(exitFailed);
+  } catch {
+    // A failed read, for example without free file descriptors, does not show that the folder is gone.
+  }
+}

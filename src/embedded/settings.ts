@@ -1,0 +1,87 @@
+/**
+ * The options that a program gives to its node: their check, and the environment in which they reach the node.
+ */
+import { createHash } from "node:crypto";
+import { resolve } from "node:path";
+import { nearest } from "../../protocol/near.js";
+import { SlctError } from "../../sdk/values/errors.js";
+import { options, variableOf, type OptionName, type Values } from "../options.js";
+
+/** The folder decides these, or they make sense only in a cluster that the network can reach. */
+const managed = [
+  ...(["id", "clusterId", "dataDir", "members", "join", "founding", "peerListen", "peerKeyFile", "peerTls"] as const),
+  ...(["host", "tokensFile", "tlsCert", "tlsKey", "open", "drainMs"] as const),
+];
+
+/** Options of a node (docs/configuration.md), in camel case. Each one takes its value, or the text of its flag. */
+export type NodeOptions = {
+  readonly [Name in Exclude<OptionName, (typeof managed)[number]>]?:
+    Extract<Values[Name], number | boolean | readonly string[]> | string | undefined;
+};
+
+/** Options as the variables of a node, such as `SLCT_PORT`. */
+export type Settings = Readonly<Record<string, string>>;
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** @throws SlctError `bad_request` with all problems. A running node is never replaced for options that fail here */
+export function settingsOf(given: Readonly<Record<string, unknown>>): Settings {
+  const settings: Record<string, string> = {};
+  const problems: string[] = [];
+  for (const [name, value] of Object.entries(given)) {
+    if (value === undefined) continue;
+    const text = textOf(name, value);
+    const problem = problemOf(name, text);
+    if (problem !== undefined) problems.push(problem);
+    // Port 0 means any port, which is the default here.
+    else if (name !== "port" || Number(text) !== 0) settings[variableOf(name)] = text ?? "";
+  }
+  if (problems.length > 0)
+    throw new SlctError("bad_request", `The options of embed are wrong: ${problems.join("; ")}.`);
+  return settings;
+}
+
+/** Undefined for a value that no option takes. */
+function textOf(name: string, value: unknown): string | undefined {
+  if (typeof value === "boolean") return value ? "yes" : "no";
+  if (typeof value === "number") return String(value);
+  if (Array.isArray(value)) return value.join(",");
+  if (typeof value !== "string") return undefined;
+  // Another program may start the node again, in another working directory.
+  return name.endsWith("File") && value !== "" ? resolve(value) : value;
+}
+
+/** It never repeats the value, which may be a secret. */
+function problemOf(name: string, text: string | undefined): string | undefined {
+  if (managed.some((one) => one === name))
+    return `an embedded node has no option ${name}: it runs alone on the loopback address, with its own token`;
+  if (!Object.hasOwn(options, name)) {
+    const right = nearest(name, ["dir", "client", ...Object.keys(options)]);
+    return `${name} is not an option of a node. ${right ? `Use ${right}` : "Options of the client belong into `client`"}`;
+  }
+  if (text === undefined) return `${name} must be a string, a number, a boolean or a list`;
+  try {
+    options[name as OptionName].read(text);
+    return undefined;
+  } catch (error) {
+    return `${name} must be ${(error as Error).message}`;
+  }
+}
+
+/** Equal for two programs that ask for the same node. With a bucket, new credentials need a new node too. */
+export function fingerprintOf(release: string, settings: Settings, env: Environment): string {
+  const hasBucket = Object.values(settings).some((value) => value.startsWith("s3:"));
+  const credentials = Object.entries(env).filter(([name]) => hasBucket && name.startsWith("AWS_"));
+  const sorted = [...Object.entries(settings), ...credentials].map((entry) => JSON.stringify(entry)).sort();
+  return createHash("sha256")
+    .update([release, ...sorted].join("\n"))
+    .digest("hex");
+}
+
+/** Variables for clients, and those with which debuggers, loaders, `node --watch` and `node:cluster` take over a process. */
+const ofProgram = /^(SLCT_|NODE_(OPTIONS|CHANNEL_\w+|UNIQUE_ID|V8_COVERAGE)$|WATCH_REPORT_DEPENDENCIES$)/;
+
+/** The environment of the node: that of the program, in which the settings replace all `SLCT_*` variables. */
+export function environmentOf(settings: Settings, env: Environment): Environment {
+  return { ...Object.fromEntries(Object.entries(env).filter(([name]) => !ofProgram.test(name))), ...settings };
+}

@@ -1,0 +1,125 @@
+/**
+ * The node's side of the control connections: it knows who uses the node, and decides when the node stops.
+ *
+ * A node lives for the programs that asked for its options. When they are gone, it stops, also if programs with other
+ * options remain: these then start the node that they asked for. So a script cannot turn off a server's backup for long.
+ */
+import { hash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, type AddressInfo, type Socket } from "node:net";
+import type { Control } from "./endpoint-file.js";
+import { receive, send, type ToNode } from "./messages.js";
+
+/** `owner`: it asked for this node. `other`: it asked for other options. `guest`: the command, which takes any node. */
+export type Role = "owner" | "other" | "guest";
+
+/** A program that restarts within this time finds its node again. */
+export const idleMs = 10_000;
+const helloMsMax = 5000;
+
+export function isWanted(roles: readonly Role[]): boolean {
+  return roles.includes("owner") || (roles.includes("guest") && !roles.includes("other"));
+}
+
+interface User {
+  readonly role: Role;
+  readonly replaces: boolean;
+}
+
+export class Users {
+  readonly #node: { readonly dir: string; readonly fingerprint: string };
+  readonly #secrets = { key: randomBytes(16).toString("hex"), proof: randomBytes(16).toString("hex") };
+  readonly #users = new Map<Socket, User>();
+  /** Undefined until the node serves. */
+  #stop: ((reason: string) => void) | undefined;
+  #isStopping = false;
+  #idle: NodeJS.Timeout | undefined;
+
+  constructor(node: { readonly dir: string; readonly fingerprint: string }) {
+    this.#node = node;
+  }
+
+  /** Programs can connect from now on, and wait until the node serves. Only the end of the process closes the port. */
+  async listen(): Promise<Control> {
+    const server = createServer((socket) => this.#accept(socket)).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    return { port: (server.address() as AddressInfo).port, ...this.#secrets };
+  }
+
+  /** The node serves. @param stop begins its normal shutdown */
+  serve(stop: (reason: string) => void): void {
+    this.#stop = stop;
+    for (const [socket, user] of this.#users) this.#admit(socket, user);
+    this.#watchIdle();
+  }
+
+  /** The shutdown has begun, perhaps by a signal. Programs that come now wait for the next node. */
+  onStopping(): void {
+    this.#isStopping = true;
+  }
+
+  #accept(socket: Socket): void {
+    socket.setTimeout(helloMsMax, () => socket.destroy());
+    socket.once("close", () => {
+      this.#users.delete(socket);
+      this.#watchIdle();
+    });
+    receive<ToNode>(socket, (message) => {
+      if (!this.#users.has(socket)) this.#greet(socket, message);
+      else if (message.kind === "close") this.#release(socket);
+    });
+  }
+
+  #greet(socket: Socket, message: ToNode): void {
+    const { key, proof } = this.#secrets;
+    // The time of a comparison of hashes tells nothing about the key.
+    const hasKey = message.kind === "hello" && hash("sha256", `${message.key}`) === hash("sha256", key);
+    if (!hasKey || message.dir !== this.#node.dir) return void socket.destroy();
+    const { fingerprint, replaces } = message;
+    const role = fingerprint === undefined ? "guest" : fingerprint === this.#node.fingerprint ? "owner" : "other";
+    const user = { role, replaces } as const;
+    this.#users.set(socket.setTimeout(0), user);
+    send(socket, { kind: "known", proof });
+    this.#admit(socket, user);
+    this.#watchIdle();
+  }
+
+  #admit(socket: Socket, { role, replaces }: User): void {
+    if (this.#stop === undefined || this.#isStopping) return;
+    if (role === "other" && replaces) this.#end("a program asks for other options or another release", [socket]);
+    else send(socket, { kind: "serving", isAsked: role === "owner" });
+  }
+
+  /** If the node stops, the connection stays open, so that the program can wait for the end of the process. */
+  #release(socket: Socket): void {
+    const wasOwner = this.#users.get(socket)?.role === "owner";
+    this.#users.delete(socket);
+    if (wasOwner && !this.#isWanted()) this.#end("its program has closed it", this.#others());
+    if (!this.#isStopping) socket.end();
+  }
+
+  #watchIdle(): void {
+    if (this.#isWanted()) {
+      clearTimeout(this.#idle);
+      this.#idle = undefined;
+    } else if (this.#stop !== undefined) {
+      this.#idle ??= setTimeout(() => this.#end("its programs have ended", this.#others()), idleMs);
+    }
+  }
+
+  #isWanted(): boolean {
+    return isWanted([...this.#users.values()].map(({ role }) => role));
+  }
+
+  #others(): Socket[] {
+    return [...this.#users].filter(([, { role }]) => role === "other").map(([socket]) => socket);
+  }
+
+  /** @param next the programs that start the next node */
+  #end(reason: string, next: readonly Socket[]): void {
+    if (this.#isStopping || this.#stop === undefined) return;
+    this.#isStopping = true;
+    for (const socket of this.#users.keys()) send(socket, { kind: "stopping", isNext: next.includes(socket) });
+    this.#stop(reason);
+  }
+}

@@ -1,0 +1,30 @@
+/** The identity of an embedded folder, and a folder that a restore has made. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { readIdentity } from "../../../cluster/disk/identity.js";
+import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
+import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
+import { embedded, newProject } from "./folders.js";
+
+test("a backup is restored into a new embedded folder, which keeps its own cluster ID", async () => {
+  const { project, dir } = newProject();
+  const first = await embedded({ dir });
+  await first.client.makeChannel("jobs", 5);
+  await first.client.send("jobs", "kept");
+  const response = await fetch(`${first.endpoint}/cluster/backup`, {
+    headers: { authorization: `Bearer ${first.token}` },
+  });
+  const file = join(project, "backup");
+  writeFileSync(file, Buffer.from(await response.arrayBuffer()));
+
+  const node = newEmbeddedNode(join(project, "restored"));
+  await restoreNode(await inspectArchive(file), node);
+  const second = await embedded({ dir: node.dataDir });
+
+  expect(await second.client.recv("jobs")).toMatchObject({ value: "kept" });
+  expect(readIdentity(node.dataDir)?.clusterId).toBe(node.clusterId);
+  expect(readIdentity(dir)?.clusterId).toMatch(/^embedded-[0-9a-f]{16}$/);
+  expect(readIdentity(dir)?.clusterId).not.toBe(node.clusterId);
+  expect(readFileSync(join(node.dataDir, ".gitignore"), "utf8")).toBe("*\n");
+});
