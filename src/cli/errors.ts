@@ -3,6 +3,7 @@
  *
  * The codes are those of sysexits.h, which other tools and systemd know.
  */
+import { StoreError, type StoreErrorKind } from "../../objects/store.js";
 import { Failure, isSlctError, type SlctError, type SlctErrorCode } from "../../sdk/client.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { visible } from "./text.js";
@@ -13,12 +14,14 @@ export const exits = {
   /** The service refuses the content, or a backup is damaged. */
   data: 65,
   notFound: 66,
-  /** No node can be reached. */
+  /** No node can be reached, or an object store cannot. */
   unreachable: 69,
   /** Anything else. */
   failed: 70,
   /** It exists already, is locked, closed or has changed. */
   conflict: 73,
+  /** A folder or a bucket is full, or refuses for another reason. */
+  io: 74,
   /** Not now: nobody was ready in time, or the cluster is overloaded. Try again. */
   later: 75,
   /** The token is missing or has no right. */
@@ -74,6 +77,16 @@ const byCode: Readonly<Partial<Record<SlctErrorCode, number>>> = {
   bad_id: exits.data,
 };
 
+const byStoreError: Readonly<Record<StoreErrorKind, number>> = {
+  bad_url: exits.usage,
+  credentials: exits.denied,
+  denied: exits.denied,
+  no_bucket: exits.notFound,
+  full: exits.io,
+  unreachable: exits.unreachable,
+  refused: exits.io,
+};
+
 /** Errors of a node's code. Importing their classes would slow down the start of every command. */
 const byName: Readonly<Record<string, number>> = { ConfigError: exits.config, ArchiveError: exits.data };
 
@@ -87,6 +100,7 @@ export function exitCodeOf(error: unknown): number {
   if (error instanceof Unfinished) return exitCodeOf(error.cause);
   if (error instanceof UsageError) return exits.usage;
   if (error instanceof Failure) return 1;
+  if (error instanceof StoreError) return byStoreError[error.kind];
   if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
   if (!isSlctError(error)) return byName[(error as Error).name] ?? exits.failed;
   const { code, status = 0 } = error;

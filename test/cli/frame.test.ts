@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { StoreError } from "../../objects/store.js";
 import { exitCodeOf, exits, messageOf, UsageError } from "../../src/cli/errors.js";
 import { readJson, valueOf, writeJson } from "../../src/cli/json.js";
 import { placeOf, writeContexts } from "../../src/cli/settings.js";
@@ -94,6 +95,11 @@ test.for([
   [new SlctError("exists", "no", { status: 409 }), exits.conflict],
   [new SlctError("bad_request", "no", { status: 400 }), exits.data],
   [new SlctError("forbidden", "no", { status: 403 }), exits.denied],
+  [new StoreError("bad_url", "no"), exits.usage],
+  [new StoreError("credentials", "no"), exits.denied],
+  [new StoreError("no_bucket", "no"), exits.notFound],
+  [new StoreError("unreachable", "no"), exits.unreachable],
+  [new StoreError("full", "no"), exits.io],
   [new Error("no"), exits.failed],
 ] as const)("%s ends with %i", ([error, code]) => {
   expect(exitCodeOf(error)).toBe(code);

@@ -1,0 +1,37 @@
+/**
+ * Turns a URL into a store. The manual is docs/object-stores.md.
+ */
+import { resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { openFolder } from "./folder/folder.js";
+import { parseAddress, type Environment } from "./s3/address.js";
+import { openBucket } from "./s3/bucket.js";
+import { StoreError, type ObjectStore } from "./store.js";
+
+/**
+ * Checks the URL, and does no I/O. A missing bucket or a wrong key shows in the first call.
+ *
+ * @param env has the variables of AWS
+ * @throws StoreError `bad_url`
+ */
+export function openObjectStore(url: string, env: Environment): ObjectStore {
+  if (url.startsWith("s3://")) return openBucket(parseAddress(url, env), env);
+  if (url.startsWith("file:")) return openFolder({ root: folderOf(url), url: url.replace(/(?<=[^:/])\/+$/, "") });
+  // The message does not repeat the URL, which may contain a password.
+  const advice = /^https?:/.test(url) ? ` Name a server like this: s3://BUCKET/PREFIX?endpoint=https://HOST` : "";
+  throw new StoreError("bad_url", `The URL of a store is s3://BUCKET/PREFIX or file:FOLDER.${advice}`);
+}
+
+/** Only the form with `//` is percent-encoded. The others are paths, as a user types them. */
+function folderOf(url: string): string {
+  const path = url.slice("file:".length);
+  if (path === "" || path.includes("\0"))
+    throw new StoreError("bad_url", "Name a folder behind file:, as in file:/srv/slct.");
+  if (!path.startsWith("//")) return resolve(path);
+  try {
+    return resolve(fileURLToPath(url.replace(/[?#]/g, encodeURIComponent)));
+  } catch (cause) {
+    const advice = "Write file:/absolute/path or file:relative/path. Behind file:/// a % must be written as %25.";
+    throw new StoreError("bad_url", `This file: URL names no folder of this machine. ${advice}`, { cause });
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * A prefix in a bucket of S3 as a store: PutObject, GetObject, ListObjectsV2 and DeleteObject.
+ */
+import { checkKey } from "../keys.js";
+import type { ObjectStore } from "../store.js";
+import type { Address, Environment } from "./address.js";
+import type { Caller, Limits, Send } from "./caller.js";
+import type { Incoming } from "./exchange.js";
+import { listObjects } from "./listing.js";
+
+const nothing = { value: undefined };
+
+export function openBucket(address: Address, env: Environment, limits: Partial<Limits> = {}): ObjectStore {
+  const { url, prefix } = address;
+  // The first call loads the code for HTTP and signatures, so that a program starts without it.
+  let caller: Promise<Caller> | undefined;
+  const send: Send = async (call) => {
+    caller ??= import("./caller.js").then(({ Caller }) => new Caller(address, env, limits));
+    return (await caller).call(call);
+  };
+  const about = (verb: string, key: string) => {
+    checkKey(key);
+    checkKey(prefix + key);
+    return { failed: `Cannot ${verb} ${key} in ${url}`, key: prefix + key };
+  };
+  return {
+    url,
+    put: async (key, body, { signal } = {}) =>
+      send({ ...about("write", key), method: "PUT", body, signal, read: readStored }),
+    get: async (key, { signal } = {}) =>
+      send<Uint8Array | undefined>({
+        ...about("read", key),
+        method: "GET",
+        signal,
+        read: readObject,
+        ifMissing: nothing,
+      }),
+    delete: async (key, { signal } = {}) =>
+      send({ ...about("delete", key), method: "DELETE", signal, read: readDeleted, ifMissing: nothing }),
+    list: (beginning, options = {}) => listObjects(send, address, beginning, options),
+  };
+}
+
+/** A web server at a wrong port may say 200 to everything. That must not count as a stored object. */
+function readStored({ headers, body }: Incoming) {
+  return headers.etag !== undefined && body.length === 0 ? nothing : undefined;
+}
+
+function readObject({ headers, body }: Incoming) {
+  // SeaweedFS answers for a folder as if it were an empty object, but with an empty ETag.
+  if (body.length === 0 && headers.etag === '""') return nothing;
+  const isWebPage = headers["content-type"]?.startsWith("text/html") && headers["x-amz-request-id"] === undefined;
+  return isWebPage ? undefined : { value: new Uint8Array(body.buffer, body.byteOffset, body.length) };
+}
+
+function readDeleted({ body }: Incoming) {
+  return body.length === 0 ? nothing : undefined;
+}

@@ -1,0 +1,130 @@
+/**
+ * Makes a call to S3: signs and sends it, and repeats it while that can help. All calls of a store are idempotent.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { StoreError } from "../store.js";
+import { requestUrl, type Address, type Environment } from "./address.js";
+import { credentialSource, type Credentials, type CredentialSource } from "./credentials.js";
+import { exchange, type ExchangeLimits, type Incoming } from "./exchange.js";
+import { errorCodeOf, failureOfConnection, failureOfContent, failureOfResponse, type Failure } from "./failures.js";
+import { contentHeaders, sign } from "./signing.js";
+
+export interface Limits extends ExchangeLimits {
+  readonly attemptsMax: number;
+  /** The longest pause before the second attempt. It doubles with each further one. */
+  readonly firstPauseMsMax: number;
+  /** The longest pause that `Retry-After` can ask for. */
+  readonly pauseMsMax: number;
+  /** No attempt begins later than this after the first. */
+  readonly retryingMsMax: number;
+  readonly credentialsMsMax: number;
+}
+
+const defaultLimits: Limits = {
+  attemptsMax: 6,
+  firstPauseMsMax: 100,
+  pauseMsMax: 10_000,
+  retryingMsMax: 40_000,
+  silenceMsMax: 15_000,
+  attemptMsMax: 600_000,
+  credentialsMsMax: 30_000,
+  responseBytesMax: 1024 ** 3,
+};
+
+export interface Call<T> {
+  /** The beginning of an error's message. */
+  readonly failed: string;
+  readonly method: "GET" | "PUT" | "DELETE";
+  /** Includes the prefix. It is empty for the bucket itself. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly body?: Uint8Array;
+  readonly signal: AbortSignal | undefined;
+  /** Reads a response with a status of 2xx. @returns undefined if S3 would not send it */
+  read(response: Incoming): { readonly value: T } | undefined;
+  /** The result if there is no such object. */
+  readonly ifMissing?: { readonly value: T };
+}
+
+export type Send = <T>(call: Call<T>) => Promise<T>;
+
+type Outcome<T> = { readonly value: T } | { readonly failure: Failure; readonly retryAfterMs?: number };
+
+export class Caller {
+  /** Its region changes when the store names another. */
+  #address: Address;
+  readonly #credentials: CredentialSource;
+  readonly #limits: Limits;
+
+  constructor(address: Address, env: Environment, limits: Partial<Limits>) {
+    this.#address = address;
+    this.#limits = { ...defaultLimits, ...limits };
+    this.#credentials = credentialSource(env, this.#limits);
+  }
+
+  /** @throws StoreError, or the reason of the call's signal */
+  async call<T>(call: Call<T>): Promise<T> {
+    try {
+      return await this.#repeat(call);
+    } catch (error) {
+      call.signal?.throwIfAborted();
+      if (!(error instanceof StoreError)) throw error;
+      throw new StoreError(error.kind, `${call.failed}: ${error.message}.`);
+    }
+  }
+
+  async #repeat<T>(call: Call<T>): Promise<T> {
+    const { attemptsMax, firstPauseMsMax, pauseMsMax, retryingMsMax } = this.#limits;
+    const { signal } = call;
+    const headers = await contentHeaders(call.body);
+    const endMs = performance.now() + retryingMsMax;
+    let hasMoved = false;
+    let hasRenewed = false;
+    for (let attempt = 1; ; attempt++) {
+      signal?.throwIfAborted();
+      const credentials = await this.#credentials.current(signal);
+      const outcome = await this.#attempt(call, headers, credentials);
+      if ("value" in outcome) return outcome.value;
+      const { failure, retryAfterMs = 0 } = outcome;
+      if (failure.region !== undefined && !hasMoved) {
+        hasMoved = true;
+        this.#address = { ...this.#address, region: failure.region };
+      } else if (failure.isExpired && !hasRenewed && this.#credentials.renew()) {
+        hasRenewed = true;
+      } else {
+        // The random half keeps clients that failed together from returning together.
+        const backoffMs = firstPauseMsMax * 2 ** (attempt - 1) * (0.5 + Math.random() / 2);
+        const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), pauseMsMax);
+        const isLast = attempt >= attemptsMax || performance.now() + pauseMs > endMs;
+        if (!failure.isPassing || isLast) throw errorOf(failure, attempt, credentials);
+        await pause(pauseMs, undefined, { signal });
+      }
+    }
+  }
+
+  async #attempt<T>(call: Call<T>, headers: Record<string, string>, credentials: Credentials): Promise<Outcome<T>> {
+    const { region } = this.#address;
+    const url = requestUrl(this.#address, call.key, call.query);
+    const outgoing = await sign({ method: call.method, url, headers, body: call.body }, credentials, region);
+    let response: Incoming;
+    try {
+      response = await exchange(outgoing, this.#limits, call.signal);
+    } catch (error) {
+      return { failure: failureOfConnection(error, url) };
+    }
+    if (response.status < 300) return call.read(response) ?? { failure: failureOfContent(response) };
+    if (call.ifMissing && errorCodeOf(response) === "NoSuchKey") return call.ifMissing;
+    const retryAfterMs = Number(response.headers["retry-after"]) * 1000 || 0;
+    return { failure: failureOfResponse(response, region), retryAfterMs };
+  }
+}
+
+const detailCharactersMax = 300;
+
+function errorOf({ kind, text, detail, isPassing }: Failure, attempts: number, credentials: Credentials): StoreError {
+  let said = detail;
+  for (const secret of [credentials.secretAccessKey, credentials.sessionToken])
+    if (secret) said = said.replaceAll(secret, "…");
+  said = said.replace(/\s+/g, " ").slice(0, detailCharactersMax).replace(/\.$/, "");
+  return new StoreError(kind, `${text} (${said}${isPassing && attempts > 1 ? `; ${attempts} attempts` : ""})`);
+}

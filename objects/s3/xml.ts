@@ -1,0 +1,50 @@
+/**
+ * Reads the XML of S3: errors and lists. Both are flat, and no element contains one of the same name.
+ */
+import type { Listed } from "../store.js";
+
+export interface Page {
+  readonly objects: readonly Listed[];
+  /** The token for the next page. */
+  readonly next: string | undefined;
+}
+
+/** @returns undefined unless this is a whole response of ListObjectsV2 */
+export function parsePage(xml: string): Page | undefined {
+  if (!/<\/ListBucketResult>\s*$/.test(xml)) return undefined;
+  // A server that ignores `encoding-type` does not repeat it.
+  const isEncoded = textOf(xml, "EncodingType") === "url";
+  const objects: Listed[] = [];
+  for (const [contents] of xml.matchAll(/<Contents>.*?<\/Contents>/gs)) {
+    const text = textOf(contents, "Key");
+    const key = isEncoded && text !== undefined ? decodeKey(text) : text;
+    const bytes = Number(textOf(contents, "Size"));
+    if (key === undefined || !Number.isSafeInteger(bytes)) return undefined;
+    objects.push({ key, bytes });
+  }
+  if (textOf(xml, "IsTruncated") !== "true") return { objects, next: undefined };
+  const next = textOf(xml, "NextContinuationToken");
+  return next ? { objects, next } : undefined;
+}
+
+/** The text of the first element with this name. */
+export function textOf(xml: string, name: string): string | undefined {
+  return new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]?.replace(/&(#?\w+);/g, resolveEntity);
+}
+
+const entities = new Map(Object.entries({ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" }));
+
+function resolveEntity(whole: string, name: string): string {
+  if (!name.startsWith("#")) return entities.get(name) ?? whole;
+  const point = Number(name.replace("#", "0"));
+  return point <= 0x10ffff ? String.fromCodePoint(point) : whole;
+}
+
+/** S3 encodes as forms do: a space is `+`, and a plus is `%2B`. */
+function decodeKey(text: string): string | undefined {
+  try {
+    return decodeURIComponent(text.replaceAll("+", " "));
+  } catch {
+    return undefined;
+  }
+}
