@@ -213,6 +213,8 @@ export interface Question {
   readonly limit: number;
   /** Shorter waits are no findings. */
   readonly olderMs: number;
+  /** Of `queues`: only these types, each with its namespace. */
+  readonly types?: readonly string[];
   /** Prefixes of the names that the answer may show. Absent: all. */
   readonly visible?: readonly string[];
 }

@@ -430,6 +430,8 @@ export interface QueueOut {
 /** The types that have workers, or pending or running runs. */
 export interface QueuesOut {
   readonly Queues: readonly QueueOut[];
+  /** The sum of their pending and running runs: the slots that workers could use now. Nodes up to 0.3.0 do not send it. */
+  readonly Backlog: number;
   readonly KnownSince: number;
   /** False: a limit has cut the list. */
   readonly Complete: boolean;

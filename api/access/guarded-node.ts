@@ -5,6 +5,7 @@
  */
 import type { Committed, Freshness, JournalRange, Node, Question, Until, Waitable } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
+import { prefixOf } from "../../protocol/names.js";
 import type { Pulse } from "../../protocol/pulse.js";
 import type { Answer, AnswerOf } from "../../select/outcome.js";
 import type { Ref } from "../../select/types.js";
@@ -103,7 +104,9 @@ export class GuardedNode implements Node {
     // These lists show just the types that the token covers, so their prefix may be wider.
     const isOfTypes = question.kind === "workers" || question.kind === "queues";
     const covered = isOfTypes ? visibleTo(token).find((prefix) => prefix.startsWith(question.name)) : undefined;
-    const reading = await this.#read([covered ?? question.name], () => this.#node.inspect(asked, freshness));
+    // A type that is asked for by name is refused instead, because an autoscaler would take its absence for no work.
+    const names = question.types?.map(prefixOf) ?? [covered ?? question.name];
+    const reading = await this.#read(names, () => this.#node.inspect(asked, freshness));
     return token === this.#token ? reading : this.inspect(question, freshness);
   }
 

@@ -3,17 +3,19 @@
  */
 import type { Question } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
+import { isProcessName, namespaceOf } from "../../protocol/names.js";
 import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { present } from "../wire/present.js";
-import { cursorOf, cursorText, limitOf, msOf } from "../wire/query.js";
-import { namePrefix } from "../wire/values.js";
+import { cursorOf, cursorText, filterOf, limitOf, msOf, typesMax, type Query } from "../wire/query.js";
+import { namePrefix, refuse } from "../wire/values.js";
 
 export function inspect(kind: Question["kind"]): Handler {
   return async (exchange) => {
     const { api, query } = exchange;
     const name = subjectOf(exchange);
     const question = { kind, name, cursor: cursorOf(query), limit: limitOf(query), olderMs: msOf(query, "older") };
-    const { index, record } = await api.node.inspect(present(question), freshnessOf(exchange));
+    const types = typesOf(query, name);
+    const { index, record } = await api.node.inspect(present({ ...question, types }), freshnessOf(exchange));
     if (!record) throw new SlctError("not_found", `There is no state ${JSON.stringify(name)}.`);
     return json(
       200,
@@ -28,6 +30,20 @@ function subjectOf(exchange: Exchange): string {
   if ("id" in params) return idOf(exchange);
   if ("chan" in params) return chanOf(exchange);
   return namePrefix(query.get("prefix") ?? "", "prefix", api.rules.limits.idBytesMax);
+}
+
+/** The types that `/queues` is asked for, each with its namespace. */
+function typesOf(query: Query, prefix: string): string[] | undefined {
+  const names = filterOf(query, "types")?.split(",");
+  if (names === undefined) return undefined;
+  if (names.length > typesMax) refuse(`types has at most ${typesMax} names. Use a prefix for more.`);
+  if (prefix !== namespaceOf(prefix)) refuse('With types, prefix can only be a namespace, such as "shop:".');
+  const wrong = names.find((name) => !isProcessName(name));
+  if (wrong !== undefined) {
+    const example = "prefix=shop:&types=order,mail";
+    refuse(`${JSON.stringify(wrong)} is not the name of a workflow or a queue. Write them like this: ${example}.`);
+  }
+  return [...new Set(names)].map((name) => prefix + name);
 }
 
 /** Tells what the token can do in effect: to write includes to read, and `admin` includes everything. */

@@ -1299,10 +1299,15 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           required: ["Type", "Pending", "Running", "Workers"],
         },
       },
+      Backlog: {
+        description:
+          "The sum of their pending and running runs: the slots that workers could use now. Nodes up to 0.3.0 do not send it.",
+        type: "integer",
+      },
       KnownSince: { type: "integer" },
       Complete: { description: "False: a limit has cut the list.", type: "boolean" },
     },
-    required: ["Queues", "KnownSince", "Complete"],
+    required: ["Queues", "Backlog", "KnownSince", "Complete"],
   },
   Token: {
     description: "The name and the rights of the token that asks.",

@@ -4,7 +4,7 @@
 import { askWaitMs } from "../../protocol/ask.js";
 import { runStatuses, statusFilters } from "../../protocol/runs.js";
 import { servesLengthMax } from "../../protocol/serves.js";
-import { ranges, type Range } from "../wire/query.js";
+import { ranges, typesMax, type Range } from "../wire/query.js";
 
 interface Parameter {
   readonly name: string;
@@ -84,6 +84,11 @@ export const parameters = {
     "For GET /workers: the versions or activities that the worker has, with commas between them. <=3: all up to 3.",
   ),
   prefix: query("prefix", text, "Only names that begin with this."),
+  types: query(
+    "types",
+    text,
+    `Only these workflows and queues: up to ${typesMax} names with commas between them. Give their namespace as prefix.`,
+  ),
   until: query("until", text, "Wait until the state has this status; ended: done or failed; stopped: ended or paused."),
   after: query("after", index, "Wait until the state has a newer version than this."),
   untilRun: query(

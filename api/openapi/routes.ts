@@ -440,8 +440,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Workers" },
   },
   "GET /queues": {
-    summary: "For each type: its pending and running runs, and its workers.",
-    parameters: ["prefix", ...read],
+    summary: "For each type: its pending and running runs, and its workers. Backlog is the sum, for autoscalers.",
+    parameters: ["prefix", "types", ...read],
     answers: { 200: "Queues" },
   },
   "GET /token": { summary: "The name and the rights of the token of this request.", answers: { 200: "Token" } },

@@ -137,6 +137,9 @@ export function servesOf(query: Query): string[] | undefined {
 
 // ---------------------------------------------------------------------------------------------------------- lists
 
+/** Names in the parameter `types`. */
+export const typesMax = 100;
+
 /** A filter of a list. An empty one is ignored. */
 export function filterOf(query: Query, name: string): string | undefined {
   return query.get(name) || undefined;

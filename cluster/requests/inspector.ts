@@ -111,8 +111,9 @@ export class Inspector {
       case "timers":
         return this.#timers(question);
       case "workers":
+        return this.#roster.workers({ reader, prefix: name, nowMs: this.#nowMs() });
       case "queues":
-        return this.#roster[kind]({ reader, prefix: name, nowMs: this.#nowMs() });
+        return this.#roster.queues({ reader, prefix: name, nowMs: this.#nowMs() }, question);
     }
   }
 

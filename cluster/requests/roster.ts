@@ -2,12 +2,14 @@
  * Lists workers and queues. select/inspect/workers.ts remembers the workers; this file adds what the records say, and counts
  * the runs of each type with the search index.
  */
+import { prefixOf } from "../../protocol/names.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
 import type { Reader } from "../../select/inspect/reader.js";
 import { sinceOf } from "../../select/inspect/state.js";
 import { typeFor, type Workers } from "../../select/inspect/workers.js";
 import { keys } from "../../select/keys.js";
 import type { Demand } from "../../select/types.js";
+import type { Question } from "../node.js";
 import { scan } from "./scan.js";
 import { countTypes, search, type Readable } from "./search.js";
 
@@ -20,6 +22,8 @@ export interface Scope {
   readonly prefix: string;
   readonly nowMs: number;
 }
+
+type Narrowing = Pick<Question, "types" | "visible">;
 
 export class Roster {
   readonly #memory: Workers;
@@ -36,29 +40,40 @@ export class Roster {
     return { Workers: workers.slice(0, listedMax), ...this.#known(scope, workers.length <= listedMax) };
   }
 
-  async queues(scope: Scope): Promise<QueuesOut> {
-    const { reader, prefix } = scope;
+  async queues(scope: Scope, narrowing: Narrowing): Promise<QueuesOut> {
+    const { queues, isWhole } = await this.#count(scope.reader, prefixesToCount(scope.prefix, narrowing));
     const polled = new Map<string, number>();
     for (const { Active, Types } of await this.list(scope))
       for (const { Type } of Types) polled.set(Type, (polled.get(Type) ?? 0) + Number(Active));
-    const queues = new Map<string, Omit<QueueOut, "Workers">>();
-    const { types, cursor } = await countTypes(this.#store, { prefix });
-    for (const { scope: type, pending: Pending, running: Running, oldest } of types) {
-      if (!reader.sees(type)) continue;
-      const [Type, state] = [typeFor(type), oldest === undefined ? undefined : reader.state(oldest)];
-      const since = state?.status === "pending" && { OldestPendingAt: sinceOf(reader, state) };
-      queues.set(Type, { Type, Pending, ...since, Running });
-    }
     const wide = [...polled].filter(([Type]) => Type.endsWith("*"));
+    const isAsked = (type: string) => narrowing.types?.includes(type) ?? !type.endsWith("*");
     for (const [Type, count] of polled)
-      if (count > 0 && !Type.endsWith("*") && !queues.has(Type)) queues.set(Type, { Type, Pending: 0, Running: 0 });
-    const Queues = [...queues.values()].sort((a, b) => (a.Type < b.Type ? -1 : 1)).slice(0, listedMax);
+      if (count > 0 && isAsked(Type) && !queues.has(Type)) queues.set(Type, { Type, Pending: 0, Running: 0 });
+    const all = [...queues.values()].sort((a, b) => (a.Type < b.Type ? -1 : 1));
     const workersOf = (type: string) =>
       wide.reduce((sum, [one, n]) => sum + (type.startsWith(one.slice(0, -1)) ? n : 0), polled.get(type) ?? 0);
     return {
-      Queues: Queues.map((queue) => ({ ...queue, Workers: workersOf(queue.Type) })),
-      ...this.#known(scope, cursor === undefined && queues.size <= listedMax),
+      Queues: all.slice(0, listedMax).map((queue) => ({ ...queue, Workers: workersOf(queue.Type) })),
+      Backlog: all.reduce((sum, { Pending, Running }) => sum + Pending + Running, 0),
+      ...this.#known(scope, isWhole && all.length <= listedMax),
     };
+  }
+
+  /** The types below these prefixes that have pending or running runs. */
+  async #count(reader: Reader, prefixes: readonly string[]) {
+    const queues = new Map<string, Omit<QueueOut, "Workers">>();
+    let isWhole = true;
+    for (const prefix of prefixes) {
+      const { types, cursor } = await countTypes(this.#store, { prefix });
+      if (cursor !== undefined) isWhole = false;
+      for (const { scope: type, pending: Pending, running: Running, oldest } of types) {
+        if (!reader.sees(type)) continue;
+        const [Type, state] = [typeFor(type), oldest === undefined ? undefined : reader.state(oldest)];
+        const since = state?.status === "pending" && { OldestPendingAt: sinceOf(reader, state) };
+        queues.set(Type, { Type, Pending, ...since, Running });
+      }
+    }
+    return { queues, isWhole };
   }
 
   #known({ nowMs }: Scope, isWhole: boolean): Pick<WorkersOut, "KnownSince" | "Complete"> {
@@ -85,4 +100,11 @@ export class Roster {
     await search(this.#store, { ...all, status: "running" }, (state) => (this.#memory.addRunning(state, nowMs), false));
     this.#isLoaded = true;
   }
+}
+
+/** Each prefix gets a page of its own, so that the types of other teams cannot push those of a token out of the count. */
+function prefixesToCount(prefix: string, { types, visible = [""] }: Narrowing): string[] {
+  if (types !== undefined) return types.map(prefixOf);
+  if (visible.some((one) => prefix.startsWith(one))) return [prefix];
+  return [...new Set(visible)].filter((one) => one.startsWith(prefix));
 }

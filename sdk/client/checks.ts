@@ -148,7 +148,7 @@ const checks: Readonly<Record<string, Check>> = {
   changeRuns: { at: 2, kinds: change, first: actionOf },
   listRuns: { at: 0, kinds: runs },
   listWorkers: { at: 0, kinds: { prefix: anyText, ...read } },
-  listQueues: { at: 0, kinds: { prefix: anyText, ...read } },
+  listQueues: { at: 0, kinds: { prefix: anyText, types: listOf("texts", text), ...read } },
   listLimits: { at: 0, kinds: read },
   listDefinitions: { at: 0, kinds: read },
   removeDefinition: { at: 2, kinds: call },

@@ -101,16 +101,12 @@ const changedMax = pageMax / 10;
 export type RunCalls = ReturnType<typeof runCalls>;
 
 export function runCalls(access: Access) {
-  return { ...reads(access), ...changes(access) };
+  return { ...reads(access), ...roster(access), ...changes(access) };
 }
 
 /** Here and below, `run` is a string: checks.ts has replaced a handle by its ID. */
 function reads(access: Access) {
   const { requester, codecs } = access;
-  const list =
-    <T>(path: string) =>
-    (options: ReadOptions & { readonly prefix?: string } = {}) =>
-      requester.call<T>("GET", path, options, { query: { prefix: options.prefix } });
   return {
     /**
      * Reads a run: its status, input, output, open steps and waits, and its problem. After `wait` it gives the run as it is.
@@ -159,11 +155,23 @@ function reads(access: Access) {
       if (query.codeVersion !== undefined && codecs.length > 0) return listRuns(serviceOf(access, options), query);
       return requester.call<RunsOut>("GET", "/run", options, { query });
     },
+  };
+}
 
+function roster({ requester }: Access) {
+  return {
     /** Lists the workers that have polled in the last five minutes. */
-    listWorkers: list<WorkersOut>("/workers"),
-    /** Reads how many runs of each type wait for a worker. */
-    listQueues: list<QueuesOut>("/queues"),
+    listWorkers(options: ReadOptions & { readonly prefix?: string } = {}): Promise<WorkersOut> {
+      return requester.call("GET", "/workers", options, { query: { prefix: options.prefix } });
+    },
+
+    /** Reads how many runs of each type wait for a worker or have one. `types` are names of workflows and queues. */
+    listQueues(
+      options: ReadOptions & { readonly prefix?: string; readonly types?: readonly string[] } = {},
+    ): Promise<QueuesOut> {
+      const { prefix, types } = options;
+      return requester.call("GET", "/queues", options, { query: { prefix, types: types?.join() } });
+    },
   };
 }
 

@@ -58,12 +58,12 @@ class World {
     return this.#ask("workers", name, visible);
   }
 
-  queues(name = "", visible?: string[]): Promise<QueuesOut> {
-    return this.#ask("queues", name, visible);
+  queues(name = "", visible?: string[], types?: string[]): Promise<QueuesOut> {
+    return this.#ask("queues", name, visible, types);
   }
 
-  async #ask<T>(kind: "workers" | "queues", name: string, visible?: string[]): Promise<T> {
-    const question = { kind, name, limit: 100, olderMs: 0, ...(visible && { visible }) };
+  async #ask<T>(kind: "workers" | "queues", name: string, visible?: string[], types?: string[]): Promise<T> {
+    const question = { kind, name, limit: 100, olderMs: 0, ...(visible && { visible }), ...(types && { types }) };
     return (await this.inspector.inspect(question, { stale: false, minIndex: 0 }, 0)).record as T;
   }
 
@@ -217,4 +217,32 @@ test("queues are the types with pending or running runs, or with an active worke
   expect((await world.queues()).Queues).toEqual([{ Type: "idle", Pending: 0, Running: 0, Workers: 1 }, order, mail]);
   expect((await world.queues("order/")).Queues).toEqual([order]);
   expect((await world.queues("", ["shop:"])).Queues).toEqual([mail]);
+});
+
+describe("the backlog", () => {
+  test.each<[prefix: string, visible: string[] | undefined, types: string[] | undefined, backlog: number]>([
+    ["", undefined, undefined, 5],
+    ["shop:", undefined, undefined, 4],
+    ["shop:order/", undefined, undefined, 2],
+    ["idle:", undefined, undefined, 0],
+    ["shop:", undefined, ["shop:order", "shop:mail", "shop:idle"], 3],
+    ["", undefined, ["order"], 1],
+    ["", ["shop:"], undefined, 4],
+    ["shop:", ["shop:mail/", "order/"], undefined, 1],
+    ["", ["shop:", "shop:order/"], undefined, 4],
+  ])("of the prefix %j, for a token with %j and the types %j, is %i", async (prefix, visible, types, backlog) => {
+    const world = new World();
+    for (const id of ["order/1", "shop:order/1", "shop:order/2", "shop:orders/1", "shop:mail/1"]) world.start(id);
+    world.poll({ prefix: "shop:order/" });
+    expect((await world.queues(prefix, visible, types)).Backlog).toBe(backlog);
+  });
+
+  test("is right for a token and for named types, however many types others have", async () => {
+    const world = new World();
+    for (let n = 0; n < typeRowsMax; n++) world.start(`other:t${n}/1`);
+    world.start("shop:order/1");
+    expect(await world.queues("", ["shop:"])).toMatchObject({ Backlog: 1, Complete: true });
+    expect(await world.queues("shop:", undefined, ["shop:order"])).toMatchObject({ Backlog: 1, Complete: true });
+    expect((await world.queues()).Complete).toBe(false);
+  });
 });
