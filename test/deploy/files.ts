@@ -8,11 +8,24 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { onTestFinished } from "vitest";
+import { parseAllDocuments } from "yaml";
 import { projectDir } from "../../src/cli/local/project.js";
 
 export const run = promisify(execFile);
 export const deployFile = (name: string) => join(projectDir, "deploy", name);
 export const shipped = (name: string) => readFileSync(deployFile(name), "utf8");
+
+export interface Manifest {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly spec?: object;
+  readonly data?: Readonly<Record<string, string>>;
+}
+
+export function manifestsIn(yaml: string): Manifest[] {
+  return parseAllDocuments(yaml).map((document) => document.toJS() as Manifest);
+}
 
 /** A file after the changes that its comments ask for when the nodes speak HTTPS. */
 export function withHttps(name: string, caFile: string): string {
