@@ -42,7 +42,7 @@ const unknownKey: Meaning = {
 };
 const denied: Meaning = {
   kind: "denied",
-  text: "access is denied. Check that the credentials may list the bucket, and get, put and delete objects under this prefix",
+  text: "access is denied. Check that the bucket exists, and that the credentials may list it, and get, put and delete objects under this prefix",
 };
 const notS3: Meaning = { kind: "refused", text: "the endpoint does not answer as S3 does. Check its host and port" };
 

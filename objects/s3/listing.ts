@@ -21,12 +21,14 @@ export async function* listObjects(
   if (!canBeginKey(prefix) || !reachesRange(prefix, { prefix, after })) return;
   const failed = `Cannot list ${address.url}`;
   const range = { prefix: address.prefix + prefix, after: address.prefix + after };
-  let position = firstPosition(range);
+  const { asked, start } = beginningOf(range);
+  let position: Record<string, string> = start === undefined ? {} : { "start-after": start };
   for (;;) {
-    const query = { "list-type": "2", "encoding-type": "url", prefix: range.prefix, ...position };
+    const query = { "list-type": "2", "encoding-type": "url", prefix: asked, ...position };
     const { objects, next } = await send({ failed, method: "GET", key: "", query, signal, read: readPage });
     for (const { key, bytes } of objects.toSorted((a, b) => compareKeys(a.key, b.key))) {
       signal?.throwIfAborted();
+      if (!key.startsWith(range.prefix) && compareKeys(key, range.prefix) > 0) return;
       // Other tools mark a folder with an empty object whose key ends with a slash.
       if (isInRange(key, range) && flawOf(key) === undefined) yield { key: key.slice(address.prefix.length), bytes };
     }
@@ -37,10 +39,14 @@ export async function* listObjects(
   }
 }
 
-/** SeaweedFS skips the keys in `a/b/` if it starts after `a/b`. So the list starts one character earlier. */
-function firstPosition({ prefix, after }: Range): Record<string, string> {
+/**
+ * Asks for a little more than the range, because SeaweedFS has two faults. After `a/b` it skips the keys in `a/b/`, so the
+ * list starts one character earlier. With the prefix `a/b` and a start in `a/b/` it leaves out `a/bc`, so the prefix is `a/`.
+ */
+function beginningOf({ prefix, after }: Range): { readonly asked: string; readonly start?: string } {
   const start = after.replace(/[^/]$/u, "");
-  return start.startsWith(prefix) && start !== prefix ? { "start-after": start } : {};
+  if (!start.startsWith(prefix) || start === prefix) return { asked: prefix };
+  return { asked: prefix.slice(0, prefix.lastIndexOf("/") + 1), start };
 }
 
 function readPage({ body }: Incoming) {

@@ -12,7 +12,6 @@ import { freePorts, loopback } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";
 
 const startMsMax = 55_000;
-const requestMsMax = 5000;
 const parts = ["s3", "master", "volume", "filer"];
 const portFlags = parts.flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`]);
 
@@ -23,7 +22,7 @@ export class Seaweed {
   /** The whole bucket. Add `/prefix` for a store of its own. */
   readonly url = `s3://${this.bucket}`;
   readonly endpoint: string;
-  /** The endpoint, and credentials with all rights. */
+  /** The endpoint, and credentials that may read, list, write and delete. They cannot create a bucket. */
   readonly env: Readonly<Record<string, string>>;
   /** The same, with credentials that may only read and list. */
   readonly readerEnv: Readonly<Record<string, string>>;
@@ -37,17 +36,19 @@ export class Seaweed {
     this.#ports = ports;
     this.endpoint = `http://${loopback}:${ports[0]}`;
     const reader = newKeys();
-    this.env = this.#envOf(this.#admin);
+    const writer = newKeys();
+    this.env = this.#envOf(writer);
     this.readerEnv = this.#envOf(reader);
     const identities = [
       { name: "admin", credentials: [this.#admin], actions: ["Admin", "Read", "List", "Write"] },
+      { name: "writer", credentials: [writer], actions: ["Read", "List", "Write"] },
       { name: "reader", credentials: [reader], actions: ["Read", "List"] },
     ];
     writeFileSync(join(this.#dir, "s3.json"), JSON.stringify({ identities }));
     process.once("exit", this.#killAtExit);
   }
 
-  /** Resolves when the empty bucket accepts objects. */
+  /** Resolves when the empty bucket accepts objects. That takes 17 s, in which the server mostly waits. */
   static async open(): Promise<Seaweed> {
     const seaweed = new Seaweed(await freePorts(portFlags.length, new Set()));
     try {
@@ -59,7 +60,7 @@ export class Seaweed {
     return seaweed;
   }
 
-  /** Starts the server again after `stop`, with the same ports and data. It reads after 3 s, but writes only after 17 s. */
+  /** Starts the server again after `stop`, with the same ports and data. It takes as long as `open`. */
   async start(): Promise<void> {
     const logPath = join(this.#dir, "weed.log");
     const log = openSync(logPath, "w");
@@ -122,20 +123,21 @@ export class Seaweed {
     ];
   }
 
-  /** The port opens before the volumes are there, so only a write shows that the server is ready. */
+  /** Once the master has a volume, it holds back all writes until 15 s after its start. So only a second write tells. */
   async #isReady(child: ChildProcess): Promise<boolean> {
     if (child.exitCode !== null) throw new Error(`weed ended with ${child.exitCode}`);
     const { accessKey: accessKeyId, secretKey: secretAccessKey } = this.#admin;
     const client = new AwsClient({ accessKeyId, secretAccessKey, service: "s3", region: "us-east-1", retries: 0 });
     const ask = async (method: string, path: string, body: string | null = null) => {
-      const signal = AbortSignal.timeout(requestMsMax);
+      const signal = AbortSignal.timeout(startMsMax);
       const response = await client.fetch(`${this.endpoint}/${this.bucket}${path}`, { method, body, signal });
       await response.arrayBuffer();
       return response.ok;
     };
     try {
       const hasBucket = (await ask("HEAD", "")) || (await ask("PUT", ""));
-      return hasBucket && (await ask("PUT", "/ready", "ready")) && (await ask("DELETE", "/ready"));
+      const write = () => ask("PUT", "/ready", "ready");
+      return hasBucket && (await write()) && (await write()) && (await ask("DELETE", "/ready"));
     } catch {
       return false;
     }
