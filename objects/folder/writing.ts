@@ -36,7 +36,7 @@ async function create({ root, path }: { readonly root: string; readonly path: st
       if (attempt > 1) await makeFolder({ root, path: dirname(path) });
       return await open(path, "wx", 0o600);
     } catch (error) {
-      // A recursive mkdir reports a folder that vanishes under it as ENOTDIR.
+      // A recursive mkdir may report a folder that vanishes under it as ENOTDIR.
       if (!hasCode(error, ["ENOENT", "ENOTDIR"]) || attempt === folderAttemptsMax) throw error;
     }
   }

@@ -11,7 +11,7 @@ import { visible } from "./text.js";
 export const exits = {
   /** The command line or the input is wrong. */
   usage: 64,
-  /** The service refuses the content, or a backup is damaged. */
+  /** The service refuses the content, a backup is damaged, or an archive has a gap. */
   data: 65,
   notFound: 66,
   /** No node can be reached, or an object store cannot. */
@@ -51,6 +51,18 @@ export class Unfinished extends Error {
   constructor(cause: unknown, next: string) {
     super(textOf(cause), { cause });
     this.next = next;
+  }
+}
+
+/** The command will not go on, for a reason that no other error has. */
+export class Stopped extends Error {
+  readonly exitCode: number;
+  readonly advice: readonly string[];
+
+  constructor(exitCode: number, message: string, ...advice: readonly string[]) {
+    super(message);
+    this.exitCode = exitCode;
+    this.advice = advice;
   }
 }
 
@@ -99,6 +111,7 @@ export function isPassing(error: unknown): boolean {
 export function exitCodeOf(error: unknown): number {
   if (error instanceof Unfinished) return exitCodeOf(error.cause);
   if (error instanceof UsageError) return exits.usage;
+  if (error instanceof Stopped) return error.exitCode;
   if (error instanceof Failure) return 1;
   if (error instanceof StoreError) return byStoreError[error.kind];
   if ((error as NodeJS.ErrnoException).code === "EPIPE") return exits.brokenPipe;
@@ -135,6 +148,7 @@ function isEncoded({ code, details }: SlctError): boolean {
 function adviceOf(error: unknown): readonly string[] {
   if (error instanceof Unfinished) return [...adviceOf(error.cause), error.next];
   if (error instanceof UsageError) return error.next === undefined ? [] : [error.next];
+  if (error instanceof Stopped) return error.advice;
   if (!isSlctError(error)) return [];
   const { code, status } = error;
   if (isEncoded(error)) return ["Give the codec of this run: --codec FILE"];

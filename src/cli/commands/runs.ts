@@ -11,6 +11,7 @@ import { act, show, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 import { addChanges } from "./run-changes.js";
 import { addCheck } from "./run-check.js";
+import { addExport } from "./run-export.js";
 import { addReset, addSettle } from "./run-repairs.js";
 import { addAsk, addTell } from "./run-signals.js";
 import { addStream } from "./run-stream.js";
@@ -21,7 +22,7 @@ const priorityMax = 999_999_999;
 
 const groups: Readonly<Record<string, readonly ((run: Command) => void)[]>> = {
   "Start and use:": [addStart, addTell, addAsk, addResult, addVars, addStream],
-  "Inspect:": [addList, addShow, addWhy, addHistory, addCheck],
+  "Inspect:": [addList, addShow, addWhy, addHistory, addCheck, addExport],
   "Stop and repair:": [addChanges, addSettle, addReset, addFork],
 };
 

@@ -1,0 +1,80 @@
+/**
+ * `slct run export`: writes finished runs to a folder or a bucket, before retention deletes them.
+ */
+import { resolve } from "node:path";
+import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
+import { parseDuration } from "../../../protocol/duration.js";
+import { countText } from "../../../protocol/phrase.js";
+import type { Export } from "../archive/export.js";
+import { instant, key, time, whole } from "../arguments.js";
+import { noteOf } from "../errors.js";
+import { act, type Shell } from "../shell.js";
+
+/** These two bound the memory: an export holds one file, and the timelines of a few runs. */
+const fileBytesMax = 64 * 1024 * 1024;
+const timelineCharactersMax = 32 * 1024 * 1024;
+
+interface Flags {
+  readonly to: string;
+  readonly until?: number;
+  readonly prefix?: string;
+  readonly retention: string;
+  readonly acceptGap?: true;
+  readonly allowEncoded?: true;
+  readonly runsPerFile: number;
+}
+
+export function addExport(run: Command): void {
+  run
+    .command("export")
+    .description("append the finished runs to an archive of JSON lines, before retention deletes them")
+    .requiredOption("--to <url>", "a folder, or s3://BUCKET/PREFIX", key)
+    .option("--until <time>", "only runs that ended before then, or now (default: the last full hour)", untilOf)
+    .option("--prefix <text>", "only runs whose IDs begin like this", key)
+    .option("--retention <time>", "how long the nodes keep finished runs, to detect a gap", time, "7d")
+    .option("--accept-gap", "go on although runs may have been deleted before their export")
+    .option("--allow-encoded", "export runs that need a codec without their values and steps")
+    .option("--runs-per-file <n>", "an hour with more runs gets several files", whole(1), 50_000)
+    .action(act((shell, flags, command) => runExport(shell, flags, namespaceOf(command))));
+}
+
+function untilOf(text: string): number {
+  return text === "now" ? Infinity : instant(text);
+}
+
+function namespaceOf(command: CommandUnknownOpts): string {
+  return (command.optsWithGlobals()["namespace"] as string | undefined) ?? process.env["SLCT_NAMESPACE"] ?? "";
+}
+
+async function runExport({ client, out, signal, patient }: Shell, flags: Flags, namespace: string): Promise<void> {
+  // To load these would slow down the start of every command.
+  const { openObjectStore } = await import("../../../objects/open.js");
+  const { exportRuns } = await import("../archive/export.js");
+  const { hourOf } = await import("../archive/files.js");
+  const { to, until = hourOf(Date.now()), prefix = "" } = flags;
+  const store = openObjectStore(/^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`, process.env);
+  const warn = (message: string) => void process.stderr.write(noteOf(message));
+  const allowsEncoded = flags.allowEncoded ?? false;
+  const job: Export = {
+    source: { client, calls: await patient(), prefix, allowsEncoded, timelineCharactersMax, warn },
+    store,
+    namespace,
+    untilMs: until,
+    retentionMs: parseDuration(flags.retention) ?? 0,
+    acceptsGap: flags.acceptGap ?? false,
+    fileRunsMax: flags.runsPerFile,
+    fileBytesMax,
+    clock: Date.now,
+    signal,
+  };
+  let runs = 0;
+  for await (const written of exportRuns(job)) {
+    const { File, Runs } = written;
+    runs += Runs;
+    await out.done(written, File, `${File}: ${countText(Runs, "run")}`);
+  }
+  if (out.format !== "table") return;
+  await out.write(`${countText(runs, "run")} exported to ${store.url}.\n`);
+  if (flags.until === undefined)
+    await out.write("Runs of the current hour follow when it is over, or with --until now.\n");
+}

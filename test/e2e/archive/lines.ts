@@ -1,0 +1,19 @@
+/**
+ * Reads an archive of runs as another program would.
+ */
+import { gunzipSync } from "node:zlib";
+import type { ObjectStore } from "../../../objects/store.js";
+import type { RunOut } from "../../../protocol/runs.js";
+import type { Timeline } from "../../../src/cli/runs/tree.js";
+
+export type Line = Omit<RunOut, "Now"> & Timeline & { readonly Format: number; readonly Exact?: string };
+
+/** The lines of all files, in their order. */
+export async function linesIn(store: ObjectStore): Promise<Line[]> {
+  const lines: Line[] = [];
+  for await (const { key } of store.list("runs/")) {
+    const text = String(gunzipSync((await store.get(key)) ?? ""));
+    for (const line of text.trimEnd().split("\n")) lines.push(JSON.parse(line) as Line);
+  }
+  return lines;
+}
