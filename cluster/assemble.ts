@@ -13,6 +13,8 @@ import type { HandOut } from "../select/outcome.js";
 import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
+import { ContinuousBackup } from "./backup/continuous.js";
+import type { BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
 import { raftLimits, type NodeConfig, type RaftLimits } from "./config.js";
 import type { EventsFile } from "./disk/events-file.js";
@@ -24,13 +26,14 @@ import type { FileStatus } from "./health/file-alarms.js";
 import { Health, type Upkeep } from "./health/health.js";
 import type { Host } from "./host.js";
 import type { Peers } from "./links.js";
+import { seedOf } from "./members/cluster-mark.js";
 import { firstConfiguration, readConfiguration } from "./members/configuration.js";
 import { Members } from "./members/members.js";
 import { createMetrics, gaugesOf, type Measured, type Metrics } from "./metrics.js";
 import type { PeersOptions } from "./peers/mesh.js";
 import type { Leadership } from "./requests/proposals.js";
 import { Requests } from "./requests/requests.js";
-import { Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
+import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
 
 /** What the program around a node gives it, and is told by it. */
@@ -50,6 +53,8 @@ export interface NodeHooks {
   readonly onRestart?: () => void;
   /** The node was removed from the cluster: it should end, in order. Default: {@link onFatal}. */
   readonly onRemoved?: () => void;
+  /** Absent: the node takes no part in a continuous backup. */
+  readonly backup?: BackupTarget | undefined;
   /** Clocks and chance, if not those of the system. */
   readonly environment?: Environment;
   /** Other limits of the consensus core than the usual. */
@@ -92,6 +97,7 @@ export interface Rooms {
   readonly snapshots: Snapshots;
   readonly members: Members;
   readonly callbacks: Callbacks;
+  readonly backup: ContinuousBackup | undefined;
   readonly metrics: Metrics;
 }
 
@@ -101,22 +107,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
   const [{ identity, log, store, needsSnapshot }, { logger }] = [opened, hooks];
   const metrics = createMetrics(hooks.registry, gaugesOf(host));
   const raft = createRaft(config, opened, { random: host.environment.random, limits: hooks.raftLimits });
-  const health = new Health({
-    ...{ ...opened.upkeep, self: config.id, files: hooks.files },
-    others: () => raft.configuration.members.map(({ id }) => id).filter((id) => id !== config.id),
-    voters: () => votersOf(raft.configuration),
-    store,
-    logTimeMs: logTimeOf(store),
-    time: host.environment.time,
-    logger,
-    diskFreeMin: config.diskFreeMin,
-    timeoutMs: config.electionTicks * config.tickMs,
-    isOpen: () => config.isOpen === true && has(versionIn(store), "openAlarm"),
-    observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
-    onError: (error) => host.onFatal(error),
-  });
-  // Over when the node starts again with the records of another one.
-  if (needsSnapshot) health.alarms.raise("store_damaged", lostText);
+  const health = createHealth(host, { config, hooks, opened }, { raft, metrics });
   const requests = new Requests({
     host,
     config,
@@ -151,6 +142,7 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     health,
     timers: requests.timers,
     snapshots,
+    backupStatus: () => host.backup?.status(),
     logger,
     metrics,
     onRemoved: (text) => host.onRemoved(text),
@@ -163,7 +155,56 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     hooks,
     ended: metrics.callbacks,
   });
-  return { raft, health, requests, snapshots, members, callbacks, metrics };
+  const rooms = { raft, health, requests, snapshots, members, callbacks, metrics };
+  return { ...rooms, backup: createBackup(host, { config, hooks, opened }, rooms) };
+}
+
+interface Given {
+  readonly config: NodeConfig;
+  readonly hooks: NodeHooks;
+  readonly opened: Opened;
+}
+
+function createHealth(host: Host, given: Given, { raft, metrics }: Pick<Rooms, "raft" | "metrics">): Health {
+  const { config, hooks, opened } = given;
+  const [{ store, needsSnapshot }, { logger }] = [opened, hooks];
+  const health = new Health({
+    ...{ ...opened.upkeep, self: config.id, files: hooks.files },
+    others: () => raft.configuration.members.map(({ id }) => id).filter((id) => id !== config.id),
+    voters: () => votersOf(raft.configuration),
+    store,
+    logTimeMs: logTimeOf(store),
+    time: host.environment.time,
+    logger,
+    diskFreeMin: config.diskFreeMin,
+    timeoutMs: config.electionTicks * config.tickMs,
+    isOpen: () => config.isOpen === true && has(versionIn(store), "openAlarm"),
+    observeStall: (seconds) => metrics.stallSeconds.observe(seconds),
+    onError: (error) => host.onFatal(error),
+  });
+  // Over when the node starts again with the records of another one.
+  if (needsSnapshot) health.alarms.raise("store_damaged", lostText);
+  return health;
+}
+
+function createBackup(
+  host: Host,
+  { config, hooks, opened }: Given,
+  { raft, health, members }: Pick<Rooms, "raft" | "health" | "members">,
+): ContinuousBackup | undefined {
+  const [{ backup: target, logger }, { identity, log, store }, { id: self, clusterId }] = [hooks, opened, config];
+  if (target === undefined) return undefined;
+  const first = firstConfiguration(identity.members);
+  return new ContinuousBackup({
+    ...{ target, self, clusterId, raft, log, store, logger },
+    mark: () => seedOf(store),
+    others: () => members.board.others(),
+    header: (view) => snapshotHeader(view, { clusterId, first }),
+    stateHash: () => health.consistency.latest,
+    stampMs: () => host.stampMs(),
+    time: host.environment.time,
+    alarms: health.alarms,
+  });
 }
 
 /** Log time of the last applied entry, ms. */

@@ -6,6 +6,7 @@
  */
 import { Packr, RESERVE_START_SPACE } from "msgpackr";
 import { SlctError } from "../protocol/errors.js";
+import type { Entry } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type { Ref } from "../select/types.js";
 
@@ -51,6 +52,12 @@ export function encodeEntry(origin: Origin, command: Command): Buffer {
 /** Writes the time stamp into the entry. */
 export function stampEntry(entry: Uint8Array, nowMs: number): void {
   new DataView(entry.buffer, entry.byteOffset, entry.byteLength).setFloat64(1, nowMs);
+}
+
+/** The time stamp of an entry of a command, without decoding the rest. Undefined for other entries. */
+export function stampOf({ kind, data }: Entry): number | undefined {
+  if (kind !== undefined || data.length < headerBytes) return undefined;
+  return new DataView(data.buffer, data.byteOffset, data.byteLength).getFloat64(1);
 }
 
 export interface DecodedEntry {

@@ -4,39 +4,18 @@
  * Everything that arrives during a write goes into the next one, so one sync serves many requests (group commit). The leader sends entries
  * to its followers while it writes them itself; answers leave only after the write (Raft dissertation 10.2.1).
  */
-import { decodeEntry, type Origin } from "./codec.js";
 import { invariant } from "../protocol/invariant.js";
-import type { Machine } from "../select/machine.js";
-import { countOf, type Command } from "../select/command.js";
-import type { Applied } from "../select/outcome.js";
 import type { Raft } from "../raft/raft.js";
-import type { Configuration, Entry, Index, Message, NodeId, ReadState, Ready } from "../raft/types.js";
-import { applyConfiguration, forgetting, readConfiguration } from "./members/configuration.js";
+import type { Entry, Message, NodeId, ReadState, Ready } from "../raft/types.js";
+import { Applier, type ApplierHost, type ApplierParts } from "./applier.js";
 import { cpuMs, systemTime, type Time } from "./environment.js";
 import { failpoint } from "./failpoint.js";
 import type { LogStore, Store } from "./storage.js";
 
-/** An entry that this node has applied. */
-export interface AppliedEntry {
-  readonly index: number;
-  readonly term: number;
-  /** Log time, ms: it never goes back from one entry to the next. */
-  readonly nowMs: number;
-  readonly origin: Origin;
-  readonly command: Command;
-  readonly applied: Applied;
-}
-
-export interface DriverHost {
+export interface DriverHost extends ApplierHost {
   /** Called at the start of every turn: queued proposals go to Raft or to the leader. */
   beforeTurn(): void;
   send(message: Message): void;
-  /** Synchronous, in log order; the store already reflects the entry. */
-  onApplied(entry: AppliedEntry): void;
-  /** An entry changed the members; the record is in the store. */
-  onConfiguration(configuration: Configuration, at: { readonly index: number; readonly term: number }): void;
-  /** The first entry of `term` was applied: no entry of an earlier term can follow. */
-  onTerm(term: number): void;
   onReads(reads: readonly ReadState[]): void;
   /** These members need a snapshot. */
   onSnapshotsTo(ids: readonly NodeId[]): void;
@@ -60,13 +39,9 @@ export interface DriverMetrics {
   readonly applyCpuSeconds: Observer;
 }
 
-export interface DriverParts {
+export interface DriverParts extends ApplierParts {
   readonly raft: Raft;
   readonly log: LogStore;
-  readonly store: Store;
-  readonly machine: Machine;
-  /** Log time of the last applied entry. */
-  readonly nowMs: number;
   readonly host: DriverHost;
   readonly metrics: DriverMetrics;
   readonly time?: Time;
@@ -78,20 +53,15 @@ export interface DriverParts {
  */
 const applyEntriesMax = 256;
 const applyMsMax = 4;
-/** To decode an entry of more bytes is a step of its own. */
-const longBytes = 64 * 1024;
 
 /** After so long the disk counts as stuck, and its node must not go on as the leader. */
 const slowWriteMsMax = 2500;
-
-/** Origin of commands that no node proposed: they follow from another entry. */
-const nobody: Origin = { node: "", epoch: 0, seq: 0 };
 
 export class Driver {
   readonly #raft: Raft;
   readonly #log: LogStore;
   readonly #store: Store;
-  readonly #machine: Machine;
+  readonly #applier: Applier;
   readonly #host: DriverHost;
   readonly #metrics: DriverMetrics;
   readonly #time: Time;
@@ -107,25 +77,20 @@ export class Driver {
   #applyFrom = 0;
   /** The rest of the work on the entry at `#applyFrom`, once that has begun. */
   #steps: Iterator<void, void> | undefined;
-  #nowMs: number;
-  /** As of the last applied entry. */
-  #removed: ReadonlySet<NodeId>;
 
   constructor(parts: DriverParts) {
     this.#raft = parts.raft;
     this.#log = parts.log;
     this.#store = parts.store;
-    this.#machine = parts.machine;
-    this.#nowMs = parts.nowMs;
+    this.#applier = new Applier(parts);
     this.#host = parts.host;
     this.#metrics = parts.metrics;
     this.#time = parts.time ?? systemTime;
-    this.#removed = new Set(readConfiguration(parts.store)?.removed);
   }
 
   /** Log time of the last applied entry. */
   get nowMs(): number {
-    return this.#nowMs;
+    return this.#applier.nowMs;
   }
 
   /** There is something to do. Runs one turn soon for everything that has come by then. */
@@ -234,7 +199,7 @@ export class Driver {
     do {
       const entry = this.#committed[this.#applyFrom];
       invariant(entry !== undefined, "only entries that are there are applied");
-      this.#steps ??= this.#applyEntry(entry);
+      this.#steps ??= this.#applier.steps(entry);
       if (this.#steps.next().done !== true) continue;
       this.#steps = undefined;
       this.#applyFrom++;
@@ -245,47 +210,5 @@ export class Driver {
     // The CPU time includes other threads; this one used at most the time that passed.
     this.#metrics.applySeconds.observe(tookMs / 1000);
     this.#metrics.applyCpuSeconds.observe(Math.min(tookMs, cpuMs() - startedCpuMs) / 1000);
-  }
-
-  *#applyEntry(entry: Entry): Generator<void, void> {
-    if (entry.term !== this.#store.appliedTerm) this.#host.onTerm(entry.term);
-    if (entry.kind === "configuration") this.#configure(entry);
-    else if (entry.data.length === 0) this.#store.advance(entry.index, entry.term);
-    else yield* this.#applyCommand(entry);
-  }
-
-  *#applyCommand({ index, term, data }: Entry): Generator<void, void> {
-    const { nowMs, origin, command } = decodeEntry(data);
-    if (data.length > longBytes) yield;
-    if (nowMs > this.#nowMs) this.#nowMs = nowMs;
-    failpoint("driver.before-apply");
-    const applied = yield* this.#machine.steps({ index, nowMs: this.#nowMs, command });
-    const forgotten = this.#removed.has(origin.node) ? this.#forget([origin.node], index) : [];
-    failpoint("driver.after-apply");
-    this.#store.advance(index, term, countOf(command));
-    this.#host.onApplied({ index, term, nowMs: this.#nowMs, origin, command, applied });
-    for (const one of forgotten) this.#host.onApplied({ index, term, nowMs: this.#nowMs, ...one });
-  }
-
-  /** Changes the record of the members. The waits of a removed node end with the same entry. */
-  #configure({ index, term, data }: Entry): void {
-    failpoint("driver.before-configure");
-    const { before, after } = applyConfiguration(this.#store, data);
-    failpoint("driver.after-configure");
-    this.#removed = new Set(after.removed);
-    const forgotten = this.#forget(
-      after.removed.filter((id) => before?.removed.includes(id) !== true),
-      index,
-    );
-    this.#store.advance(index, term);
-    for (const one of forgotten) this.#host.onApplied({ index, term, nowMs: this.#nowMs, ...one });
-    this.#host.onConfiguration(after, { index, term });
-  }
-
-  #forget(nodes: readonly NodeId[], index: Index): readonly Pick<AppliedEntry, "origin" | "command" | "applied">[] {
-    return nodes.map((node) => {
-      const command = forgetting(node);
-      return { origin: nobody, command, applied: this.#machine.apply({ index, nowMs: this.#nowMs, command }) };
-    });
   }
 }

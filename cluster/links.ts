@@ -142,6 +142,22 @@ export interface NodeStatus extends HealthStatus {
   /** Wall clock when this was taken. */
   readonly atMs: number;
   readonly version: string;
+  /** Absent: it has no `--backup-to`, or an earlier status format than 3. */
+  readonly backup?: BackupStatus;
+}
+
+/** A member's part in the continuous backup. */
+export interface BackupStatus {
+  readonly url: string;
+  readonly isEncrypted: boolean;
+  /** It is the member that uploads. The others have zeros and no problem. */
+  readonly isUploading: boolean;
+  /** The last entry that a restore reaches; 0 if that is not known, or the backup waits for a snapshot. */
+  readonly index: Index;
+  /** The age of the oldest entry that a restore would lack. */
+  readonly lagMs: number;
+  /** Why the last attempt failed, for people. Empty if it did not. */
+  readonly problem: string;
 }
 
 export const snapshotSteps = ["offer", "wanted", "done", "failed"] as const;
@@ -203,6 +219,8 @@ export const alarmKinds = [
   // From status format 2 on.
   "bad_file",
   "tokens_differ",
+  // From status format 3 on.
+  "backup_behind",
 ] as const;
 
 export type AlarmKind = (typeof alarmKinds)[number];

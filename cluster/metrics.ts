@@ -6,6 +6,7 @@ import { keys } from "../select/keys.js";
 import type { Machine } from "../select/machine.js";
 import type { Meta, StatusCounts, ValueCounts } from "../select/types.js";
 import type { Raft } from "../raft/raft.js";
+import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { DriverMetrics } from "./driver.js";
 import type { Health } from "./health/health.js";
@@ -44,6 +45,9 @@ const gauges = {
   slct_peer_queue_bytes: "Bytes queued to peers",
   slct_store_bytes: "Size of the records on disk, measured twice a minute",
   slct_disk_free_bytes: "Free space of the disk of the data directory; 0 when it is not watched",
+  slct_backup_lag_seconds:
+    "Age of the oldest entry that the continuous backup lacks, on the node that uploads it; 0 on the other nodes",
+  slct_backup_index: "Last entry that a restore of the continuous backup reaches, on the node that uploads it; else 0",
 } as const;
 
 export type GaugeName = keyof typeof gauges;
@@ -75,6 +79,7 @@ export interface Measured {
   readonly members: Members;
   readonly requests: Requests;
   readonly callbacks: Callbacks;
+  readonly backup: ContinuousBackup | undefined;
   readonly peerQueueBytes: number;
 }
 
@@ -95,6 +100,7 @@ export function gaugesOf(node: Measured): Gauges {
 function readGauges(node: Measured): Readonly<Record<GaugeName, number>> {
   const { raft, log, store, machine, health, members, requests } = node;
   const voters = members.all.filter(({ voter }) => voter).length;
+  const backup = node.backup?.status();
   return {
     slct_raft_term: raft.term,
     slct_raft_leader: raft.role === "leader" ? 1 : 0,
@@ -117,6 +123,8 @@ function readGauges(node: Measured): Readonly<Record<GaugeName, number>> {
     slct_peer_queue_bytes: node.peerQueueBytes,
     slct_store_bytes: members.board.dbBytes,
     slct_disk_free_bytes: health.status().diskFreeBytes ?? 0,
+    slct_backup_lag_seconds: (backup?.lagMs ?? 0) / 1000,
+    slct_backup_index: backup?.index ?? 0,
   };
 }
 

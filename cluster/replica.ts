@@ -8,10 +8,12 @@ import type { AnswerOf } from "../select/outcome.js";
 import { votersOf } from "../raft/configuration.js";
 import type { Raft } from "../raft/raft.js";
 import type { Configuration, Message, NodeId, ReadState, Ready, Term } from "../raft/types.js";
+import type { AppliedEntry } from "./applier.js";
 import { assemble, logTimeOf, type NodeHooks, type OpenLinks, type Opened, type RoomsHost } from "./assemble.js";
+import type { ContinuousBackup } from "./backup/continuous.js";
 import type { Callbacks } from "./callbacks/callbacks.js";
 import type { NodeConfig } from "./config.js";
-import { Driver, type AppliedEntry, type DriverHost } from "./driver.js";
+import { Driver, type DriverHost } from "./driver.js";
 import { systemEnvironment, type Cancel, type Environment } from "./environment.js";
 import type { Health } from "./health/health.js";
 import type { Host } from "./host.js";
@@ -42,6 +44,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
   readonly snapshots: Snapshots;
   readonly members: Members;
   readonly callbacks: Callbacks;
+  readonly backup: ContinuousBackup | undefined;
   readonly #config: NodeConfig;
   readonly #hooks: NodeHooks;
   readonly #opened: Opened;
@@ -64,13 +67,15 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.#config = config;
     this.#hooks = hooks;
     this.#opened = opened;
-    const { raft, health, requests, snapshots, members, callbacks, metrics } = assemble(this, config, hooks, opened);
+    const rooms = assemble(this, config, hooks, opened);
+    const { raft, health, requests, snapshots, members, callbacks, backup, metrics } = rooms;
     this.raft = raft;
     this.health = health;
     this.requests = requests;
     this.snapshots = snapshots;
     this.members = members;
     this.callbacks = callbacks;
+    this.backup = backup;
     this.#metrics = metrics;
     const { time } = this.environment;
     this.#driver = new Driver({ raft, log, store, machine, nowMs: logTimeOf(store), host: this, time, metrics });
@@ -244,7 +249,8 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
       this.health.close();
       throw error;
     }
-    this.#timers = [time.every(tickMs, () => this.#tick()), time.every(compactMs, () => this.snapshots.compactLog())];
+    const compact = () => this.snapshots.compactLog(this.backup?.needs ?? []);
+    this.#timers = [time.every(tickMs, () => this.#tick()), time.every(compactMs, compact)];
     this.members.follow();
     // Alone there is nobody to wait for.
     if (votersOf(this.raft.configuration).join() === id) this.raft.campaign();
@@ -277,6 +283,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.health.close();
     await this.#driver.close();
     await this.#opened.events?.write({ ...this.requests.feed.end(), applied: this.store.appliedIndex });
+    await this.backup?.close();
     await this.snapshots.close();
     await this.#peers?.close();
     await this.log.close();
@@ -291,6 +298,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.requests.sweep();
     this.members.duties.tick();
     this.snapshots.tick();
+    this.backup?.tick();
     this.members.catchUp.observe();
     // An idle node has many ticks and nothing to do in them.
     if (this.raft.hasReady() || this.requests.proposals.count > 0) this.wake();

@@ -6,27 +6,20 @@
  * is, also after a crash or when the disk is full.
  */
 import { constants, existsSync } from "node:fs";
-import { access, cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import { Raft } from "../raft/raft.js";
-import type { Configuration, Index, NodeId, Term } from "../raft/types.js";
+import type { Index, NodeId, Term } from "../raft/types.js";
 import { invariant } from "../protocol/invariant.js";
-import { Machine } from "../select/machine.js";
-import { logTimeOf } from "./assemble.js";
-import { raftLimits } from "./config.js";
 import { readIdentity, type Identity } from "./disk/identity.js";
 import { lockDirectory, lockName, type DirectoryLock } from "./disk/lock.js";
 import { lostAndFound } from "./disk/owner.js";
 import { StorageError } from "./disk/storage-error.js";
-import { Driver, type DriverHost } from "./driver.js";
 import { SegmentLog } from "./log/segment-log.js";
-import { firstConfiguration, readConfiguration } from "./members/configuration.js";
-import { writeArchive } from "./snapshots/archive.js";
+import { firstConfiguration } from "./members/configuration.js";
+import { Replay, saveArchive } from "./replay.js";
 import { openStore } from "./snapshots/open-store.js";
-import { snapshotHeader } from "./snapshots/snapshots.js";
 import type { LogStore } from "./storage.js";
 import type { LevelStore } from "./store/level-store.js";
-import { loadIndexes } from "./store/load-indexes.js";
 
 /** The end of the log. Of several survivors, the one with the highest term, then index, has the most. */
 export interface Rescued {
@@ -38,6 +31,7 @@ export interface Rescued {
 }
 
 const segmentBytes = 1024 * 1024;
+const readBytes = 1024 * 1024;
 const overlayBytesMax = 32 * 1024 * 1024;
 const ignore = () => undefined;
 
@@ -113,48 +107,18 @@ async function archiveAll(identity: Identity, { copy, file }: Readonly<Record<"c
     const options = { dataDir: copy, log, overlayBytesMax, onError: ignore, logger: { info: ignore, warn: ignore } };
     ({ store } = await openStore({ ...options, hasOthers: false }));
     const confirmed = Math.max(log.hardState.commitIndex, store.appliedIndex);
-    await applyAll({ nodeId, log, store, first });
-    const view = await store.readView();
-    try {
-      const pieces = writeArchive(view, snapshotHeader(view, { clusterId, first }));
-      await writeFile(file, pieces, { mode: 0o600, flush: true });
-    } finally {
-      await view.close();
-    }
-    return { nodeId, term: view.term, index: view.index, unconfirmed: view.index - confirmed };
+    await applyAll(log, store);
+    await saveArchive(store, file, { clusterId, first });
+    return { nodeId, term: store.appliedTerm, index, unconfirmed: index - confirmed };
   } finally {
     await Promise.allSettled([store?.close(), log.close()]);
   }
 }
 
-interface Parts {
-  readonly nodeId: NodeId;
-  readonly log: LogStore;
-  readonly store: LevelStore;
-  readonly first: Configuration;
-}
-
-/** Runs the loop of a node that has no links and no clock, and takes its whole log for committed. */
-async function applyAll({ nodeId, log, store, first }: Parts): Promise<void> {
-  const { appliedIndex } = store;
-  const commitIndex = log.lastIndex();
-  invariant(appliedIndex <= commitIndex, `the log ends at ${commitIndex}, but ${appliedIndex} is applied`);
-  if (appliedIndex === commitIndex) return;
-  const machine = new Machine(store);
-  await loadIndexes(store, machine);
-  const raft = new Raft({
-    ...{ id: nodeId, log, appliedIndex, hardState: { ...log.hardState, commitIndex } },
-    ...{ configuration: readConfiguration(store) ?? first, electionTicks: 10, heartbeatTicks: 1, random: () => 0 },
-    ...raftLimits,
-  });
-  const none = { observe: ignore };
-  const metrics = { syncSeconds: none, batchEntries: none, applySeconds: none, applyCpuSeconds: none };
-  await new Promise<void>((done, onFatal) => {
-    const host: DriverHost = {
-      ...{ beforeTurn: ignore, send: ignore, onApplied: ignore, onConfiguration: ignore, onTerm: ignore },
-      ...{ onReads: ignore, onSnapshotsTo: ignore, onInstall: ignore, onFatal },
-      onProgress: (index) => void (index === commitIndex && done()),
-    };
-    new Driver({ raft, log, store, machine, nowMs: logTimeOf(store), host, metrics }).wake();
-  });
+async function applyAll(log: LogStore, store: LevelStore): Promise<void> {
+  const lastIndex = log.lastIndex();
+  invariant(store.appliedIndex <= lastIndex, `the log ends at ${lastIndex}, but ${store.appliedIndex} is applied`);
+  const replay = await Replay.open(store);
+  while (store.appliedIndex < lastIndex)
+    await replay.apply(log.entries(store.appliedIndex + 1, lastIndex + 1, readBytes));
 }

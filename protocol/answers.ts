@@ -330,6 +330,20 @@ export interface NodeOut {
   readonly Alarms: readonly AlarmOut[];
 }
 
+/** The continuous backup, as the member that uploads it reports. */
+export interface BackupOut {
+  readonly URL: string;
+  /** The member that uploads, normally the leader. */
+  readonly Node: string;
+  readonly Encrypted: boolean;
+  /** The last entry that a restore reaches. 0 while that is not known, or the backup waits for a snapshot. */
+  readonly Index: number;
+  /** The age of the oldest entry that a restore would lack. */
+  readonly LagMs: number;
+  /** Why the last attempt to upload or to delete failed. */
+  readonly Problem?: string;
+}
+
 /** The cluster and its members. */
 export interface ClusterOut {
   readonly ID: string;
@@ -340,6 +354,8 @@ export interface ClusterOut {
   readonly Removed: readonly string[];
   /** A change of the members is not committed yet. */
   readonly Changing: boolean;
+  /** Absent if no reachable member uploads a continuous backup. */
+  readonly Backup?: BackupOut;
 }
 
 /**

@@ -132,6 +132,7 @@ export type {
 } from "../protocol/requests.js";
 export type {
   AlarmOut,
+  BackupOut,
   CaseOut,
   ChannelOut,
   ChannelsDeletedOut,

@@ -6,17 +6,22 @@
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import type { ApiLimits } from "../api/rules.js";
+import type { BackupTarget } from "../cluster/backup/uploader.js";
 import type { NodeConfig } from "../cluster/config.js";
 import { parseAllow } from "../cluster/callbacks/guard.js";
 import { urlHost } from "../api/addresses.js";
 import { entryBytesMax } from "../cluster/codec.js";
+import { openObjectStore } from "../objects/open.js";
 import { nearest } from "../protocol/near.js";
+import { readBackupKeys } from "./backup-keys.js";
 import { SecretError, type Option } from "./option-kinds.js";
 import { flagOf, options, variableOf, type OptionName, type Values } from "./options.js";
 
 export interface Config {
   readonly node: NodeConfig;
   readonly api: ApiConfig;
+  /** Absent: no continuous backup. */
+  readonly backup?: BackupTarget;
   readonly logLevel: Values["logLevel"];
   readonly logFormat: Values["logFormat"];
   /** Values that the node lowers or ignores, for its log. */
@@ -51,11 +56,10 @@ export class ConfigError extends Error {
 
 const names = Object.keys(options) as OptionName[];
 
+type Variables = Readonly<Record<string, string | undefined>>;
+
 /** @throws ConfigError with all problems at once */
-export function parseConfig(source: {
-  readonly argv: readonly string[];
-  readonly env: Readonly<Record<string, string | undefined>>;
-}): Config {
+export function parseConfig(source: { readonly argv: readonly string[]; readonly env: Variables }): Config {
   const problems: string[] = [];
   const variables = readVariables(source.env, new Set(names.map(variableOf)), problems);
   const flags = readFlags(source.argv, new Map(names.map((name) => [flagOf(name), options[name]])), problems);
@@ -68,12 +72,13 @@ export function parseConfig(source: {
     else if (!given) problems.push(`--${flagOf(name)} (or ${variableOf(name)}) is missing: ${option.about}`);
   }
   readSecretsFile(values, problems);
+  const backup = readBackup(values, source.env, problems);
   problems.push(...contradictions(values));
   if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
   // Release 0.1.0 had only `--attempts-max`, for callbacks too.
   const areCounted = isGiven("attemptsMax") && !isGiven("callbackRetryMs");
-  return assemble(values as Values, areCounted);
+  return { ...assemble(values as Values, areCounted), ...(backup && { backup }) };
 }
 
 /** Reads the keys of callbacks, if they are in a file. */
@@ -90,6 +95,22 @@ function readSecretsFile(values: Partial<Values>, problems: string[]): void {
   }
 }
 
+/** Reads the keys of the backup. It makes no request to the store: a node starts also while that is down. */
+function readBackup(values: Partial<Values>, env: Variables, problems: string[]): BackupTarget | undefined {
+  const { backupTo, backupKeyFile, backupIntervalMs: intervalMs = 0, backupKeep: keepMs = 0 } = values;
+  if (backupTo === undefined) return undefined;
+  const attempt = <T>(flag: string, read: () => T): T | undefined => {
+    try {
+      return read();
+    } catch (error) {
+      return void problems.push(`${flag}: ${(error as Error).message}`);
+    }
+  };
+  const objects = attempt("--backup-to", () => openObjectStore(backupTo, env));
+  const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
+  return objects && keys && { objects, keys, intervalMs, keepMs };
+}
+
 /** Options for data that go into one log entry. A larger value is allowed, as in earlier versions, but has no effect. */
 const entryOptions = ["bodyBytesMax", "callbackResponseBytesMax"] as const;
 
@@ -98,7 +119,8 @@ function warningsOf(values: Values): string[] {
     .filter((name) => values[name] > entryBytesMax)
     .map((name) => `--${flagOf(name)} is ${values[name]}, but an entry of the log has at most ${entryBytesMax} bytes`);
   const ignored = values.ingressWorkers > 0 ? ["--ingress-workers has no effect: the node serves HTTP itself"] : [];
-  return [...lowered, ...ignored];
+  const isKeyUnused = values.backupKeyFile !== undefined && values.backupTo === undefined;
+  return [...lowered, ...ignored, ...(isKeyUnused ? ["--backup-key-file has no effect without --backup-to"] : [])];
 }
 
 /** Problems between values. A value that is wrong itself is absent here, and reported already. */

@@ -2,6 +2,7 @@
  * The kinds of option values. Each one parses a text, or throws an error that tells what would be right.
  */
 import { baseUrl, isPeerAddress, memberIdPattern } from "../api/addresses.js";
+import { parseDuration } from "../protocol/duration.js";
 import type { Address } from "../raft/types.js";
 
 /** One option. If `read` throws, the message of the error completes "must be …". */
@@ -49,6 +50,22 @@ export function text(declared: Pick<Option<string>, "default" | "unit" | "about"
 /** A file, or none. */
 export function path(declared: Pick<Option<string>, "about">): Option<string | undefined> {
   return { ...declared, read: (written) => written || undefined, default: "", unit: "path" };
+}
+
+/** The URL of an object store, or none. The store checks it. */
+export function url(declared: Pick<Option<string>, "about">): Option<string | undefined> {
+  return { ...path(declared), unit: "URL" };
+}
+
+/** Read as milliseconds. */
+export function duration(declared: Readonly<Record<"default" | "min" | "about", string>>): Option<number> {
+  const { min, about } = declared;
+  const read = (written: string) => {
+    const ms = parseDuration(written) ?? NaN;
+    if (!(ms >= (parseDuration(min) ?? 0))) throw new Error(`a time of at least ${min} with a unit, such as 36h or 7d`);
+    return ms;
+  };
+  return { read, default: declared.default, unit: "time", about: `${about} (at least ${min})` };
 }
 
 /** `host:port`, or nothing. */

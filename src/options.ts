@@ -11,6 +11,7 @@ import {
   bytes,
   choice,
   decimal,
+  duration,
   flag,
   hostName,
   integer,
@@ -20,6 +21,7 @@ import {
   path,
   secret,
   text,
+  url,
   type Option,
 } from "./option-kinds.js";
 
@@ -245,6 +247,22 @@ export const options = {
     min: 0,
     max: 1,
     about: "random part of a backoff: with 0.2 it is up to 20 % shorter or longer",
+  }),
+
+  backupTo: url({
+    about: "where the [continuous backup](backup.md) goes: `s3://bucket/prefix` or `file:/folder`",
+  }),
+  backupKeyFile: path({ about: "file with the keys that encrypt this backup; the first one encrypts new objects" }),
+  backupKeep: duration({
+    default: "7d",
+    min: "1s",
+    about: "how far back a restore reaches; older objects are deleted",
+  }),
+  backupIntervalMs: integer("ms", {
+    default: 1000,
+    min: 50,
+    max: hourMs,
+    about: "time between two uploads of the log",
   }),
 
   hostSessions: integer("count", {

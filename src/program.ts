@@ -78,6 +78,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     logger,
     registry,
     onFatal,
+    backup: config.backup,
     files: () => credentials.status(),
     render: (handOut) => {
       tokens.checkCall(handOut.state);

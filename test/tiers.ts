@@ -74,7 +74,7 @@ export const tiers: readonly Tier[] = [
       ...["e2e/soak", "e2e/crash-sites", "sdk/process/wide", "sdk/process/messages"],
       ...below("e2e", "conservation", "disk/failing-disk", "disk/unwritable-log", "disasters/volume"),
       ...["e2e/chaos-operator", "e2e/sdk/leaving-node", "cluster/disk/enospc", "cluster/disk/process"],
-      ...below("cluster", "snapshots/restore", "snapshots/snapshot"),
+      ...below("cluster", "backup/restore", "backup/upload", "snapshots/restore", "snapshots/snapshot"),
       ...below("cluster/members", "changes", "members"),
       ...below(
         "cluster/store",
@@ -104,7 +104,11 @@ export const tiers: readonly Tier[] = [
       ...below("deploy", "monitoring", "readers"),
     ],
   },
-  { name: "integrations", runs: "alone", paths: ["e2e/cli/terminal", "e2e/clients/", "deploy/https"] },
+  {
+    name: "integrations",
+    runs: "alone",
+    paths: ["e2e/cli/terminal", "e2e/clients/", "e2e/disasters/lost-cluster", "deploy/https"],
+  },
   {
     name: "e2e:isolated",
     runs: "isolated",

@@ -612,6 +612,23 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
         items: { type: "string" },
       },
       Changing: { description: "A change of the members is not committed yet.", type: "boolean" },
+      Backup: {
+        description: "Absent if no reachable member uploads a continuous backup.",
+        type: "object",
+        properties: {
+          URL: { type: "string" },
+          Node: { description: "The member that uploads, normally the leader.", type: "string" },
+          Encrypted: { type: "boolean" },
+          Index: {
+            description:
+              "The last entry that a restore reaches. 0 while that is not known, or the backup waits for a snapshot.",
+            type: "integer",
+          },
+          LagMs: { description: "The age of the oldest entry that a restore would lack.", type: "integer" },
+          Problem: { description: "Why the last attempt to upload or to delete failed.", type: "string" },
+        },
+        required: ["URL", "Node", "Encrypted", "Index", "LagMs"],
+      },
     },
     required: ["ID", "ClusterVersion", "Nodes", "Removed", "Changing"],
   },

@@ -5,10 +5,10 @@
  */
 import { inboxChannel } from "../../protocol/names.js";
 import { shownCase } from "../run-traits.js";
-import type { Event, JournalRecord, Node } from "../../cluster/node.js";
+import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
-import type { CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
+import type { BackupOut, CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
 import { limitOut, needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";
@@ -238,6 +238,7 @@ export function eventOut(event: Event): EventOut {
 }
 
 export function clusterOut(cluster: Awaited<ReturnType<Node["cluster"]>>): ClusterOut {
+  const Backup = backupOut(cluster.nodes);
   return {
     ID: cluster.id,
     ClusterVersion: cluster.version,
@@ -266,5 +267,22 @@ export function clusterOut(cluster: Awaited<ReturnType<Node["cluster"]>>): Clust
     })),
     Removed: cluster.removed,
     Changing: cluster.changing,
+    ...(Backup && { Backup }),
+  };
+}
+
+function backupOut(nodes: readonly MemberStatus[]): BackupOut | undefined {
+  const uploading = nodes.filter(({ reachable, backup }) => reachable && backup?.isUploading === true);
+  // A leader that was replaced may not know it yet.
+  const { id = "", backup } = uploading.sort((a, b) => b.term - a.term)[0] ?? {};
+  if (backup === undefined) return undefined;
+  const { url, isEncrypted, index, lagMs, problem } = backup;
+  return {
+    URL: url,
+    Node: id,
+    Encrypted: isEncrypted,
+    Index: index,
+    LagMs: lagMs,
+    ...(problem && { Problem: problem }),
   };
 }

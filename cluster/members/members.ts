@@ -16,7 +16,7 @@ import { setBackText, strangerText, type Instances } from "../disk/instances.js"
 import type { Refusals } from "../disk/refusals.js";
 import type { Health } from "../health/health.js";
 import type { Host } from "../host.js";
-import type { Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
+import type { BackupStatus, Ban, ClusterMark, Frame, NodeStatus, Peers, Versions } from "../links.js";
 import type { ClusterStatus } from "../node.js";
 import type { Timers } from "../requests/timers.js";
 import type { LogStore, Store } from "../storage.js";
@@ -45,6 +45,7 @@ export interface MembersOptions {
   readonly health: Health;
   readonly timers: Timers;
   readonly snapshots: { readonly arriving: boolean };
+  readonly backupStatus: () => BackupStatus | undefined;
   readonly logger: Logger;
   readonly metrics: { readonly leaderChanges: Counter; readonly silenceSeconds: Histogram };
   /** This node was removed from the cluster, for good; called once. */
@@ -256,6 +257,7 @@ export class Members {
   #ownStatus(): OwnStatus {
     const { identity, instances, raft, store, version } = this.#options;
     const { role, term, leader, lastIndex, commitIndex } = raft.status();
+    const backup = this.#options.backupStatus();
     return {
       id: this.self.id,
       instance: identity.instance,
@@ -269,6 +271,7 @@ export class Members {
       commitIndex,
       appliedIndex: store.appliedIndex,
       flushedIndex: store.flushedIndex,
+      ...(backup && { backup }),
     };
   }
 }

@@ -99,7 +99,7 @@ export class StatusBoard {
   async all(): Promise<MemberStatus[]> {
     const [stateHash] = await Promise.all([this.#options.health.consistency.hash(), this.#measure()]);
     const nowMs = this.#time.nowMs();
-    const { self, members, isUp, instances, otherData } = this.#options;
+    const { self, members, instances, otherData } = this.#options;
     const all = this.#withSelf(members()).map((member): MemberStatus => {
       const { id, voter, peer } = member;
       if (id === self.id) return { ...this.#own(), stateHash, voter, peer, lagMs: 0, skewMs: 0, reachable: true };
@@ -108,9 +108,15 @@ export class StatusBoard {
       const heard = this.#heard.get(id);
       if (heard === undefined) return { ...silent, ...member, instance: instances.get(id) ?? "" };
       const lagMs = Math.round(nowMs - heard.receivedMs);
-      return { ...heard.status, voter, peer, lagMs, skewMs: heard.skewMs, reachable: isUp(id) && lagMs < silentMs };
+      return { ...heard.status, voter, peer, lagMs, skewMs: heard.skewMs, reachable: this.#isReachable(id, heard) };
     });
     return all.sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /** The last status of each other member that is reachable. */
+  others(): NodeStatus[] {
+    const heard = [...this.#heard].filter(([id, one]) => this.#isReachable(id, one));
+    return heard.map(([, { status }]) => status);
   }
 
   /** In its last status, if there is one. */
@@ -127,6 +133,10 @@ export class StatusBoard {
   close(): void {
     this.#closed = true;
     this.#cancel();
+  }
+
+  #isReachable(id: NodeId, { receivedMs }: Heard): boolean {
+    return this.#options.isUp(id) && this.#time.nowMs() - receivedMs < silentMs;
   }
 
   /** A node that is not yet a member, or was removed, shows itself as well. */

@@ -21,14 +21,14 @@ import {
 } from "./frame-encoder.js";
 import { instancePattern } from "../disk/instances.js";
 import { FrameError, MsgpackReader } from "./msgpack-reader.js";
-import type { Forward, Frame, NodeStatus, MembershipAnswer, MembershipRequest } from "../links.js";
+import type { BackupStatus, Forward, Frame, NodeStatus, MembershipAnswer, MembershipRequest } from "../links.js";
 import { snapshotSteps, alarmKinds, type Alarm } from "../links.js";
 
 /** Elections raise the term by one, so they never get this far. A later term would leave no room for elections. */
 const termMax = 2 ** 48;
 const idBytesMax = 512;
 const textBytesMax = 4096;
-const fieldsMax = 24;
+const fieldsMax = 26;
 
 /**
  * @param bytes one whole frame without its length and checksum; the result refers to parts of it
@@ -43,7 +43,8 @@ export function decodeFrame(bytes: Buffer): Frame {
   const fields = reader.array(fieldsMax);
   const kind = oneOf(kinds, reader);
   const isFormat2 = (kind === "status" || kind === "pulses") && fields === fieldCounts[kind] + 1;
-  if (fields !== fieldCounts[kind] && kind !== "raft" && !isFormat2)
+  const isFormat3 = kind === "status" && fields === fieldsWithBackup;
+  if (fields !== fieldCounts[kind] && kind !== "raft" && !isFormat2 && !isFormat3)
     throw new FrameError(`${kind} with ${fields} fields`);
   const frame = decodeFields(kind, fields, reader, blobs);
   reader.end();
@@ -52,6 +53,7 @@ export function decodeFrame(bytes: Buffer): Frame {
 }
 
 const fieldCounts = { raft: 0, forward: 5, refused: 5, status: 19, ask: 6, told: 5, snapshot: 6, pulses: 2 } as const;
+const fieldsWithBackup = 26;
 const messageFieldCounts = {
   RequestVote: 9,
   RequestVoteResponse: 7,
@@ -106,7 +108,7 @@ function decodeFields(kind: Frame["kind"], fields: number, reader: MsgpackReader
       return { kind, epoch, term, seqs, reason };
     }
     case "status":
-      return { kind, status: decodeStatus(reader, fields > fieldCounts.status) };
+      return { kind, status: decodeStatus(reader, fields) };
     case "pulses":
       return { kind, pulses: decodePulses(reader, fields > fieldCounts.pulses) };
     case "ask":
@@ -222,7 +224,8 @@ function decodeHint(reader: MsgpackReader): ConflictHint | undefined {
   return { index: reader.uint(), term: reader.uint(termMax) };
 }
 
-function decodeStatus(reader: MsgpackReader, hasTokens: boolean): NodeStatus {
+function decodeStatus(reader: MsgpackReader, fields: number): NodeStatus {
+  const [hasTokens, hasBackup] = [fields > fieldCounts.status, fields === fieldsWithBackup];
   const who = { id: reader.string(idBytesMax), api: reader.string(textBytesMax), role: oneOf(roles, reader) };
   const term = reader.uint(termMax);
   const leader = reader.nil() ? null : reader.string(idBytesMax);
@@ -246,8 +249,14 @@ function decodeStatus(reader: MsgpackReader, hasTokens: boolean): NodeStatus {
     instances: decodeInstances(reader),
     ...(reader.nil() ? {} : { diskFreeBytes: reader.float() }),
     alarms: decodeAlarms(reader),
-    ...(hasTokens && { tokens: reader.string(textBytesMax) }),
+    ...(hasTokens && !(hasBackup && reader.nil()) && { tokens: reader.string(textBytesMax) }),
+    ...(hasBackup && { backup: decodeBackup(reader) }),
   };
+}
+
+function decodeBackup(reader: MsgpackReader): BackupStatus {
+  const target = { url: reader.string(textBytesMax), isEncrypted: reader.bool(), isUploading: reader.bool() };
+  return { ...target, index: reader.uint(), lagMs: reader.uint(), problem: reader.string(textBytesMax) };
 }
 
 function decodeAlarms(reader: MsgpackReader): Alarm[] {

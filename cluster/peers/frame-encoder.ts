@@ -228,7 +228,10 @@ function encodeStatus(status: NodeStatus, fields: Field[]): void {
   fields.push(status.instance, status.instances.flat());
   fields.push(status.diskFreeBytes ?? null);
   fields.push(status.alarms.flatMap(({ kind, sinceMs, about }) => [alarmKinds.indexOf(kind), sinceMs, about]));
-  if (status.tokens !== undefined) fields.push(status.tokens);
+  const { tokens, backup } = status;
+  if (tokens !== undefined || backup !== undefined) fields.push(tokens ?? null);
+  if (backup !== undefined)
+    fields.push(backup.url, backup.isEncrypted, backup.isUploading, backup.index, backup.lagMs, backup.problem);
 }
 
 function countedPrefixes({ prefixes }: Pulse): (number | string)[] {
@@ -248,9 +251,11 @@ export type Formats = Readonly<Record<"status" | "pulses", number>>;
 export function inFormats(frame: Frame, formats: Formats): Frame {
   if (frame.kind === "pulses" && formats.pulses === 1)
     return { ...frame, pulses: frame.pulses.map(({ worker }) => ({ worker, prefixes: [""] })) };
-  if (frame.kind !== "status" || formats.status > 1) return frame;
-  const alarms = frame.status.alarms.filter(({ kind }) => alarmKinds.indexOf(kind) <= alarmKinds.indexOf("open"));
+  if (frame.kind !== "status" || formats.status > 2) return frame;
+  const lastKnown = alarmKinds.indexOf(formats.status === 1 ? "open" : "tokens_differ");
+  const alarms = frame.status.alarms.filter(({ kind }) => alarmKinds.indexOf(kind) <= lastKnown);
   const status = { ...frame.status, alarms };
-  delete status.tokens;
+  delete status.backup;
+  if (formats.status === 1) delete status.tokens;
   return { ...frame, status };
 }

@@ -117,7 +117,7 @@ export function welcome(self: NodeId, { instance, version }: Host): string {
     "slct-node": node,
     "slct-instance": instance,
     "slct-version": String(version),
-    "slct-status": "2",
+    "slct-status": "3",
     "slct-pulses": "2",
   });
   for (const [name, value] of Object.entries(own)) lines.push(`${name}: ${value}`);

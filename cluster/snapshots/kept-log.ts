@@ -4,7 +4,7 @@
  */
 import type { Index, NodeId, RaftStatus } from "../../raft/types.js";
 
-/** A member needs the log behind `index`. */
+/** A member, or the continuous backup, needs the log behind `index`. */
 export interface Need {
   readonly index: Index;
   /** Size of the snapshot, as far as it was sent. */

@@ -16,7 +16,7 @@ import type { NodeConfig } from "../config.js";
 import type { Host } from "../host.js";
 import type { Incoming } from "./incoming.js";
 import type { Install } from "./install.js";
-import { cutIndex } from "./kept-log.js";
+import { cutIndex, type Need } from "./kept-log.js";
 import { SnapshotSource } from "./source.js";
 import { SnapshotTarget } from "./target.js";
 import type { LogStore, ReadView, Store } from "../storage.js";
@@ -121,12 +121,13 @@ export class Snapshots {
     this.#target.tick();
   }
 
-  /** Compacts the log up to the flushed index, unless members need more of it. */
-  compactLog(): void {
+  /** Compacts the log up to the flushed index, unless members or `others` need more of it. */
+  compactLog(others: readonly Need[]): void {
     const { host, config, log, store, diskFreeBytes } = this.#options;
     const isTight = (diskFreeBytes() ?? Infinity) < config.diskFreeMin * tightFactor;
     const bytesFrom = (index: Index) => log.bytesFrom(index);
-    const cutTo = cutIndex(this.#source.needs, { flushedIndex: store.flushedIndex, isTight, bytesFrom });
+    const needs = [...this.#source.needs, ...others];
+    const cutTo = cutIndex(needs, { flushedIndex: store.flushedIndex, isTight, bytesFrom });
     this.#compacting ??= log
       .compact(cutTo, config.logTailBytes)
       .catch((error: unknown) => host.onFatal(error))

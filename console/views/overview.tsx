@@ -1,6 +1,7 @@
 /** Whether anything needs a person, and how the cluster does. */
 import { useRef } from "preact/hooks";
 import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
+import { backupText } from "../../protocol/backup.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { pace, useLive } from "../data/live.js";
 import { channelUrl, looksLikeRun, processUrl, runsUrl } from "../data/route.js";
@@ -24,7 +25,8 @@ export function Overview() {
   const { findings, things, failures } = useSummary();
   const counts = useLive((get) => readCounts(get), pace.steady);
   const runs = useLive((get) => readRunCounts(get), pace.steady);
-  const nodes = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data?.Nodes;
+  const cluster = useLive((get) => get<ClusterOut>("/cluster"), rights.get()?.Admin ? pace.slow : pace.off).data;
+  const nodes = cluster?.Nodes;
   const { next } = useTimers(3);
   const troubles = nodes?.flatMap(troublesOf) ?? [];
   const needs = things.length + troubles.length;
@@ -78,6 +80,7 @@ export function Overview() {
       {nodes && (
         <Section title="Nodes">
           <Table columns={nodeColumns} items={nodes} />
+          {cluster?.Backup && <p class={cluster.Backup.Problem && "bad"}>{backupText(cluster.Backup)}</p>}
         </Section>
       )}
     </>

@@ -40,10 +40,11 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   peers: ["disk"],
   members: ["disk", "requests", "health"],
   snapshots: ["disk", "log", "store", "peers", "members"],
+  backup: ["store", "peers", "health", "snapshots"],
 };
 const outsideOfCluster = [
   within("raft", "select"),
-  /^cluster\/codec\.ts$/,
+  /^(cluster\/codec|objects\/store)\.ts$/,
   builtin,
   /^(level|msgpackr|prom-client|tinyqueue|ipaddr\.js)$/,
 ];

@@ -94,6 +94,14 @@ const status = fc.record(
     instances: fc.array(fc.tuple(id, instance), { maxLength: 6 }),
     diskFreeBytes: uint,
     tokens: id,
+    backup: fc.record({
+      url: id,
+      isEncrypted: fc.boolean(),
+      isUploading: fc.boolean(),
+      index: uint,
+      lagMs: uint,
+      problem: id,
+    }),
     alarms: fc.array(fc.record({ kind: fc.constantFrom(...alarmKinds), sinceMs: uint, about: id }), {
       maxLength: alarmKinds.length,
     }),

@@ -17,10 +17,12 @@ const frame: Frame = {
       atMs: 4,
       instances: [],
       tokens: "f0",
+      backup: { url: "s3://b", isEncrypted: true, isUploading: true, index: 3, lagMs: 2, problem: "p" },
     },
     alarms: [
       { kind: "open", sinceMs: 1, about: "a" },
       { kind: "bad_file", sinceMs: 2, about: "b" },
+      { kind: "backup_behind", sinceMs: 3, about: "c" },
     ],
   },
 };
@@ -44,8 +46,13 @@ test.for([
   ],
   [
     "status 2",
-    frame,
+    inFormats(frame, { ...oldest, status: 2 }),
     "AAAARtVsUFsAAAA+3AAUA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCWBQGhYQYCoWKiZjA=",
+  ],
+  [
+    "status 3",
+    frame,
+    "AAAAVz2DnJwAAABP3AAaA6JuMapodHRwOi8vYToxAwKibjEJCAcGwMAFBKUwLjIuMKppbnN0YW5jZS0xkMCZBQGhYQYCoWIIA6FjomYwpnMzOi8vYsPDAwKhcA==",
   ],
 ] as const)("format %s is written and read", ([, sent, bytes]) => {
   expect(Buffer.concat(encodeFrame(sent).pieces).toString("base64")).toBe(bytes);

@@ -10,7 +10,7 @@ import { systemEnvironment, systemTime, type Environment } from "../../../cluste
 import type { NodeConfig } from "../../../cluster/config.js";
 import type { RestartingNode } from "../../../cluster/restarting-node.js";
 import type { Command } from "../../../select/command.js";
-import { openMember } from "../local-member.js";
+import { openMember, type LocalMember } from "../local-member.js";
 import { Network } from "../network.js";
 
 /** A line of a node's log. */
@@ -22,7 +22,7 @@ export interface LogLine {
 export const ids = ["n1", "n2", "n3"];
 
 /** All timers run after 300 ms at most. */
-const hasty: Environment = {
+export const hasty: Environment = {
   ...systemEnvironment,
   time: {
     ...systemTime,
@@ -68,7 +68,8 @@ export class SnapshotCluster {
     return node;
   }
 
-  async start(id: string): Promise<RestartingNode> {
+  /** @param own what this start has otherwise than all others */
+  async start(id: string, own: Partial<LocalMember> = {}): Promise<RestartingNode> {
     const logs = this.logs.get(id) ?? [];
     this.logs.set(id, logs);
     const write = (line: string) => {
@@ -79,8 +80,9 @@ export class SnapshotCluster {
       this.fatal.push(error);
       for (const look of [...this.#listeners]) look();
     };
-    const hooks = { logger: pino({ level: "info" }, { write }), environment: hasty };
-    const node = await openMember(id, { root: this.root, network: this.network, ids, onFatal, config, hooks });
+    const hooks = { logger: pino({ level: "info" }, { write }), environment: hasty, ...own.hooks };
+    const common = { root: this.root, network: this.network, ids, onFatal };
+    const node = await openMember(id, { ...common, ...own, config: { ...config, ...own.config }, hooks });
     this.nodes.set(id, node);
     return node;
   }

@@ -1,0 +1,118 @@
+/**
+ * Applies committed entries to the records. A running node, a rescue and a restore all use it, so they get the same
+ * records from the same entries.
+ */
+import type { Configuration, Entry, Index, NodeId } from "../raft/types.js";
+import { countOf, type Command } from "../select/command.js";
+import type { Machine } from "../select/machine.js";
+import type { Applied } from "../select/outcome.js";
+import { decodeEntry, type Origin } from "./codec.js";
+import { failpoint } from "./failpoint.js";
+import { applyConfiguration, forgetting, readConfiguration } from "./members/configuration.js";
+import type { Store } from "./storage.js";
+
+/** An entry that this node has applied. */
+export interface AppliedEntry {
+  readonly index: number;
+  readonly term: number;
+  /** Log time, ms: it never goes back from one entry to the next. */
+  readonly nowMs: number;
+  readonly origin: Origin;
+  readonly command: Command;
+  readonly applied: Applied;
+}
+
+export interface ApplierHost {
+  /** Synchronous, in log order; the store already reflects the entry. */
+  onApplied(entry: AppliedEntry): void;
+  /** An entry changed the members; the record is in the store. */
+  onConfiguration(configuration: Configuration, at: { readonly index: number; readonly term: number }): void;
+  /** The first entry of `term` was applied: no entry of an earlier term can follow. */
+  onTerm(term: number): void;
+}
+
+export interface ApplierParts {
+  readonly store: Store;
+  readonly machine: Machine;
+  /** Log time of the last applied entry. */
+  readonly nowMs: number;
+  /** Absent if nobody waits for an entry. */
+  readonly host?: ApplierHost;
+}
+
+/** To decode an entry of more bytes is a step of its own. */
+const longBytes = 64 * 1024;
+
+/** Origin of commands that no node proposed: they follow from another entry. */
+const nobody: Origin = { node: "", epoch: 0, seq: 0 };
+
+export class Applier {
+  readonly #store: Store;
+  readonly #machine: Machine;
+  readonly #host: ApplierHost | undefined;
+  #nowMs: number;
+  /** As of the last applied entry. */
+  #removed: ReadonlySet<NodeId>;
+
+  constructor(parts: ApplierParts) {
+    this.#store = parts.store;
+    this.#machine = parts.machine;
+    this.#host = parts.host;
+    this.#nowMs = parts.nowMs;
+    this.#removed = new Set(readConfiguration(parts.store)?.removed);
+  }
+
+  /** Log time of the last applied entry. */
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /** Applies the next entry without a pause. */
+  apply(entry: Entry): void {
+    const steps = this.steps(entry);
+    while (steps.next().done !== true);
+  }
+
+  /** Applies the next entry. Other work may run between the steps. */
+  *steps(entry: Entry): Generator<void, void> {
+    if (entry.term !== this.#store.appliedTerm) this.#host?.onTerm(entry.term);
+    if (entry.kind === "configuration") this.#configure(entry);
+    else if (entry.data.length === 0) this.#store.advance(entry.index, entry.term);
+    else yield* this.#applyCommand(entry);
+  }
+
+  *#applyCommand({ index, term, data }: Entry): Generator<void, void> {
+    const { nowMs, origin, command } = decodeEntry(data);
+    if (data.length > longBytes) yield;
+    if (nowMs > this.#nowMs) this.#nowMs = nowMs;
+    failpoint("driver.before-apply");
+    const applied = yield* this.#machine.steps({ index, nowMs: this.#nowMs, command });
+    const forgotten = this.#removed.has(origin.node) ? this.#forget([origin.node], index) : [];
+    failpoint("driver.after-apply");
+    this.#store.advance(index, term, countOf(command));
+    this.#host?.onApplied({ index, term, nowMs: this.#nowMs, origin, command, applied });
+    for (const one of forgotten) this.#host?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
+  }
+
+  /** Changes the record of the members. The waits of a removed node end with the same entry. */
+  #configure({ index, term, data }: Entry): void {
+    failpoint("driver.before-configure");
+    const { before, after } = applyConfiguration(this.#store, data);
+    failpoint("driver.after-configure");
+    this.#removed = new Set(after.removed);
+    const forgotten = this.#forget(
+      after.removed.filter((id) => before?.removed.includes(id) !== true),
+      index,
+    );
+    this.#store.advance(index, term);
+    for (const one of forgotten) this.#host?.onApplied({ index, term, nowMs: this.#nowMs, ...one });
+    this.#host?.onConfiguration(after, { index, term });
+  }
+
+  #forget(nodes: readonly NodeId[], index: Index): readonly Pick<AppliedEntry, "origin" | "command" | "applied">[] {
+    return nodes.map((node) => {
+      const command = forgetting(node);
+      return { origin: nobody, command, applied: this.#machine.apply({ index, nowMs: this.#nowMs, command }) };
+    });
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * Runs several requests to a store at once, because each one spends most of its time waiting.
+ */
+
+/**
+ * Yields the results of `start` in the order of `items`, while up to `count` calls are under way. Calls that are under
+ * way when the reader stops end by themselves, and their results are dropped.
+ */
+export async function* ahead<T, R>(
+  items: AsyncIterable<T> | Iterable<T>,
+  count: number,
+  start: (item: T) => Promise<R>,
+): AsyncGenerator<R> {
+  const started: Promise<R>[] = [];
+  for await (const item of items) {
+    const result = start(item);
+    // The error reaches the reader when it is the turn of this result.
+    result.catch(() => undefined);
+    started.push(result);
+    if (started.length >= count) yield* started.splice(0, 1);
+  }
+  yield* started;
+}

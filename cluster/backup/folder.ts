@@ -1,0 +1,174 @@
+/**
+ * The backup of one cluster in an object store: reads, writes and lists its objects. It decides nothing.
+ */
+import { setMaxListeners } from "node:events";
+import type { ObjectStore } from "../../objects/store.js";
+import { invariant } from "../../protocol/invariant.js";
+import type { Entry, Index, Term } from "../../raft/types.js";
+import { decode, encode } from "../codec.js";
+import type { StateMark } from "../links.js";
+import { BackupError, DamageError } from "./errors.js";
+import {
+  logName,
+  logNameBefore,
+  logPrefix,
+  objectEntriesMax,
+  parseLogName,
+  parseSnapshotName,
+  partName,
+  snapshotName,
+  snapshotsPrefix,
+  type LogRange,
+  type SnapshotId,
+} from "./names.js";
+import { envelopeOf, seal, unseal, type BackupKey, type Envelope } from "./seal.js";
+
+export interface FolderOptions {
+  readonly store: ObjectStore;
+  /** Of all keys: the cluster ID and a `/`, or nothing if the store is that folder. */
+  readonly prefix: string;
+  /** The first one encrypts, and all decrypt. */
+  readonly keys: readonly BackupKey[];
+  /** The mark of the cluster. Objects with another one are refused. Absent: that of the first object that is read. */
+  readonly mark?: string;
+  /** Ends all calls. */
+  readonly signal: AbortSignal;
+}
+
+export interface ListedLog extends LogRange {
+  readonly bytes: number;
+}
+
+export interface LogContent {
+  readonly entries: readonly Entry[];
+  /** The hash that the records had at one of these entries. */
+  readonly stateHash: StateMark | undefined;
+}
+
+export interface SnapshotContent {
+  readonly parts: number;
+  /** Of all parts, as they are stored. */
+  readonly bytes: number;
+  /** When it was taken, unix ms. In an idle cluster, that is much later than its log time. */
+  readonly takenMs: number;
+}
+
+type StoredEntry = readonly [term: Term, isConfiguration: boolean, data: Uint8Array];
+type StoredLog = readonly [entries: readonly StoredEntry[], stateHash: StateMark | null];
+
+export class BackupFolder {
+  readonly #options: FolderOptions;
+  #mark: string | undefined;
+
+  constructor(options: FolderOptions) {
+    this.#options = options;
+    this.#mark = options.mark;
+    // Each call that is under way listens, and Node.js would warn from the eleventh on.
+    setMaxListeners(0, options.signal);
+  }
+
+  get url(): string {
+    return this.urlOf("").slice(0, -1);
+  }
+
+  /** The identity of the key that encrypts new objects. */
+  get keyId(): string | undefined {
+    return this.#options.keys[0]?.identity;
+  }
+
+  urlOf(name: string): string {
+    return `${this.#options.store.url}/${this.#options.prefix}${name}`;
+  }
+
+  /** The objects that begin at `first` or later. */
+  async *logFrom(first: Index): AsyncGenerator<ListedLog> {
+    for await (const { name, bytes } of this.list(logPrefix, logNameBefore(Math.max(0, first)))) {
+      const range = parseLogName(name);
+      if (range !== undefined) yield { ...range, bytes };
+    }
+  }
+
+  /** The objects that have entries behind `index`. */
+  async *logBehind(index: Index): AsyncGenerator<ListedLog> {
+    for await (const object of this.logFrom(index + 1 - objectEntriesMax)) if (object.last > index) yield object;
+  }
+
+  /** @returns the size of the object */
+  putLog(range: LogRange, { entries, stateHash }: LogContent): Promise<number> {
+    const stored = entries.map(({ term, kind, data }): StoredEntry => [term, kind === "configuration", data]);
+    return this.#put(logName(range), encode([stored, stateHash ?? null] satisfies StoredLog));
+  }
+
+  /** @throws BackupError, as all that read an object */
+  async getLog(range: LogRange): Promise<LogContent> {
+    const [stored, stateHash] = decode((await this.#get(logName(range))).content) as StoredLog;
+    const entries = stored.map(([term, isConfiguration, data], position): Entry => {
+      const index = range.first + position;
+      return isConfiguration ? { index, term, kind: "configuration", data } : { index, term, data };
+    });
+    return { entries, stateHash: stateHash ?? undefined };
+  }
+
+  /** The complete snapshots, oldest first. */
+  async snapshots(): Promise<SnapshotId[]> {
+    const ids: SnapshotId[] = [];
+    for await (const { name } of this.list(snapshotsPrefix)) {
+      const id = parseSnapshotName(name);
+      if (id !== undefined) ids.push(id);
+    }
+    return ids;
+  }
+
+  /** Makes the snapshot complete. */
+  async putSnapshot(id: SnapshotId, content: SnapshotContent): Promise<void> {
+    await this.#put(snapshotName(id), encode(content));
+  }
+
+  async getSnapshot(id: SnapshotId): Promise<SnapshotContent & Envelope> {
+    const { content, envelope } = await this.#get(snapshotName(id));
+    return { ...(decode(content) as SnapshotContent), ...envelope };
+  }
+
+  /** @returns the size of the object */
+  putPart(id: SnapshotId, number: number, content: Uint8Array): Promise<number> {
+    return this.#put(partName(id, number), content);
+  }
+
+  async getPart(id: SnapshotId, number: number): Promise<Buffer> {
+    return (await this.#get(partName(id, number))).content;
+  }
+
+  async *list(under: string, after?: string): AsyncGenerator<{ readonly name: string; readonly bytes: number }> {
+    const { store, prefix, signal } = this.#options;
+    const listed = store.list(prefix + under, { signal, after: after === undefined ? undefined : prefix + after });
+    for await (const { key, bytes } of listed) yield { name: key.slice(prefix.length), bytes };
+  }
+
+  delete(name: string): Promise<void> {
+    const { store, prefix, signal } = this.#options;
+    return store.delete(prefix + name, { signal });
+  }
+
+  async #put(name: string, content: Uint8Array): Promise<number> {
+    const { store, prefix, keys, mark, signal } = this.#options;
+    invariant(mark !== undefined, "only a node of the cluster writes to its backup");
+    const bytes = await seal(content, { name, mark, key: keys[0] });
+    await store.put(prefix + name, bytes, { signal });
+    return bytes.length;
+  }
+
+  async #get(name: string): Promise<{ readonly content: Buffer; readonly envelope: Envelope }> {
+    const { store, prefix, keys, signal } = this.#options;
+    const place = { name, url: this.urlOf(name) };
+    const found = await store.get(prefix + name, { signal });
+    if (found === undefined) throw new DamageError(`${place.url} is missing`);
+    const bytes = Buffer.from(found.buffer, found.byteOffset, found.byteLength);
+    const envelope = envelopeOf(bytes, place);
+    this.#mark ??= envelope.mark;
+    if (envelope.mark !== this.#mark)
+      throw new BackupError(
+        `${place.url} belongs to another cluster of the same ID. Give each cluster its own --cluster-id or --backup-to`,
+      );
+    return { content: await unseal(bytes, place, keys), envelope };
+  }
+}

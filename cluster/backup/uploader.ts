@@ -1,0 +1,144 @@
+/**
+ * The work of the node that makes the backup, from the moment it takes this duty until it gives it up: three jobs that
+ * upload the log, upload snapshots, and delete what has expired. No request ever waits for them.
+ */
+import type { Logger } from "pino";
+import type { ObjectStore } from "../../objects/store.js";
+import type { Index } from "../../raft/types.js";
+import type { Time } from "../environment.js";
+import { BackupFolder } from "./folder.js";
+import { Job, type Problem } from "./job.js";
+import { LogUpload, type LogUploadParts } from "./log-upload.js";
+import { deleteExpired } from "./retention.js";
+import type { BackupKey } from "./seal.js";
+import { SnapshotUpload, type SnapshotUploadParts } from "./snapshot-upload.js";
+
+/** Where a cluster backs up to, and how. */
+export interface BackupTarget {
+  readonly objects: ObjectStore;
+  /** The first one encrypts. Empty: objects are not encrypted. */
+  readonly keys: readonly BackupKey[];
+  readonly intervalMs: number;
+  /** A restore reaches every moment that is at most so long ago. */
+  readonly keepMs: number;
+}
+
+export interface UploaderParts
+  extends
+    Pick<LogUploadParts, "log" | "stateHash" | "stampMs">,
+    Pick<SnapshotUploadParts, "store" | "header" | "term"> {
+  readonly target: BackupTarget;
+  readonly clusterId: string;
+  readonly mark: string;
+  readonly time: Time;
+  readonly logger: Pick<Logger, "info" | "warn">;
+}
+
+const hourMs = 3_600_000;
+/** With a shorter retention time, that time applies: only a new snapshot lets old objects go. */
+const snapshotAgeMsMax = 24 * hourMs;
+/** How often the list of the objects is checked, and expired ones are deleted. With a short retention time, more often. */
+const upkeepMsMax = hourMs;
+const logRetryMsMax = 2000;
+const upkeepRetryMsMax = 300_000;
+/** A node that stops or no longer leads has so long for its last uploads. */
+const finishMsMax = 2000;
+
+export class Uploader {
+  readonly #parts: UploaderParts;
+  readonly #stop = new AbortController();
+  readonly #log: LogUpload;
+  readonly #snapshots: SnapshotUpload;
+  readonly #jobs: Readonly<Record<"log" | "snapshots" | "retention", Job>>;
+
+  constructor(parts: UploaderParts) {
+    const { target, clusterId, mark, stampMs, time, logger } = parts;
+    const { signal } = this.#stop;
+    const folder = new BackupFolder({
+      store: target.objects,
+      prefix: `${clusterId}/`,
+      keys: target.keys,
+      mark,
+      signal,
+    });
+    const ageMsMax = Math.min(snapshotAgeMsMax, target.keepMs);
+    const snapshots = new SnapshotUpload({ ...parts, folder, ageMsMax, signal });
+    const log = new LogUpload({
+      ...parts,
+      folder,
+      onUploaded: (bytes) => snapshots.onUploaded(bytes),
+      onGap: (index, sinceMs) => snapshots.onGap(index, sinceMs),
+    });
+    const often = { intervalMs: target.intervalMs, retryMsMax: logRetryMsMax, time, logger, signal };
+    const seldom = { ...often, intervalMs: Math.min(upkeepMsMax, target.keepMs / 2), retryMsMax: upkeepRetryMsMax };
+    this.#parts = parts;
+    this.#log = log;
+    this.#snapshots = snapshots;
+    this.#jobs = {
+      log: new Job({ ...often, what: "upload the log", run: () => log.upload() }),
+      snapshots: new Job({ ...seldom, what: "upload a snapshot", run: () => snapshots.upload(log.index ?? 0) }),
+      retention: new Job({
+        ...seldom,
+        what: "delete expired objects",
+        run: () => deleteExpired(folder, stampMs() - target.keepMs),
+      }),
+    };
+  }
+
+  /** The log behind this index is still to be uploaded. */
+  get uploadedIndex(): Index {
+    return this.#log.index ?? 0;
+  }
+
+  /** The last entry that a restore reaches. 0 if it is not known, or the backup waits for a snapshot. */
+  get restorableIndex(): Index {
+    return this.#snapshots.isWhole ? this.uploadedIndex : 0;
+  }
+
+  /** The age of the oldest entry that a restore would lack. */
+  get lagMs(): number {
+    const nowMs = this.#parts.stampMs();
+    return nowMs - Math.min(nowMs, this.#log.pendingSinceMs ?? nowMs, this.#snapshots.gapSinceMs ?? nowMs);
+  }
+
+  /** What keeps new entries out of the backup. */
+  get obstacle(): Problem | undefined {
+    const { log, snapshots } = this.#jobs;
+    return log.problem ?? (this.#snapshots.isWhole ? undefined : snapshots.problem);
+  }
+
+  get problem(): Problem | undefined {
+    const { log, snapshots, retention } = this.#jobs;
+    return log.problem ?? snapshots.problem ?? retention.problem;
+  }
+
+  tick(): void {
+    const { log, snapshots, retention } = this.#jobs;
+    this.#log.observe();
+    log.tick();
+    if (!this.#ownsFolder) return;
+    snapshots.tick(this.#snapshots.reason !== undefined);
+    if (this.#snapshots.isWhole) retention.tick();
+  }
+
+  /** Uploads the rest, as far as {@link finishMsMax} allows. It never rejects. */
+  async finish(): Promise<void> {
+    const { time, logger } = this.#parts;
+    const { log, snapshots, retention } = this.#jobs;
+    const cancel = time.after(finishMsMax, () => this.#stop.abort());
+    this.#log.observe();
+    await log.runNow();
+    if (!this.#snapshots.isWhole) await snapshots.idle;
+    if (!this.#snapshots.isWhole && this.#ownsFolder) await snapshots.runNow();
+    cancel();
+    this.#stop.abort();
+    await Promise.all([snapshots.idle, retention.idle]);
+    if (this.#log.pendingSinceMs !== undefined || !this.#snapshots.isWhole)
+      logger.warn({ event: "backup.unfinished" }, "this node ends its uploads, and the backup lacks the last entries");
+  }
+
+  /** The upload of the log has found no other cluster in the folder, and the store answers. */
+  get #ownsFolder(): boolean {
+    return this.#log.index !== undefined && this.#jobs.log.problem === undefined;
+  }
+}
