@@ -5,12 +5,20 @@ import { statSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { move, syncDirectory } from "../../cluster/disk/directory.js";
-import { checkUnused, inspectArchive, restoreNode, type Inspected } from "../../cluster/snapshots/restore.js";
+import {
+  checkUnused,
+  inspectArchive,
+  restoreNode,
+  type Inspected,
+  type NewNode,
+} from "../../cluster/snapshots/restore.js";
 import { rescue } from "../../cluster/rescue.js";
 import { SlctError } from "../../sdk/client.js";
 import { randomHex } from "../../sdk/client/request.js";
 import { ConfigError, parseConfig } from "../config.js";
-import { variableOf } from "../options.js";
+import { newEmbeddedNode } from "../embedded/new-node.js";
+import { flagOf, variableOf } from "../options.js";
+import { fetchArchive, isStoreUrl, verify, withArchive, type Moment, type Source } from "./continuous-backup.js";
 import { Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
 import type { Output } from "./output.js";
@@ -22,6 +30,11 @@ const firstByteMs = 60_000;
 const rescueHint = "To rescue all that a node has, stop it and run: slct backup --data-dir DIR FILE";
 
 export async function backUp(shell: Shell, file: string, stale?: boolean): Promise<void> {
+  if (/^s3:\/\//.test(file))
+    throw new UsageError(
+      "this command saves to a file",
+      "For a continuous backup, start the nodes with --backup-to URL",
+    );
   const { archive, summary } = await save(file, (partial) => download(shell, partial, stale));
   await shell.out.done(summary, file, described(archive));
   if (stale) process.stderr.write(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
@@ -76,25 +89,76 @@ async function download({ requester, signal }: Shell, file: string, stale?: bool
   throw new SlctError("unreachable", `the connection broke ${downloadsMax} times during the backup`);
 }
 
-interface Restore extends Partial<Record<"settings" | "dataDir" | "id" | "clusterId" | "members", string>> {
-  readonly from: string;
-  readonly check?: true;
+/** `slct backup verify` and `slct restore --check`. */
+export async function check(out: Output, from: string, moment: Moment, variables: Variables = {}): Promise<void> {
+  if (isStoreUrl(from)) process.exitCode = await verify(out, sourceOf(from, moment, variables));
+  else process.stdout.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
 }
 
-export async function restore({ from, check, settings, ...flags }: Restore): Promise<void> {
+type Variables = Record<string, string>;
+type NodeFlags = Partial<Record<"dataDir" | "id" | "clusterId" | "members", string>>;
+
+interface Restore extends Moment, NodeFlags {
+  readonly from: string;
+  readonly to?: string;
+  readonly embedded?: string;
+  readonly check?: true;
+  readonly settings?: string;
+}
+
+export async function restore(out: Output, options: Restore): Promise<void> {
+  const { from, to, embedded, check: isCheck, settings, at, index, fromCluster, backupKeyFile, ...flags } = options;
+  const moment = { at, index, fromCluster, backupKeyFile };
+  const file = isStoreUrl(from) ? undefined : fileOf(from, { ...moment, to });
+  const variables = settings === undefined || (file && isCheck) ? {} : readSettings(settings).variables;
+  if (isCheck) return check(out, from, moment, variables);
+  const source = sourceOf(from, moment, variables);
+  if (to !== undefined) return restoreFile(out, source, to);
+  if ((file ?? settings ?? embedded) === undefined && Object.keys(flags).length === 0)
+    throw new UsageError("say where the restore goes", "Add --to FILE, --settings FILE, or --embedded DIR");
+  const node = embedded === undefined ? newNodeOf(flags, variables) : newEmbeddedNode(embedded);
+  await checkUnused(node.dataDir);
+  if (file !== undefined) await restoreDirectory(await inspectArchive(file), from, node);
+  else await withArchive(source, (archive, { url }) => restoreDirectory(archive, url, node));
+}
+
+function sourceOf(url: string, moment: Moment, variables: Variables): Source {
+  return { ...moment, url, env: { ...process.env, ...variables } };
+}
+
+/** @param urlFlags the flags that only a URL takes @throws UsageError */
+function fileOf(from: string, urlFlags: object): string {
   if (statSync(from, { throwIfNoEntry: false })?.isDirectory())
-    throw new UsageError(`${from} is a directory`, `Make a backup from it first: slct backup --data-dir ${from} FILE`);
-  if (check) return void process.stdout.write(`${described(await inspectArchive(from))}\n`);
-  const env = settings === undefined ? {} : readSettings(settings).variables;
+    throw new UsageError(
+      `${from} is a directory`,
+      `Make a backup from it first: slct backup --data-dir ${from} FILE. If it is a continuous backup, write file:${from}`,
+    );
+  const [flag] = Object.entries(urlFlags).find(([, value]) => value !== undefined) ?? [];
+  if (flag !== undefined)
+    throw new UsageError(`--${flagOf(flag)} is for a continuous backup, and ${from} is no URL`, "Leave it out");
+  return from;
+}
+
+function newNodeOf(flags: NodeFlags, variables: Variables): NewNode {
+  const env = { ...variables };
   for (const [name, value] of Object.entries(flags)) env[variableOf(name)] = value;
-  const { node } = parseConfig({ argv: ["--callback-slots", "0"], env });
+  const { node } = parseConfig({ argv: ["--callback-slots", "0", "--backup-to", ""], env });
   if (env["SLCT_MEMBERS"] === undefined || node.join)
     throw new ConfigError(["--members is missing: all members of the new cluster, without --join"]);
-  await checkUnused(node.dataDir);
-  const archive = await inspectArchive(from);
-  process.stdout.write(`${described(archive)}\n`);
+  return node;
+}
+
+async function restoreFile(out: Output, source: Source, file: string): Promise<void> {
+  const { archive, summary } = await save(file, (partial) => fetchArchive(source, partial));
+  await out.done(summary, file, described(archive));
+}
+
+async function restoreDirectory(archive: Inspected, name: string, node: NewNode): Promise<void> {
+  process.stdout.write(`${described({ ...archive, file: name })}\n`);
   await restoreNode(archive, node);
   process.stdout.write(`${node.dataDir}: node ${node.id} of cluster ${node.clusterId}\n`);
+  if (name !== archive.file && node.members.length > 1)
+    process.stderr.write(`The other nodes need the same records. Restore them with --index ${archive.header.index}\n`);
   if (process.geteuid?.() === 0 && statSync(node.dataDir).uid === 0)
     process.stderr.write(`root owns the files. If the node runs as another user: chown -R USER: ${node.dataDir}\n`);
 }

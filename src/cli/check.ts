@@ -1,12 +1,14 @@
 /**
  * `slct check`: tries what a node needs at its start. It leaves the data directory as it was.
  */
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { urlHost } from "../../api/addresses.js";
+import type { BackupTarget } from "../../cluster/backup/uploader.js";
 import type { NodeConfig } from "../../cluster/config.js";
 import { findIdentity } from "../../cluster/disk/identity.js";
 import { skewMsMax } from "../../cluster/health/cluster-clock.js";
@@ -16,6 +18,7 @@ import { readCertificate, readPeerKeys, readTokens, type Reader } from "../files
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
+import { stopSignal } from "./shell.js";
 import { sizeText } from "./text.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 
@@ -38,7 +41,7 @@ const columns: Columns<Finding> = {
 /** @returns the exit code @throws ConfigError */
 export async function check(out: Output, argv: readonly string[], settings?: string): Promise<number> {
   const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
-  const { node, api, warnings } = parseConfig({ argv, env: file.variables });
+  const { node, api, backup, warnings } = parseConfig({ argv, env: { ...storeVariables(), ...file.variables } });
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
   const doubts = [
@@ -55,6 +58,7 @@ export async function check(out: Output, argv: readonly string[], settings?: str
     ...(peerKeyFile && { "peer keys": () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}` }),
     ...(tls && { certificate: () => checkCertificate(tls) }),
     disk: () => checkDisk(node),
+    ...(backup && { backup: () => checkBackup(backup, node) }),
     "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
   };
   for (const member of members) {
@@ -110,6 +114,25 @@ async function checkDisk({ dataDir, clusterId, id, diskFreeMin }: NodeConfig): P
   const free = `${sizeText(freeBytes)} free in ${dir}`;
   if (freeBytes < Math.min(diskFreeMin, sizeBytes / 10)) throw new Error(`${free}, less than --disk-free-min`);
   return `${free}, a synced write took ${syncMs.toFixed(1)} ms`;
+}
+
+/** A node that has a settings file still gets the credentials of its store from the environment. */
+function storeVariables(): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SLCT_")));
+}
+
+/** Tries each of the four calls that the backup needs, on an object of its own. */
+async function checkBackup({ objects, keys }: BackupTarget, { clusterId }: NodeConfig): Promise<string> {
+  const [key, options] = [`${clusterId}/check-${randomUUID()}`, { signal: stopSignal }];
+  await objects.put(key, Buffer.from("slct check\n"), options);
+  try {
+    const isListed = (await objects.list(key, options)[Symbol.asyncIterator]().next()).done !== true;
+    if (!isListed || (await objects.get(key, options)) === undefined)
+      throw new Error(`${objects.url} does not show an object that was just written`);
+  } finally {
+    await objects.delete(key, options);
+  }
+  return `can write, list, read and delete at ${objects.url}${keys.length > 0 ? ", encrypted" : ""}`;
 }
 
 /** The port stays open until the command ends, so that two equal ports in the settings collide. */

@@ -100,7 +100,11 @@ const byStoreError: Readonly<Record<StoreErrorKind, number>> = {
 };
 
 /** Errors of a node's code. Importing their classes would slow down the start of every command. */
-const byName: Readonly<Record<string, number>> = { ConfigError: exits.config, ArchiveError: exits.data };
+const byName: Readonly<Record<string, number>> = {
+  ConfigError: exits.config,
+  ArchiveError: exits.data,
+  BackupError: exits.data,
+};
 
 /** Whether the same request may succeed later. */
 export function isPassing(error: unknown): boolean {

@@ -84,6 +84,9 @@ function onWarning(warning: string): void {
 
 const stopped = new AbortController();
 
+/** For a command that needs no cluster: {@link Shell.signal}. */
+export const stopSignal = stopped.signal;
+
 /** Ends the command that runs. Its calls throw the reason. */
 export function interrupt(): void {
   stopped.abort(new Error("interrupted"));

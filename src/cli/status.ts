@@ -2,6 +2,7 @@
  * The answer of `GET /cluster` for people: a table of the members, and what is wrong.
  */
 import type { ClusterOut, NodeOut } from "../../protocol/answers.js";
+import { backupText } from "../../protocol/backup.js";
 import { writeJson } from "./json.js";
 import type { Columns, Output } from "./output.js";
 import { sizeText, visible } from "./text.js";
@@ -79,5 +80,6 @@ export function statusText(cluster: ClusterOut, out: Output): string {
   if (out.format === "name") return members;
   const verdict = Problems.length === 0 ? out.styled("green", "healthy") : out.styled("red", "not healthy");
   const lines = [`${visible(ID)}, cluster version ${ClusterVersion}: ${verdict}`, ...Problems.map(visible)];
-  return `${members}\n${lines.join("\n  ")}\n`;
+  const backup = cluster.Backup === undefined ? "" : `${visible(backupText(cluster.Backup))}\n`;
+  return `${members}\n${backup}${lines.join("\n  ")}\n`;
 }

@@ -8,8 +8,9 @@ import { machineOf, time, whole } from "../arguments.js";
 import { bench } from "../bench.js";
 import { isPassing, Unfinished } from "../errors.js";
 import { confirm } from "../input.js";
-import { act, outputOf, show, type Shell } from "../shell.js";
+import { act, show, type Shell } from "../shell.js";
 import { problemsOf, statusText } from "../status.js";
+import { addBackup } from "./backups.js";
 
 /** The time for a change of the members or the leader. It may have to wait for an election. */
 const changeMs = 15_000;
@@ -37,16 +38,7 @@ export function addCluster(program: Command): void {
         out.done(await client.transferLeadership(id, { signal, timeoutMs: changeMs }), id, `${id} is the leader`),
       ),
     );
-  program
-    .command("backup <file>")
-    .description("save all records. The file appears only when it is complete and checked")
-    .option("--stale", "take what one node has, also without a leader")
-    .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
-    .action(async (file, { stale, dataDir }, command) => {
-      const { backUp, backUpDirectory } = await import("../backups.js");
-      if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
-      return act<[unknown]>((shell) => backUp(shell, file, stale))(command);
-    });
+  addBackup(program);
   program
     .command("bench")
     .description("measure how fast the cluster passes values from senders to receivers")

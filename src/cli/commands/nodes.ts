@@ -5,9 +5,9 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { whole } from "../arguments.js";
-import { exits } from "../errors.js";
 import { outputOf } from "../shell.js";
 import { newToken } from "../token.js";
+import { addRestore } from "./backups.js";
 
 export function addDev(program: Command): void {
   program
@@ -46,22 +46,7 @@ export function addNodes(program: Command): void {
     .command("serve [node-flags...]")
     .description("run a node. `slct serve --help` explains its flags")
     .action(() => program.error("error: serve must be the first argument"));
-  program
-    .command("restore")
-    .description("make the data directory for a node of a new cluster from a backup")
-    .requiredOption("--from <file>", "a file of `slct backup`")
-    .option("--check", "only read the file, and print what is in it")
-    .option("--settings <file>", "the slct.env of the node, in place of the following flags")
-    .option("--data-dir <dir>", "directory of the node, new or empty")
-    .option("--id <id>", "ID of the node")
-    .option("--cluster-id <id>", "ID of the new cluster, not that of the old one")
-    .option("--members <list>", "all members of the new cluster: ID=HOST:PORT=URL,…")
-    // Scripts for release 0.1.0 expect this code for wrong flags.
-    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : exits.config))
-    .action(async (options) => {
-      process.umask(0o077);
-      await (await import("../backups.js")).restore(options);
-    });
+  addRestore(program);
 }
 
 export function addTokens(program: Command): void {
