@@ -84,11 +84,11 @@ test("the example tells what it should", async () => {
   expect(stdout).toBe("invoice over 30 EUR\nbad_total: cannot bill 0 EUR\nentries in the ledger: 1\n");
 });
 
-/** Each cell knows only the token of its own namespace. */
+/** Each cell knows only the tokens of its own namespace. Those for the other cell have the rights of the manual. */
 async function openCells() {
   const [shopNode, billingNode] = await Promise.all([
-    startSingleNode({ shop: "write shop:" }),
-    startSingleNode({ billing: "write billing:" }),
+    startSingleNode({ shop: "write shop:", "billing-to-shop": "write shop:order/" }),
+    startSingleNode({ billing: "write billing:", "shop-to-billing": "write billing:invoice.call/ billing:ledger/" }),
   ]);
   return {
     shop: createClient({ endpoints: shopNode.url, namespace: "shop", token: "shop" }),

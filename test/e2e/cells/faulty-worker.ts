@@ -8,8 +8,9 @@ import { createClient, worker, type Interceptor } from "slct/sdk";
 import { billingWorkflows, shopWorkflows } from "../../../examples/cells/shop.js";
 
 const [side, shopUrl = "", billingUrl = "", fatalStep] = process.argv.slice(2);
-const shop = createClient({ endpoints: shopUrl, namespace: "shop", token: "shop" });
-const billing = createClient({ endpoints: billingUrl, namespace: "billing", token: "billing" });
+const clientOf = (namespace: string, endpoints: string) =>
+  createClient({ endpoints, namespace, token: namespace === side ? namespace : `${side}-to-${namespace}` });
+const [shop, billing] = [clientOf("shop", shopUrl), clientOf("billing", billingUrl)];
 
 const faults: Interceptor = {
   async step(step, next) {
