@@ -16,6 +16,7 @@ import {
 } from "../tools/bench/figures.js";
 import { parseOptions, usage, type BenchOptions, type Mode } from "../tools/bench/options.js";
 import { comparePeer } from "../tools/bench/peers/pairs.js";
+import { backup } from "../tools/bench/runs/backup.js";
 import { budget } from "../tools/bench/runs/budget.js";
 import { deployments } from "../tools/bench/runs/deployments.js";
 import { failover } from "../tools/bench/runs/failover.js";
@@ -88,6 +89,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return onCluster(options, (cluster) => deployments(cluster, options, found));
     case "budget":
       return onCluster(options, (cluster, dir) => budget(cluster, dir, options, found));
+    case "backup":
+      return inDirectory(options, (dir) => backup(dir, options, found));
     case "security":
       return inDirectory(options, (dir) => security(dir, options, found));
     case "guard":

@@ -18,6 +18,7 @@ const titles = {
   deployments: "Processes during deployments: how much later than undisturbed ones",
   budget: "CPU of each step of a PUT",
   security: "At the same time as an open cluster",
+  backup: "Workflows with a continuous backup, at the same time as without one",
   guard: "Regression guard",
 };
 export type Kind = keyof typeof titles;

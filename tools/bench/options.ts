@@ -22,17 +22,18 @@ what, one of
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
   --budget         the CPU that each step of a PUT needs
   --security       a cluster with tokens and one with encrypted links, each at the same time as an open one
+  --backup URL     the workflows with an encrypted continuous backup to this URL, at the same time as without one
   --guard          20 seconds, alternately with a simple store; exit code 1 when slct has become slower
   --report         measures nothing: prints the targets from all figures so far
 
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
-  --nodes N,N        the sizes of the clusters, with --workflows (1,3) and --kept-runs (1)
+  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3) and --kept-runs (1)
   --seconds N        duration of each measurement (8; with --peer and --workflows 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
-  --rounds N         with --peer, --security, --steps and --scale (5), and with --workflows (3)
+  --rounds N         with --peer, --security, --backup, --steps and --scale (5), and with --workflows (3)
   --runs N           with --guard: how often to repeat it, to see how much the ratio varies (1)
   --data DIR         for the data of the nodes, on a disk (a new temporary directory); emptied at the end
   --python PROGRAM   the interpreter of the Python worker, with --workflows, or none (python3, if it is 3.11 or newer with httpx)
@@ -56,6 +57,7 @@ const modes = {
   deployments: "deployments",
   budget: "budget",
   security: "security",
+  backup: "backup",
   guard: "guard",
   report: "report",
 } as const;
@@ -63,6 +65,7 @@ export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
 
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
+  backup: { warmup: "15", nodes: "1,3" },
   kept: { nodes: "1" },
   peer: { seconds: "3", warmup: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
@@ -73,6 +76,7 @@ export interface BenchOptions {
   /** The number given with the flag of the mode, such as `--rate`. */
   readonly count: number;
   readonly peers: readonly string[];
+  readonly backupUrl: string;
   readonly python: string | undefined;
   readonly nodes: readonly number[];
   readonly connections: readonly number[];
@@ -105,11 +109,12 @@ export function parseOptions(argv: readonly string[]): BenchOptions | undefined 
   if (values.nodes !== undefined && defaults[mode]?.nodes === undefined)
     throw new Error("--nodes needs --workflows or --kept-runs");
   const usual = { seconds: "8", warmup: "2", rounds: "5", nodes: "3", ...defaults[mode] };
-  const count = flag && values[flag];
+  const count = flag === "backup" ? undefined : flag && values[flag];
   return {
     mode,
     count: typeof count !== "string" ? 0 : positive(`--${flag}`, count),
     peers,
+    backupUrl: values.backup ?? "",
     python: values.python,
     nodes: (values.nodes ?? usual.nodes).split(",").map(clusterSize),
     connections: (values.connections ?? (mode === "load" ? "1,16,64,256" : "64"))
@@ -170,6 +175,7 @@ function parseFlags(argv: readonly string[]) {
     deployments: text,
     budget: yes,
     security: yes,
+    backup: text,
     guard: yes,
     report: yes,
   };

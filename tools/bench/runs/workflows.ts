@@ -91,7 +91,7 @@ export function multiples(
   };
 }
 
-function rowsOf({ connections, only }: BenchOptions): Row[] {
+export function rowsOf({ connections, only }: BenchOptions): Row[] {
   return workflowLoads
     .flatMap((load) => (load.isAlone ? [1] : connections).map((connections) => ({ load, connections })))
     .filter(({ load, connections }) => isChosen(figureName(load, connections, ""), only));
