@@ -6,9 +6,9 @@
  */
 import { execFile } from "node:child_process";
 import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, posix, sep } from "node:path";
+import { dirname, join, posix, relative, sep } from "node:path";
 import { parseArgs, promisify } from "node:util";
-import { build, type BuildOptions } from "esbuild";
+import { build, type BuildOptions, type Plugin } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
 const product = [
@@ -32,11 +32,22 @@ const footer = { js: `module.exports = Object.defineProperty({ ...module.exports
 
 const define = { "import.meta.url": "undefined" };
 
+const modules = { format: "esm", outdir: "dist", sourcemap: true } as const;
+
+/** It is bundled with its 400 modules, because loading them one by one takes a third of the start of a node. */
+const nodeProgram = "src/program.ts";
+/** The bundle shares the state of these with src/main.ts and the chaos tool. */
+const unbundled = ["src/signals.js", "cluster/failpoint.js"];
+
 const folders = flags.tools ? [...product, "tools", "test"] : product;
 for (const folder of folders) for (const outDir of ["dist", "commonjs"]) removeOrphans(outDir, folder);
 await Promise.all([
   flags.declarations && declare(),
-  transpile(folders.flatMap(sourcesIn), { format: "esm", outdir: "dist", sourcemap: true }),
+  transpile(
+    folders.flatMap(sourcesIn).filter((path) => path !== nodeProgram),
+    modules,
+  ),
+  transpile([nodeProgram], { ...modules, bundle: true, packages: "external", plugins: [inPlace()] }),
   sdkSources().then((sources) => transpile(sources, { format: "cjs", outdir: "commonjs", footer, define })),
   promisify(execFile)(process.execPath, [join(root, "console/build.mjs")]),
 ]);
@@ -76,6 +87,26 @@ async function transpile(entryPoints: string[], options: BuildOptions): Promise<
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, contents);
   }
+}
+
+/** Lets the modules of the bundle find files as if each were at its own place in dist/. */
+function inPlace(): Plugin {
+  const fromBundle = (path: string) => `./${relative(join(root, dirname(nodeProgram)), path).replaceAll(sep, "/")}`;
+  return {
+    name: "in-place",
+    setup(bundler) {
+      bundler.onResolve({ filter: /^\./ }, ({ path, resolveDir }) => {
+        const file = join(resolveDir, path);
+        return unbundled.some((one) => join(root, one) === file)
+          ? { path: fromBundle(file), external: true }
+          : undefined;
+      });
+      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        const url = `new URL("${fromBundle(path).replace(/ts$/, "js")}", import.meta.url).href`;
+        return { contents: readFileSync(path, "utf8").replaceAll("import.meta.url", url), loader: "ts" };
+      });
+    },
+  };
 }
 
 /** The declarations of both builds are the same; the package.json above a file makes it ESM or CommonJS. */

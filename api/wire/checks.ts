@@ -8,14 +8,26 @@ import { fieldsOf } from "./fields.js";
 import { parseBody, type Envelope, type JsonLimits } from "./json-reader.js";
 import { refuse } from "./values.js";
 
-// With `verbose`, errors have the value and its schema. Ajv's optimizer only shortens the code, and slows each start of a node.
-const ajv = new Ajv({ allowUnionTypes: true, strictTypes: false, verbose: true, code: { optimize: false } });
-ajv.addVocabulary(["components"]);
-ajv.addSchema({ $id: "slct", components: { schemas: bodySchemas } });
+let ajv: Ajv | undefined;
+const validators = new Map<BodyName, ValidateFunction>();
 
-const validators: ReadonlyMap<string, ValidateFunction> = new Map(
-  Object.keys(bodySchemas).map((name) => [name, ajv.compile({ $ref: `slct#/components/schemas/${name}` })]),
-);
+/** A schema is compiled at its first use, because all of them together would take a fifth of the start of a node. */
+export function validatorOf(name: BodyName): ValidateFunction {
+  const known = validators.get(name);
+  if (known !== undefined) return known;
+  ajv ??= newAjv();
+  const validate = ajv.compile({ $ref: `slct#/components/schemas/${name}` });
+  validators.set(name, validate);
+  return validate;
+}
+
+/** With `verbose`, errors have the value and its schema. The optimizer and the check of the schemas only cost time. */
+function newAjv(): Ajv {
+  const quick = { meta: false, validateSchema: false, code: { optimize: false } };
+  return new Ajv({ allowUnionTypes: true, strictTypes: false, verbose: true, ...quick })
+    .addVocabulary(["components"])
+    .addSchema({ $id: "slct", components: { schemas: bodySchemas } });
+}
 
 export interface ReadBody<N extends BodyName> {
   /** Has only fields of the schema, by their right names: empty if `{}` was sent. */
@@ -41,9 +53,9 @@ export function readBody<N extends BodyName>(name: N, bytes: Buffer, limits: Jso
  * @throws SlctError `bad_request` with the first mismatch
  */
 export function checkBody<N extends BodyName>(name: N, value: Envelope, place?: string): BodyOf<N> {
-  const validate = validators.get(name);
-  if (validate?.(value) === true) return value as BodyOf<N>;
-  const problem = problemOf(validate?.errors ?? []);
+  const validate = validatorOf(name);
+  if (validate(value)) return value as BodyOf<N>;
+  const problem = problemOf(validate.errors ?? []);
   return refuse(place === undefined ? problem : `${place} is wrong. ${problem.replace(/^The body/, "It")}`);
 }
 
