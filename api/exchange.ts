@@ -47,6 +47,8 @@ export interface Api {
   readonly heartbeatMs: number;
   /** A backup ends when its client has read nothing for this long. */
   readonly backupIdleMs: number;
+  /** False: changes get no log line. */
+  readonly audits?: boolean | undefined;
 }
 
 const guardedApis = new WeakMap<Node, Api>();

@@ -8,7 +8,7 @@ import { HttpRefusal } from "./problem.js";
 
 /** One line for each change that somebody has made with a token. */
 export function audit({ api, caller, req }: Exchange, { headers, changed }: Reply): void {
-  if (caller === undefined || changed === false) return;
+  if (caller === undefined || changed === false || api.audits === false) return;
   const { method, url, socket } = req;
   const path = url?.split("?", 1)[0];
   const index = Number(headers?.["Slct-Index"]);

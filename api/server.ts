@@ -41,6 +41,8 @@ export interface ApiOptions {
   readonly allowHosts?: readonly string[];
   /** Default: everybody may do everything. */
   readonly tokens?: TokenList;
+  /** Whether each change with a token gets a log line. Default: true. */
+  readonly audits?: boolean | undefined;
   /** Default: plain HTTP. */
   readonly certificate?: Certificate | undefined;
   /** The built files of the web console. Default: there is none. */
@@ -72,6 +74,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const api: Api = {
     ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
     sessions: options.sessions,
+    audits: options.audits,
     relay: new Relay({ self: node.id, memberUrl: options.memberUrl ?? (() => undefined), limits, logger }),
   };
   const app = express();

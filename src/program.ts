@@ -60,6 +60,7 @@ function readConfig(): Config {
 /** What an embedded node does in another way. */
 export interface Embedding {
   readonly openLinks?: OpenLinks;
+  readonly audits?: boolean;
   readonly onStopping?: () => void;
 }
 
@@ -95,7 +96,8 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
   const memberUrl = (id: string) => node.memberUrl(id);
-  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry, memberUrl });
+  const { audits } = how;
+  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry, memberUrl, audits });
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
 

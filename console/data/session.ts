@@ -7,6 +7,13 @@ import type { TokenOut } from "../../protocol/inspection.js";
 import { cell } from "./cell.js";
 import { readJson } from "./json.js";
 
+// `slct console` passes the token of an embedded node in the fragment, which a browser sends to no server.
+const [, passed] = /^#token=([\w-]+)$/.exec(location.hash) ?? [];
+if (passed !== undefined) {
+  sessionStorage.setItem("token", passed);
+  history.replaceState(null, "", "#/runs");
+}
+
 export const token = sessionStorage.getItem("token") ?? "";
 export const rights = cell<TokenOut | undefined>(undefined);
 /** The largest log index seen in an answer. */

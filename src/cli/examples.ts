@@ -5,6 +5,8 @@ import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 
 const examples = `
 slct dev --nodes 3 --data ./data
+slct console
+slct console -e ./data/workflows
 slct select 'recv approvals' 'send audit {"a":1}' 'after 10s'
 slct send jobs '{"n":1}'
 slct send jobs --request-id import-7 < jobs.jsonl
@@ -65,6 +67,7 @@ slct events --prefix order/ --follow
 slct wait --timeout 2m && slct status
 slct init 10.0.0.1 10.0.0.2 10.0.0.3 --out prod
 slct init n4=10.0.0.4 --join prod/n1 --out prod
+slct init 10.0.0.1 10.0.0.2 10.0.0.3 --from .slct-data --out prod
 slct member add n4=10.0.0.4 && slct wait --healthy
 slct member move n3=10.0.0.9:7001=http://10.0.0.9:8081
 slct lead n2 && slct member rm n1
@@ -74,6 +77,7 @@ slct restore --from prod.slctarc --settings /etc/slct/slct.env
 slct bench --duration 30s --pairs 64
 slct check --settings /etc/slct/slct.env
 slct serve --id n1 --cluster-id test --data-dir data --callback-slots 0 --log-format text
+echo '{"dir":".slct-data"}' | slct embed
 slct host --port 8090 -e 10.0.0.1:8081,10.0.0.2:8081
 slct token new shop --write order/,paid-
 slct context set prod --endpoints 10.0.0.1:8081,10.0.0.2:8081 --token-file admin.token

@@ -14,7 +14,15 @@ import { readText } from "./input.js";
 import { newToken } from "./token.js";
 
 type Variables = Record<string, string | undefined>;
-type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
+export type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
+
+/** A node that has run alone, and becomes the first machine. The others join it. */
+export interface Origin {
+  readonly dir: string;
+  readonly nodeId: string;
+  /** Its own options, which all nodes get. */
+  readonly settings: Variables;
+}
 
 /** @throws UsageError */
 export function readSettings(file: string): Settings {
@@ -28,19 +36,22 @@ export function readSettings(file: string): Settings {
 }
 
 /** @returns what the user has to do next */
-export function init(hosts: readonly string[], { out, clusterId, join: other }: Options): string {
+export function init(hosts: readonly string[], { out, clusterId, join: other }: Options, origin?: Origin): string {
   if (other !== undefined && (hosts.length > 1 || !hosts[0]?.includes("=")))
     throw new UsageError("--join takes one machine with a new ID", "For example: slct init n4=10.0.0.4 --join n1");
   const machines = hosts.map((host, n) => machineOf(host.includes("=") ? host : `n${n + 1}=${host}`));
-  const members = machines.map(({ id, peer, api }) => `${id}=${peer}=${api}`).join(",");
+  if (origin !== undefined && machines[0]?.id !== origin.nodeId)
+    throw new UsageError(`the first machine gets the folder, so its ID must be ${origin.nodeId}`);
+  const members = machines.map(memberOf).join(",");
   const admin = newToken("admin", { admin: true });
   const shared = other
     ? { ...readSettings(join(other, "slct.env")).variables, SLCT_JOIN: "yes" }
-    : newCluster(clusterId);
+    : newCluster(clusterId, origin?.settings);
   const secrets = { "peer-keys": randomBytes(32).toString("hex"), tokens: admin.Line };
   const files = new Map<string, string>(other ? [] : [[join(out, "admin.token"), admin.Token]]);
   for (const machine of machines) {
-    const env = { ...shared, ...variablesOf(machine), SLCT_MEMBERS: members };
+    const joins = origin !== undefined && machine.id !== origin.nodeId && { SLCT_JOIN: "yes" };
+    const env = { ...shared, ...joins, ...variablesOf(machine), SLCT_MEMBERS: origin ? memberOf(machine) : members };
     // The settings of another node may name files that this machine does not have.
     if (!other) parseConfig({ argv: [], env });
     const lines = Object.entries(env).map(([name, value = ""]) => `${name}=${quoted(value)}`);
@@ -49,13 +60,42 @@ export function init(hosts: readonly string[], { out, clusterId, join: other }: 
       files.set(join(out, machine.id, name), other ? readText(join(other, name)) : made);
   }
   writeNew(files);
-  const endpoints = machines.map(({ api }) => api).join(",");
-  const context = `slct context set prod --endpoints ${endpoints} --token-file ${quoted(join(out, "admin.token"))}`;
+  const commands = other ? machines.flatMap(additionOf) : startOf(machines, join(out, "admin.token"), origin);
   return [
     ...(other ? [copiedText(other)] : []),
+    ...(origin ? [originText(origin, shared)] : []),
     ...machines.map(({ id, api }) => `Copy the files of ${join(out, id)} to /etc/slct/ on ${new URL(api).hostname}.`),
     "Test them there, and start the node:\n  slct check --settings /etc/slct/slct.env",
-    `Then, here:\n  ${other ? `slct member add ${quoted(members)}` : context}\n  slct wait --healthy\n`,
+    `Then, here:\n  ${commands.join("\n  ")}\n`,
+  ].join("\n");
+}
+
+const waitCommand = "slct wait --healthy";
+
+/** The commands that follow the start of the nodes. A command waits for all nodes of its context, so those must be members. */
+function startOf(machines: readonly Address[], tokenFile: string, origin: Origin | undefined): string[] {
+  const contextOf = (members: readonly Address[]) =>
+    `slct context set prod --endpoints ${members.map(({ api }) => api).join(",")} --token-file ${quoted(tokenFile)}`;
+  if (origin === undefined || machines.length === 1) return [contextOf(machines), waitCommand];
+  return [contextOf(machines.slice(0, 1)), waitCommand, ...machines.slice(1).flatMap(additionOf), contextOf(machines)];
+}
+
+function additionOf(machine: Address): string[] {
+  return [`slct member add ${quoted(memberOf(machine))}`, waitCommand];
+}
+
+function memberOf({ id, peer, api }: Address): string {
+  return `${id}=${peer}=${api}`;
+}
+
+function originText({ dir, nodeId, settings }: Origin, shared: Variables): string {
+  const names = Object.keys(settings).join(", ");
+  return [
+    `${dir} is now node ${nodeId} of a cluster, and embed refuses it. Let your programs call createClient in its place.`,
+    ...(names === ""
+      ? []
+      : [`All nodes have its options: ${names}. Give them the files and credentials that these need.`]),
+    `Copy all that is in it to ${shared["SLCT_DATA_DIR"]} on the first machine, for the user who runs the node.`,
   ].join("\n");
 }
 
@@ -67,7 +107,7 @@ function copiedText(folder: string): string {
   );
 }
 
-function newCluster(id = `slct-${randomBytes(4).toString("hex")}`): Variables {
+function newCluster(id = `slct-${randomBytes(4).toString("hex")}`, own: Variables = {}): Variables {
   return {
     SLCT_CLUSTER_ID: id,
     SLCT_FOUNDING: "all",
@@ -75,7 +115,8 @@ function newCluster(id = `slct-${randomBytes(4).toString("hex")}`): Variables {
     SLCT_TOKENS_FILE: "/etc/slct/tokens",
     SLCT_PEER_KEY_FILE: "/etc/slct/peer-keys",
     SLCT_PEER_TLS: "require",
-    SLCT_CALLBACK_SECRETS: `whsec_${randomBytes(32).toString("base64")}`,
+    ...(!own["SLCT_CALLBACK_SECRETS_FILE"] && { SLCT_CALLBACK_SECRETS: `whsec_${randomBytes(32).toString("base64")}` }),
+    ...own,
   };
 }
 

@@ -1,5 +1,6 @@
 /**
- * Which nodes a command talks to, and with which token: flags, then variables, then the context, then a local node.
+ * Which nodes a command talks to, and with which token: flags, then variables, then the context, then an embedded
+ * folder, then a local node.
  *
  * Contexts are in `slct/contexts.json` below the user's configuration directory (XDG). Only the user can read it.
  */
@@ -9,6 +10,7 @@ import { dirname, join } from "node:path";
 import { baseUrl } from "../../api/addresses.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
+import { namedFolder, nearestFolder } from "./embedded-folder.js";
 import { UsageError } from "./errors.js";
 import { readText } from "./input.js";
 
@@ -40,6 +42,13 @@ export function placeOf(chosen: Chosen, env: Variables): { readonly endpoints: r
   // `slct token new` prints the token, and then its line for the nodes.
   const token = tokenFile === undefined ? env["SLCT_TOKEN"] : readText(checkedTokenFile(tokenFile)).split(/\r?\n/)[0];
   return { endpoints: endpointsOf(chosen, env), ...(token && { token }) };
+}
+
+/** The embedded folder that the command uses in place of {@link placeOf}, if there is one. @throws UsageError */
+export function folderOf(chosen: Chosen, env: Variables): string | undefined {
+  if (chosen.endpoints === undefined && chosenContext(chosen, env) !== undefined) return undefined;
+  const written = chosen.endpoints ?? env["SLCT_ENDPOINTS"];
+  return written === undefined ? nearestFolder() : namedFolder(written);
 }
 
 /** It reads no token. @throws UsageError */

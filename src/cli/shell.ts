@@ -11,7 +11,7 @@ import { loadCodecs } from "./codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
-import { placeOf } from "./settings.js";
+import { folderOf, placeOf, type Chosen } from "./settings.js";
 import { suggester, type Suggest } from "./suggestions.js";
 
 export interface Shell {
@@ -48,10 +48,22 @@ export function outputOf(command: CommandUnknownOpts): Output {
   return new Output(process.stdout, (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
 }
 
+/** The node of an embedded folder is started if it does not run, and stays as long as the command. */
+export async function reachPlace(flags: Chosen): Promise<ReturnType<typeof placeOf>> {
+  const dir = folderOf(flags, process.env);
+  if (dir === undefined) return placeOf(flags, process.env);
+  const { visit } = await import("../embedded/attachment.js");
+  const { endpoint, token } = await visit(dir).catch((error: unknown) => {
+    // The advice for an SlctError is about the endpoints of a cluster.
+    throw new Error((error as Error).message);
+  });
+  return { endpoints: [endpoint()], token };
+}
+
 async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Promise<Shell> {
   const flags = command.optsWithGlobals();
   const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
-  const place = { ...placeOf(flags, process.env), namespace, retry: { timeoutMs: contactMs }, onWarning };
+  const place = { ...(await reachPlace(flags)), namespace, retry: { timeoutMs: contactMs }, onWarning };
   const requester = new Requester(new Transport(place));
   const client = createClient({ ...place, codec: await loadCodecs(flags["codec"] as string | undefined) });
   let contact: Promise<CallOptions> | undefined;

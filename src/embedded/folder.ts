@@ -3,7 +3,7 @@
  * other folders.
  */
 import { randomBytes } from "node:crypto";
-import { mkdirSync, readdirSync, realpathSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
 import { hasAddress } from "../../cluster/members/start-check.js";
@@ -73,6 +73,18 @@ export function problemOf(dir: string): string | undefined {
   return (
     other && `${dir} has other files, such as ${other}. An embedded node needs a folder of its own: give another dir.`
   );
+}
+
+/** Whether the folder has an embedded node, which may be stopped. @throws Error as {@link problemOf} */
+export function isEmbedded(dir: string): boolean {
+  const hasNode = [identityName, fileNames.endpoint].some((name) => existsSync(join(dir, name)));
+  return hasNode && problemOf(dir) === undefined;
+}
+
+/** A node that root starts there would write files that the owner's program cannot read. */
+export function hasOtherOwner(dir: string): boolean {
+  const owner = statSync(join(dir, identityName), { throwIfNoEntry: false })?.uid;
+  return owner !== undefined && owner !== (process.geteuid?.() ?? owner);
 }
 
 /** A node that others can reach has an address, and a node that joined has no founders. */

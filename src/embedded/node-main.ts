@@ -8,7 +8,7 @@ import { hashOf } from "../../api/access/tokens.js";
 import type { OpenLinks } from "../../cluster/assemble.js";
 import { replaceFile } from "../../cluster/disk/directory.js";
 import { readIdentity } from "../../cluster/disk/identity.js";
-import { storageErrorKind } from "../../cluster/disk/storage-error.js";
+import { StorageError } from "../../cluster/disk/storage-error.js";
 import { closedLinks } from "../../cluster/links.js";
 import { freePorts, isFree } from "../cli/local/free-ports.js";
 import { newToken } from "../cli/token.js";
@@ -37,7 +37,7 @@ try {
   await run();
   process.stdout.write("\n");
 } catch (error) {
-  if (storageErrorKind(error) === "in_use") process.exit(exitLocked);
+  if (error instanceof StorageError && error.kind === "in_use") process.exit(exitLocked);
   process.stdout.write((error as Error).message, () => process.exit(exitFailed));
 }
 
@@ -51,17 +51,14 @@ async function run(): Promise<void> {
   const endpoint = await takeFolder(users);
   const hasSecrets = Object.keys(endpoint.settings).some((name) => name.startsWith("SLCT_CALLBACK_SECRETS"));
   if (!hasSecrets) process.env["SLCT_CALLBACK_SLOTS"] ??= "0";
-  Object.assign(process.env, {
-    SLCT_ID: nodeId,
-    SLCT_CLUSTER_ID: endpoint.clusterId,
-    SLCT_DATA_DIR: dir,
-    SLCT_PORT: String(endpoint.port),
-    SLCT_TOKENS_FILE: join(dir, fileNames.tokens),
-    SLCT_DRAIN_MS: "0",
-  });
+  process.argv.push(
+    ...["--id", nodeId, "--cluster-id", endpoint.clusterId, "--data-dir", dir],
+    ...["--port", String(endpoint.port), "--tokens-file", join(dir, fileNames.tokens), "--drain-ms", "0"],
+  );
   setInterval(() => watchFolder(endpoint), watchMs);
   const { runProgram } = await import("../program.js");
-  const stop = await runProgram({ openLinks: noLinks, onStopping: () => users.onStopping() });
+  // With only one token the lines of changes tell nothing, and they would push all others out of the log.
+  const stop = await runProgram({ openLinks: noLinks, audits: false, onStopping: () => users.onStopping() });
   users.serve((reason) => {
     watchFolder(endpoint);
     stop?.(reason);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { SlctError } from "../../sdk/values/errors.js";
 import { openConnection, type Connection } from "./connection.js";
-import { fileNames } from "./folder.js";
+import { fileNames, hasOtherOwner } from "./folder.js";
 import { launch, type Wanted } from "./launch.js";
 
 export interface Manner {
@@ -35,6 +35,8 @@ export async function reach(wanted: Wanted, { isGuest, replaces, deferMs }: Mann
     if (typeof found !== "string") return found;
     if (found === "replaced") replaces = false;
     if (performance.now() - beganMs >= deferMs && leftMs() > 0) {
+      if (isGuest && hasOtherOwner(dir))
+        throw failure("does not run, and its files belong to another user. Run the command as that user");
       const launched = await launch(wanted, leftMs());
       if (launched.kind === "failed") throw failure(`cannot start: ${launched.reason}`);
       isLocked = launched.kind === "locked";

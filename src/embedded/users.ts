@@ -92,9 +92,8 @@ export class Users {
 
   /** If the node stops, the connection stays open, so that the program can wait for the end of the process. */
   #release(socket: Socket): void {
-    const wasOwner = this.#users.get(socket)?.role === "owner";
     this.#users.delete(socket);
-    if (wasOwner && !this.#isWanted()) this.#end("its program has closed it", this.#others());
+    if (!this.#isWanted()) this.#end("its program has closed it", this.#others());
     if (!this.#isStopping) socket.end();
   }
 

@@ -1,5 +1,5 @@
 /**
- * `slct dev`, `init`, `check`, `serve`, `restore` and `token new`: commands that work on this machine.
+ * `slct dev`, `console`, `embed`, `init`, `check`, `serve`, `restore` and `token new`: commands that work on this machine.
  *
  * They load the code of a node only when they run, so that all other commands start quickly.
  */
@@ -23,6 +23,10 @@ export function addDev(program: Command): void {
       if (test) await (await import("../local/dev-test.js")).devTest(flags, options);
       else await (await import("../local/dev.js")).dev(flags, options);
     });
+  program
+    .command("console")
+    .description("open the web console, also that of an embedded node")
+    .action(async (_, command) => (await import("../console.js")).openConsole(command));
 }
 
 export function addNodes(program: Command): void {
@@ -32,7 +36,11 @@ export function addNodes(program: Command): void {
     .option("--out <dir>", "where to write them", ".")
     .option("--cluster-id <id>", "name of a new cluster (default: a random one)")
     .option("--join <dir>", "the node joins a cluster: copy the rest from this folder of one of its nodes")
-    .action(async (hosts, options) => void process.stdout.write((await import("../init.js")).init(hosts, options)));
+    .option("--from <dir>", "the cluster grows out of this embedded folder, which becomes its first node")
+    .action(async (hosts, { from, ...options }) => {
+      if (from === undefined) process.stdout.write((await import("../init.js")).init(hosts, options));
+      else process.stdout.write(await (await import("../grow.js")).grow(from, hosts, options));
+    });
   program
     .command("check [node-flags...]")
     .description("test the settings, disk, ports and clock of a node without starting it")
@@ -46,6 +54,10 @@ export function addNodes(program: Command): void {
     .command("serve [node-flags...]")
     .description("run a node. `slct serve --help` explains its flags")
     .action(() => program.error("error: serve must be the first argument"));
+  program
+    .command("embed")
+    .description("keep an embedded node running for a program in another language, with JSON lines on stdin and stdout")
+    .action(async () => (await import("../embed.js")).embedForProgram());
   addRestore(program);
 }
 

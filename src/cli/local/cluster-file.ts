@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { defaultLimits } from "../../../api/rules.js";
 import { compactJson } from "../../../api/wire/json-reader.js";
 import { readIfThere, replaceFile } from "../../../cluster/disk/directory.js";
+import { isEmbedded } from "../../embedded/folder.js";
 import { freePorts } from "./free-ports.js";
 
 export interface ClusterMember {
@@ -43,6 +44,8 @@ const defaults = { nodes: 3, port: 8081 };
 export async function openCluster(dir: string, wanted: Wanted): Promise<ClusterFile> {
   const file = join(dir, "cluster.json");
   const found = read(file);
+  if (found === undefined && isEmbedded(dir))
+    throw new Error(`${dir} is the folder of an embedded node, which its program starts. Use another --data.`);
   if (found === undefined) return createCluster(dir, wanted);
   const nodes = found.members.length;
   const port = found.members[0]?.apiPort;

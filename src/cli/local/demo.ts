@@ -1,8 +1,8 @@
 /**
  * `slct dev --demo`: runs a small shop, and opens the order that waits for its approval in the console.
  */
-import { spawn } from "node:child_process";
 import { createClient } from "../../../sdk/client.js";
+import { openBrowser } from "./browser.js";
 import { largeOrder, openShop } from "./shop.js";
 
 /** Runs the shop until `ended` resolves. @param slct how to call the command */
@@ -22,18 +22,4 @@ Or in another terminal:
   } finally {
     await close();
   }
-}
-
-const openers: Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>> = {
-  darwin: ["open"],
-  win32: ["rundll32", "url.dll,FileProtocolHandler"],
-};
-
-/** If there is none, the user has the printed address. */
-function openBrowser(url: string): void {
-  const chosen = process.env["BROWSER"] || (process.stdout.isTTY ? undefined : "none");
-  const [program, ...before] = chosen ? [chosen] : (openers[process.platform] ?? ["xdg-open"]);
-  if (program === "none") return;
-  const browser = spawn(program, [...before, url], { stdio: "ignore", detached: true });
-  browser.on("error", () => undefined).unref();
 }
