@@ -9,6 +9,7 @@ import typing as _typing
 from ._answers import Attempt, ChangedRuns, ChannelInfo, Problem, Record, Repeated, RetryPlan, RunInfo, Status
 from ._cases import Case, Need, Place, Received, Selected, after, at, otherwise, recv, send, take
 from ._client import AsyncClient, AsyncRun, Client, Run
+from ._embedded import Embedded, embed
 from ._errors import Failure, SlctError
 from ._streams import Published
 from ._task import Task
@@ -55,6 +56,7 @@ __all__ = [
     "Client",
     "Debounce",
     "Done",
+    "Embedded",
     "Failure",
     "Finding",
     "Info",
@@ -91,6 +93,7 @@ __all__ = [
     "close_channel",
     "current_step",
     "defer",
+    "embed",
     "free",
     "inbox",
     "info",

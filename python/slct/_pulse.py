@@ -28,9 +28,8 @@ def send_pulses(transport: Transport, worker: str, until: threading.Event) -> No
         while True:
             began = time.monotonic()
             for endpoint in nodes.in_order:
-                if _is_heard(
-                    connection, httpx.Request("POST", f"{endpoint}/pulse", headers=headers, extensions=timeout)
-                ):
+                url = f"{transport.settings.locate(endpoint)}/pulse"
+                if _is_heard(connection, httpx.Request("POST", url, headers=headers, extensions=timeout)):
                     break
                 nodes.leave(endpoint)
             if until.wait(max(0, began + PULSE_EVERY - time.monotonic())):

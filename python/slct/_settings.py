@@ -26,6 +26,11 @@ class Settings:
     tls: ssl.SSLContext = field(repr=False)
     # The option or variable that has given certificate authorities.
     authority: str | None
+    # Endpoints whose node has come back at another port, with their new URLs. Only an embedded node does that.
+    moved: Mapping[str, str] = field(default_factory=dict, compare=False)
+
+    def locate(self, endpoint: str) -> str:
+        return self.moved.get(endpoint, endpoint)
 
 
 def read_settings(

@@ -64,7 +64,8 @@ class Transport:
         failing_since = math.inf
         while True:
             attempt = failover.attempt(time.monotonic())
-            outcome = await self._attempt(attempt, _to_httpx(request, attempt, headers))
+            url = self.settings.locate(attempt.endpoint)
+            outcome = await self._attempt(attempt, _to_httpx(url, request, attempt, headers))
             if is_served(outcome):
                 self._turns[os.getpid()].note_served()
             step = failover.judge(outcome, time.monotonic())
@@ -151,13 +152,13 @@ class Transport:
         return isinstance(outcome, Response) and outcome.headers.get("slct-ready") != "false"
 
 
-def _to_httpx(request: Request, attempt: Attempt, headers: dict[str, str]) -> httpx.Request:
+def _to_httpx(url: str, request: Request, attempt: Attempt, headers: dict[str, str]) -> httpx.Request:
     wait = {"wait": f"{attempt.wait:.3f}"} if attempt.wait else {}
     query = urlencode({**request.query, **wait}, doseq=True, quote_via=quote)
     body = request.body(attempt.elapsed) if callable(request.body) else request.body
     return httpx.Request(
         request.method,
-        f"{attempt.endpoint}{request.path}{query and '?'}{query}",
+        f"{url}{request.path}{query and '?'}{query}",
         headers={**headers, **request.headers, **({} if body is None else {"content-type": "application/json"})},
         content=None if body is None else to_bytes(body),
     )

@@ -3,13 +3,13 @@
 import json
 import os
 import shlex
-import shutil
 import subprocess
 import tempfile
 import threading
 from collections.abc import Sequence
 from pathlib import Path
 
+from .._command import find_installed
 from .cluster import Cluster
 from .transports import Control
 
@@ -94,11 +94,8 @@ class Server:
 
 
 def find_command(folders: Sequence[Path]) -> list[str]:
-    """The project's own release comes before one on the PATH."""
     if given := os.environ.get(VARIABLE, "").strip():
         return [given] if os.path.isfile(given) else shlex.split(given, posix=os.name != "nt")
-    above = [folder for first in (Path.cwd(), *folders) for folder in (first, *first.parents)]
-    paths = [*(str(folder / "node_modules" / ".bin") for folder in above), os.environ.get("PATH", "")]
-    if found := shutil.which("slct", path=os.pathsep.join(paths)):
+    if found := find_installed(folders):
         return [found]
     raise ServerError(f"Tests of workflows need the command `slct`, which was not found. {_HELP}")

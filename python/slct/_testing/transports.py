@@ -55,7 +55,9 @@ class Plain(Transport):
             task.cancel()
 
     async def _once(self, request: Request, wait: float, elapsed: float) -> Response:
-        outcome = await self._exchange(self._url, _to_httpx(request, Attempt(self._url, wait, math.inf, elapsed), {}))
+        outcome = await self._exchange(
+            self._url, _to_httpx(self._url, request, Attempt(self._url, wait, math.inf, elapsed), {})
+        )
         if isinstance(outcome, Failed):
             raise outcome.error
         return outcome

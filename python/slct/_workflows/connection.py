@@ -22,7 +22,7 @@ class Connection(asyncio.Protocol):
     def __init__(self, endpoint: str, settings: Settings, worker: str) -> None:
         self._endpoint = endpoint
         self._settings = settings
-        self._url = httpx.URL(endpoint)
+        self._url = httpx.URL(settings.locate(endpoint))
         self._prefix = self._url.raw_path.rstrip(b"/")
         token = f"Authorization: Bearer {settings.token}\r\n" if settings.token else ""
         host = self._url.netloc.decode()
