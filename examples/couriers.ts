@@ -1,7 +1,8 @@
 /**
- * The program of the README: a select across workflows. Run `npm start`, then `node dist/examples/couriers.js`.
+ * The program of the README: a select across workflows. Run it with `node dist/examples/couriers.js`.
  */
-import { channel, createClient, worker, workflow } from "slct/sdk";
+import { embed } from "slct/embedded";
+import { channel, worker, workflow } from "slct/sdk";
 
 const [bike, van] = [channel<string>("bike"), channel<string>("van")];
 
@@ -17,7 +18,7 @@ const courier = workflow("courier", { version: 1 }, async (p) => {
   if (r.tag === "job" && r.ok) await p.step("drive", () => console.log(`${p.info.key} delivers ${r.value}`));
 });
 
-const client = createClient("http://127.0.0.1:8081");
+const { client } = await embed({ dir: ".slct-data" }); // no server to start
 const running = worker({ workflows: [order, courier], client });
 const piano = await client.start(order, "a piano");
 const shift = await client.start(courier, null, { id: "van-7", ifEnded: "restart" });
