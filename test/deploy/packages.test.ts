@@ -60,7 +60,16 @@ test.concurrent("programs compile as ES modules and as CommonJS, with the declar
     export const result: Promise<number> = client.start(double, 1).then((id) => client.result(id));
   `;
   const files = names.flatMap((name) => ["mts", "cts"].map((ending) => join(dir, name, `program.${ending}`)));
-  for (const file of files) writeFileSync(file, program(basename(dirname(file))));
+  const embedding = `
+    import { embed } from "slct/embedded";
+    export const token: Promise<string> = embed({ port: 1, client: { namespace: "a" } }).then(({ token }) => token);
+    // @ts-expect-error An embedded node has no such option.
+    void embed({ host: "0.0.0.0" });
+  `;
+  for (const file of files) {
+    const name = basename(dirname(file));
+    writeFileSync(file, program(name) + (name === "slct" ? embedding : ""));
+  }
   const options = ["--strict", "--noEmit", "--module", "nodenext", "--target", "es2023", "--lib", "es2023,dom"];
   const tsc = join(projectDir, "node_modules/typescript/bin/tsc");
   const printed = run(process.execPath, [tsc, ...options, ...files], { cwd: dir }).catch((error: unknown) => error);

@@ -1,0 +1,205 @@
+/** The life of an embedded node: who shares it, what replaces it, and what it survives. */
+import { once } from "node:events";
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { connect, createServer, type Server } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { worker, workflow } from "../../../sdk/sdk.js";
+import { freeRun } from "../../../src/cli/local/free-ports.js";
+import { embed, type Embedded } from "../../../src/embedded/embed.js";
+import { logBytesMax } from "../../../src/embedded/log-file.js";
+import { needs } from "../../needs.js";
+import { waitFor } from "../harness.js";
+import { embedded, endpointOf, isRunning, logged, newProject, startsOf } from "./folders.js";
+
+const isServed = async ({ client }: Embedded) => (await client.listChannels()) !== undefined;
+
+/** Takes a port as soon as it is free, and never answers. */
+async function occupy(port: number): Promise<Server> {
+  const stranger = createServer((socket) =>
+    socket
+      .on("error", () => undefined)
+      .resume()
+      .unref(),
+  );
+  stranger.on("error", () => setImmediate(() => stranger.listen(port, "127.0.0.1")));
+  await new Promise<void>((resolve) => stranger.listen(port, "127.0.0.1", resolve));
+  onTestFinished(() => void stranger.close());
+  return stranger;
+}
+
+function nextWarning(): Promise<string> {
+  return once(process, "warning").then(([warning]) => (warning as Error).message);
+}
+
+/** The addresses on which a process listens, in the hexadecimal form of Linux. */
+function listeningOf(pid: number): string[] {
+  const link = (fd: string) => (existsSync(`/proc/${pid}/fd/${fd}`) ? readlinkSync(`/proc/${pid}/fd/${fd}`) : "");
+  const own = readdirSync(`/proc/${pid}/fd`).map(link);
+  const tables = ["tcp", "tcp6"].map((name) => `/proc/${pid}/net/${name}`).filter((file) => existsSync(file));
+  const rows = tables.flatMap((file) => readFileSync(file, "utf8").split("\n")).map((row) => row.trim().split(/ +/));
+  return rows.filter((row) => row[3] === "0A" && own.includes(`socket:[${row[9]}]`)).map((row) => row[1] ?? "");
+}
+
+test.runIf(needs("/proc/self"))(
+  "it demands its token, has no port for peers, and gets the right variables",
+  async () => {
+    const variables = { SLCT_NAMESPACE: "x", SLCT_TOKEN: "wrong", SLCT_HOSTS: "x", NODE_OPTIONS: "--require=missing" };
+    for (const [name, value] of Object.entries({ ...variables, AWS_REGION: "moon" })) vi.stubEnv(name, value);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { dir } = newProject();
+    const node = await embedded({ dir, waitsMax: 77, client: { namespace: "shop" } });
+    const { pid, port, control, token } = endpointOf(dir);
+
+    await node.client.makeChannel("jobs", 1);
+    const channels = (headers = {}) => fetch(`${node.endpoint}/channel/shop:jobs`, { headers });
+    expect((await channels()).status).toBe(401);
+    expect((await channels({ authorization: `Bearer ${node.token}` })).status).toBe(200);
+    expect(JSON.stringify(node) + readFileSync(join(dir, "node.log"), "utf8")).not.toContain(token);
+    expect(statSync(join(dir, "endpoint.json")).mode & 0o777).toBe(0o600);
+    const onLoopback = (one: number) => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")}`;
+    expect(listeningOf(pid).sort()).toEqual([port, control.port].map(onLoopback).sort());
+    const [low = 0, high = 0] = readFileSync("/proc/sys/net/ipv4/ip_local_port_range", "utf8").split(/\s/).map(Number);
+    expect(port < low || port > high).toBe(true);
+    const environment = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
+    expect(environment).toContain("AWS_REGION=moon");
+    expect(environment.filter((one) => one.startsWith("SLCT_"))).toEqual(["SLCT_WAITS_MAX=77"]);
+
+    for (const line of [
+      "nonsense",
+      JSON.stringify({ kind: "hello", key: "0", dir, fingerprint: "0", replaces: true }),
+    ]) {
+      const socket = connect(control.port, "127.0.0.1");
+      socket.write(`${line}\n`);
+      expect(await text(socket)).toBe("");
+    }
+    expect(logged(dir, "stopping")).toEqual([]);
+  },
+);
+
+test("a module that is evaluated twice, and a symbolic link, share one node, which the last close stops", async () => {
+  const { project, dir } = newProject();
+  const first = await embedded({ dir });
+  vi.resetModules();
+  const reloaded = await import("../../../src/embedded/embed.js");
+  expect(reloaded.embed).not.toBe(embed);
+  symlinkSync(dir, join(project, "link"));
+  const second = await reloaded.embed({ dir: join(project, "link") });
+  const { pid } = endpointOf(dir);
+
+  await first.close();
+  await first.close();
+  expect(await isServed(second)).toBe(true);
+  await second.close();
+  expect(logged(dir, "stopped")).toMatchObject([{ msg: "stopped" }]);
+  await waitFor("the process to end", () => !isRunning(pid));
+  expect(startsOf(dir)).toBe(1);
+});
+
+test("other options replace the node once, and the first program gets its options back afterwards", async () => {
+  const { dir } = newProject();
+  const server = await embedded({ dir, waitsMax: 77 });
+  const port = await freeRun(1);
+  const script = await embedded({ dir, port });
+  expect(await isServed(server)).toBe(true);
+  expect([server.endpoint, script.endpoint]).toEqual([`http://127.0.0.1:${port}`, `http://127.0.0.1:${port}`]);
+
+  process.kill(endpointOf(dir).pid, "SIGKILL");
+  expect(await Promise.all([server, script].map(isServed))).toEqual([true, true]);
+  expect(endpointOf(dir).settings).toEqual({ SLCT_PORT: String(port) });
+
+  await script.close();
+  expect(await isServed(server)).toBe(true);
+  expect(endpointOf(dir).settings).toEqual({ SLCT_WAITS_MAX: "77" });
+  expect([startsOf(dir), logged(dir, "stopped").length]).toEqual([4, 2]);
+});
+
+test("programs with different options that start together all get a node", async () => {
+  const { dir } = newProject();
+  const all = await Promise.all([1001, 1002, 1003].map((waitsMax) => embedded({ dir, waitsMax })));
+  expect(await Promise.all(all.map(isServed))).toEqual([true, true, true]);
+  expect(startsOf(dir)).toBeLessThanOrEqual(1 + all.length);
+  await Promise.all(all.map(({ close }) => close()));
+});
+
+test("a node that cannot start gives its last line, and the node that it was to replace comes back", async () => {
+  const { dir } = newProject();
+  const running = await embedded({ dir });
+  await expect(embed({ dir, heartbeatMs: 1000 })).rejects.toMatchObject({
+    code: "unreachable",
+    message: expect.stringMatching(/cannot start: --election-timeout-ms .* \(exit code 78\).*node\.log/) as string,
+  });
+  expect(await isServed(running)).toBe(true);
+  await running.close();
+
+  const port = await freeRun(1);
+  await occupy(port);
+  await expect(embed({ dir, port })).rejects.toThrow(`cannot start: port ${port} is in use`);
+  rmSync(join(dir, "log"), { recursive: true });
+  await expect(embed({ dir })).rejects.toThrow(/cannot start: .*log.* \(exit code 70\)/);
+});
+
+test("when something takes the port of a killed node, the client and its worker follow to another", async () => {
+  const { dir } = newProject();
+  const node = await embedded({ dir });
+  const twice = workflow("twice", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
+  const running = worker({ workflows: [twice], client: node.client, warn: () => undefined });
+  onTestFinished(() => running.stop());
+  expect(await (await node.client.start(twice, 1)).result()).toBe(2);
+  const before = endpointOf(dir);
+  process.kill(before.pid, "SIGKILL");
+  (await occupy(before.port)).on("connection", (socket) => socket.destroy());
+
+  expect(await (await node.client.start(twice, 2)).result()).toBe(4);
+  expect(node.endpoint).toBe(`http://127.0.0.1:${endpointOf(dir).port}`);
+  expect(endpointOf(dir).port).not.toBe(before.port);
+  const headers = { authorization: `Bearer ${node.token}` };
+  const metrics = async () => (await fetch(`${node.endpoint}/metrics`, { headers })).text();
+  await waitFor("a pulse at the new port", async () => (await metrics()).includes('route="/pulse"'));
+});
+
+test("strangers at the ports of a stopped node, and a damaged endpoint.json, do not keep it from its data", async () => {
+  const { dir } = newProject();
+  const first = await embedded({ dir });
+  await first.client.makeChannel("kept", 3);
+  await first.close();
+  const { port, control } = endpointOf(dir);
+  await Promise.all([occupy(port), occupy(control.port)]);
+  const second = await embedded({ dir });
+  expect(endpointOf(dir).port).not.toBe(port);
+  await second.close();
+
+  writeFileSync(join(dir, "endpoint.json"), "{");
+  expect(await (await embedded({ dir })).client.getChannel("kept")).toMatchObject({ Buffer: 3 });
+});
+
+test("a copy of a folder gets its own node, and the node of a deleted folder ends without a write", async () => {
+  const { project, dir } = newProject();
+  const original = await embedded({ dir });
+  expect(await isServed(original)).toBe(true);
+  const { pid } = endpointOf(dir);
+  process.kill(pid, "SIGSTOP");
+  cpSync(dir, join(project, "copy"), { recursive: true });
+  process.kill(pid, "SIGCONT");
+  expect((await embedded({ dir: join(project, "copy") })).endpoint).not.toBe(original.endpoint);
+
+  const warning = nextWarning();
+  rmSync(dir, { recursive: true, maxRetries: 5 });
+  expect(await warning).toContain(`${dir} was deleted or replaced`);
+  expect(existsSync(dir)).toBe(false);
+  expect(await isServed(await embedded({ dir }))).toBe(true);
+});
+
+test("the log stays bounded while the node runs", async () => {
+  const { dir } = newProject();
+  const node = await embedded({ dir });
+  const log = join(dir, "node.log");
+  appendFileSync(log, `${"x".repeat(logBytesMax)}\n`);
+  await waitFor("the rotation", () => statSync(log).size < logBytesMax);
+  await node.close();
+
+  expect(readFileSync(`${log}.1`, "utf8")).toContain('"event":"serving"');
+  expect(readFileSync(log, "utf8")).toMatch(/^\{[^]*"event":"stopped"/);
+});
