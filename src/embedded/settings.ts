@@ -44,7 +44,8 @@ export function settingsOf(given: Readonly<Record<string, unknown>>): Settings {
 /** Undefined for a value that no option takes. */
 function textOf(name: string, value: unknown): string | undefined {
   if (typeof value === "boolean") return value ? "yes" : "no";
-  if (typeof value === "number") return String(value);
+  // As everywhere in the SDK, a duration without a unit is in milliseconds.
+  if (typeof value === "number") return options[name as OptionName]?.unit === "time" ? `${value}ms` : String(value);
   if (Array.isArray(value)) return value.join(",");
   if (typeof value !== "string") return undefined;
   // Another program may start the node again, in another working directory.

@@ -29,6 +29,13 @@ describe("options", () => {
     });
   });
 
+  test("take a duration with a unit, or in milliseconds", () => {
+    expect([settingsOf({ backupKeep: "7d" }), settingsOf({ backupKeep: 5000 })]).toEqual([
+      { SLCT_BACKUP_KEEP: "7d" },
+      { SLCT_BACKUP_KEEP: "5000ms" },
+    ]);
+  });
+
   test.each([
     [{ retentionMS: 1 }, "retentionMS is not an option of a node. Use retentionMs"],
     [{ codec: {} }, "codec is not an option of a node. Options of the client belong into `client`"],

@@ -1,11 +1,13 @@
 /** The identity of an embedded folder, and a folder that a restore has made. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { readIdentity } from "../../../cluster/disk/identity.js";
 import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
+import { mainFile } from "../../../src/cli/local/node-process.js";
 import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
-import { embedded, newProject } from "./folders.js";
+import { embedded, newProject, start } from "./folders.js";
 
 test("a backup is restored into a new embedded folder, which keeps its own cluster ID", async () => {
   const { project, dir } = newProject();
@@ -27,4 +29,20 @@ test("a backup is restored into a new embedded folder, which keeps its own clust
   expect(readIdentity(dir)?.clusterId).toMatch(/^embedded-[0-9a-f]{16}$/);
   expect(readIdentity(dir)?.clusterId).not.toBe(node.clusterId);
   expect(readFileSync(join(node.dataDir, ".gitignore"), "utf8")).toBe("*\n");
+});
+
+test("close uploads the end of the continuous backup", async () => {
+  const { project, dir } = newProject();
+  const store = join(project, "store");
+  mkdirSync(store);
+  const backupTo = pathToFileURL(store).href;
+  const node = await embedded({ dir, backupTo, backupKeep: 86_400_000, backupIntervalMs: 3_600_000 });
+  await node.client.makeChannel("jobs", 5);
+  await node.client.send("jobs", "last");
+  await node.close();
+
+  const restore = start(project, [process.execPath, mainFile, "restore", "--from", backupTo, "--embedded", "restored"]);
+  expect(await restore.ended, restore.output()).toBe(0);
+  const { client } = await embedded({ dir: join(project, "restored") });
+  expect(await client.recv("jobs")).toMatchObject({ value: "last" });
 });
