@@ -37,13 +37,13 @@ function stage(options: TestClusterOptions = {}) {
   return {
     ...{ cluster, client, store, warnings, begin },
     /** @returns the files that it has written */
-    async run(...settings: Parameters<typeof begin>) {
+    run: async (...settings: Parameters<typeof begin>) => {
       const files: string[] = [];
       for await (const { File, Runs } of begin(...settings))
         files.push(`${File.replace(/^runs\/day=\d+-/, "")} ${Runs}`);
       return files;
     },
-    async finish(...ids: readonly string[]) {
+    finish: async (...ids: readonly string[]) => {
       for (const id of ids) await cluster.complete(client.result(await client.start(echo, id, { id })));
     },
     /** Moves to this time after the next midnight. */

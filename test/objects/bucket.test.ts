@@ -60,7 +60,7 @@ describe("retries", () => {
   });
 
   test("they end at once if Retry-After asks for more time than is left", async () => {
-    const { store, requests } = await scripted([answer(429, "", { "retry-after": 9 })], { retryingMsMax: 8000 });
+    const { store, requests } = await scripted([answer(429, "", { "retry-after": "9" })], { retryingMsMax: 8000 });
     await expect(store.get("k")).rejects.toMatchObject(error("unreachable", "busy"));
     expect(requests).toHaveLength(1);
   });
