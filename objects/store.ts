@@ -11,6 +11,8 @@ export interface ObjectStore {
   get(key: string, options?: CallOptions): Promise<Uint8Array | undefined>;
   /** The objects whose keys begin with `prefix`, in the order of their UTF-8 bytes. It reads only as far as the caller does. */
   list(prefix: string, options?: ListOptions): AsyncIterable<Listed>;
+  /** The first parts of all keys that have a `/`, each once and in no order. It may also name folders that are empty. */
+  folders(options?: CallOptions): AsyncIterable<string>;
   /** Does nothing if there is no such object. */
   delete(key: string, options?: CallOptions): Promise<void>;
 }

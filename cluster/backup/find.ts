@@ -38,22 +38,15 @@ export async function findBackup(search: Search): Promise<BackupFolder> {
 }
 
 async function findAll(search: Search): Promise<Found[]> {
+  const { store, signal } = search;
   const found: Found[] = [];
-  let after: string | undefined;
-  for (let count = 0; count < foldersMax; count++) {
-    const clusterId = await nextFolder(search, after);
-    if (clusterId === undefined) return found;
+  let count = 0;
+  for await (const clusterId of store.folders({ signal })) {
+    if (++count > foldersMax)
+      throw new BackupError(`${store.url} has more than ${foldersMax} folders. Name one with --from-cluster ID`);
     const folder = new BackupFolder({ ...search, prefix: `${clusterId}/` });
     const newest = (await folder.snapshots()).at(-1);
     if (newest !== undefined) found.push({ clusterId, folder, newest });
-    // "0" follows "/", so this skips all keys of the folder.
-    after = `${clusterId}0`;
   }
-  throw new BackupError(`${search.store.url} has more than ${foldersMax} folders. Name one with --from-cluster ID`);
-}
-
-async function nextFolder({ store, signal }: Search, after: string | undefined): Promise<string | undefined> {
-  for await (const { key } of store.list("", { after, signal }))
-    if (key.indexOf("/") > 0) return key.slice(0, key.indexOf("/"));
-  return undefined;
+  return found;
 }

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { badKey, canBeginKey, checkKey } from "../keys.js";
 import type { ObjectStore } from "../store.js";
 import { hasCode, storeErrorOf } from "./errors.js";
-import { listFiles } from "./listing.js";
+import { listFiles, listFolders } from "./listing.js";
 import { isReserved } from "./names.js";
 import { writeDurably } from "./writing.js";
 
@@ -28,21 +28,25 @@ export function openFolder({ root, url }: { readonly root: string; readonly url:
     }
   }
 
+  async function* listing<T>(items: AsyncIterable<T> | Iterable<T>, signal: AbortSignal | undefined) {
+    try {
+      signal?.throwIfAborted();
+      yield* items;
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw storeErrorOf(error, `Cannot list ${url}`);
+    }
+  }
+
   return {
     url,
     put: (key, bytes, { signal } = {}) =>
       atPath("write", key, signal, (path) => writeDurably({ root, path }, bytes, signal)),
     get: (key, { signal } = {}) => atPath("read", key, signal, (path) => read(path, signal)),
     delete: (key, { signal } = {}) => atPath("delete", key, signal, (path) => remove({ root, path })),
-    async *list(prefix, { after = "", signal } = {}) {
-      try {
-        signal?.throwIfAborted();
-        if (canBeginKey(prefix)) yield* listFiles(root, { prefix, after, signal });
-      } catch (error) {
-        signal?.throwIfAborted();
-        throw storeErrorOf(error, `Cannot list ${url}`);
-      }
-    },
+    list: (prefix, { after = "", signal } = {}) =>
+      listing(canBeginKey(prefix) ? listFiles(root, { prefix, after, signal }) : [], signal),
+    folders: ({ signal } = {}) => listing(listFolders(root), signal),
   };
 }
 

@@ -29,6 +29,11 @@ export async function* listFiles(root: string, wanted: Wanted, folder = ""): Asy
   }
 }
 
+export async function* listFolders(root: string): AsyncGenerator<string> {
+  const keys = await wantedKeysIn(root, { prefix: "", after: "", signal: undefined }, "");
+  yield* keys.filter((key) => key.endsWith("/")).map((key) => key.slice(0, -1));
+}
+
 /** The key of a folder ends with `/`, so it sorts where the keys in it do. */
 async function wantedKeysIn(root: string, wanted: Wanted, folder: string): Promise<string[]> {
   const keys: Buffer[] = [];

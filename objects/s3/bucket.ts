@@ -6,7 +6,7 @@ import type { ObjectStore } from "../store.js";
 import type { Address, Environment } from "./address.js";
 import type { Caller, Limits, Send } from "./caller.js";
 import type { Incoming } from "./exchange.js";
-import { listObjects } from "./listing.js";
+import { listFolders, listObjects } from "./listing.js";
 
 const nothing = { value: undefined };
 
@@ -38,6 +38,7 @@ export function openBucket(address: Address, env: Environment, limits: Partial<L
     delete: async (key, { signal } = {}) =>
       send({ ...about("delete", key), method: "DELETE", signal, read: readDeleted, ifMissing: nothing }),
     list: (beginning, options = {}) => listObjects(send, address, beginning, options),
+    folders: (options = {}) => listFolders(send, address, options),
   };
 }
 

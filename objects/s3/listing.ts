@@ -5,11 +5,11 @@
  * `start-after` is outside of it.
  */
 import { canBeginKey, compareKeys, flawOf, isInRange, reachesRange, type Range } from "../keys.js";
-import { StoreError, type Listed, type ListOptions } from "../store.js";
+import { StoreError, type CallOptions, type Listed, type ListOptions } from "../store.js";
 import type { Address } from "./address.js";
 import type { Send } from "./caller.js";
 import type { Incoming } from "./exchange.js";
-import { parsePage } from "./xml.js";
+import { parsePage, type Page } from "./xml.js";
 
 export async function* listObjects(
   send: Send,
@@ -19,23 +19,40 @@ export async function* listObjects(
 ): AsyncGenerator<Listed> {
   signal?.throwIfAborted();
   if (!canBeginKey(prefix) || !reachesRange(prefix, { prefix, after })) return;
-  const failed = `Cannot list ${address.url}`;
   const range = { prefix: address.prefix + prefix, after: address.prefix + after };
   const { asked, start } = beginningOf(range);
-  let position: Record<string, string> = start === undefined ? {} : { "start-after": start };
-  for (;;) {
-    const query = { "list-type": "2", "encoding-type": "url", prefix: asked, ...position };
-    const { objects, next } = await send({ failed, method: "GET", key: "", query, signal, read: readPage });
+  const query = { prefix: asked, ...(start !== undefined && { "start-after": start }) };
+  for await (const { objects } of pages(send, address, query, signal)) {
     for (const { key, bytes } of objects.toSorted((a, b) => compareKeys(a.key, b.key))) {
       signal?.throwIfAborted();
       if (!key.startsWith(range.prefix) && compareKeys(key, range.prefix) > 0) return;
       // Other tools mark a folder with an empty object whose key ends with a slash.
       if (isInRange(key, range) && flawOf(key) === undefined) yield { key: key.slice(address.prefix.length), bytes };
     }
-    if (next === undefined) return;
-    if (next === position["continuation-token"])
+  }
+}
+
+export async function* listFolders(send: Send, address: Address, { signal }: CallOptions): AsyncGenerator<string> {
+  for await (const { prefixes } of pages(send, address, { prefix: address.prefix, delimiter: "/" }, signal))
+    yield* prefixes.map((one) => one.slice(address.prefix.length, -1)).filter((name) => flawOf(name) === undefined);
+}
+
+async function* pages(
+  send: Send,
+  { url }: Address,
+  { "start-after": start, ...wanted }: Readonly<Record<string, string>>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Page> {
+  const failed = `Cannot list ${url}`;
+  let position: Record<string, string> = start === undefined ? {} : { "start-after": start };
+  for (;;) {
+    const query = { "list-type": "2", "encoding-type": "url", ...wanted, ...position };
+    const page = await send({ failed, method: "GET", key: "", query, signal, read: readPage });
+    yield page;
+    if (page.next === undefined) return;
+    if (page.next === position["continuation-token"])
       throw new StoreError("refused", `${failed}: the store repeats a page. Check that it supports ListObjectsV2.`);
-    position = { "continuation-token": next };
+    position = { "continuation-token": page.next };
   }
 }
 

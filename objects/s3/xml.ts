@@ -5,6 +5,8 @@ import type { Listed } from "../store.js";
 
 export interface Page {
   readonly objects: readonly Listed[];
+  /** The common prefixes, in a list with a delimiter. */
+  readonly prefixes: readonly string[];
   /** The token for the next page. */
   readonly next: string | undefined;
 }
@@ -14,17 +16,22 @@ export function parsePage(xml: string): Page | undefined {
   if (!/<\/ListBucketResult>\s*$/.test(xml)) return undefined;
   // A server that ignores `encoding-type` does not repeat it.
   const isEncoded = textOf(xml, "EncodingType") === "url";
+  const keyIn = (element: string, name: string) => {
+    const text = textOf(element, name);
+    return isEncoded && text !== undefined ? decodeKey(text) : text;
+  };
   const objects: Listed[] = [];
   for (const [contents] of xml.matchAll(/<Contents>.*?<\/Contents>/gs)) {
-    const text = textOf(contents, "Key");
-    const key = isEncoded && text !== undefined ? decodeKey(text) : text;
+    const key = keyIn(contents, "Key");
     const bytes = Number(textOf(contents, "Size"));
     if (key === undefined || !Number.isSafeInteger(bytes)) return undefined;
     objects.push({ key, bytes });
   }
-  if (textOf(xml, "IsTruncated") !== "true") return { objects, next: undefined };
+  const common = [...xml.matchAll(/<CommonPrefixes>.*?<\/CommonPrefixes>/gs)];
+  const prefixes = common.flatMap(([element]) => keyIn(element, "Prefix") ?? []);
+  if (textOf(xml, "IsTruncated") !== "true") return { objects, prefixes, next: undefined };
   const next = textOf(xml, "NextContinuationToken");
-  return next ? { objects, next } : undefined;
+  return next ? { objects, prefixes, next } : undefined;
 }
 
 /** The text of the first element with this name. */

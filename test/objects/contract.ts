@@ -53,6 +53,14 @@ function objectRules(open: () => ObjectStore): void {
     expect(sizes).toEqual([0, large.length]);
   });
 
+  test("the folders are the first parts of the keys", async () => {
+    const store = open();
+    await putAll(store, ["prod/log/1", "prod/log/2", "prod-2/log/1", "ü b+c/1", "top"]);
+    const folders = [];
+    for await (const name of store.folders()) folders.push(name);
+    expect(folders.sort()).toEqual(["prod", "prod-2", "ü b+c"]);
+  });
+
   test("the path to an object, and a path through it, are no objects", async () => {
     const store = open();
     await putAll(store, ["a/b"]);

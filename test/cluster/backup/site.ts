@@ -123,7 +123,7 @@ export class Site {
       if (this.fault !== undefined && this.fault.calls?.test(call) !== false) throw this.fault.error;
     };
     return {
-      url: store.url,
+      ...store,
       put: async (key, ...rest) => (check(`put ${key}`), store.put(key, ...rest)),
       get: async (key, ...rest) => (check(`get ${key}`), store.get(key, ...rest)),
       delete: async (key, ...rest) => (check(`delete ${key}`), store.delete(key, ...rest)),
