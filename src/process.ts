@@ -2,7 +2,7 @@
  * The process of a node: its log on stderr, and its exit after a fatal error.
  */
 import { fstatSync } from "node:fs";
-import { pino, type Logger } from "pino";
+import { pino, type LogFn, type Logger } from "pino";
 import { JoinedChanges } from "./joined-changes.js";
 import { PipeLog } from "./pipe-log.js";
 import { textLine } from "./text-log.js";
@@ -11,9 +11,18 @@ import { textLine } from "./text-log.js";
 const logBytesMax = 1024 * 1024;
 const exitFatal = 70;
 
+/** Is told of each line that is written. */
+export type LogListener = (fields: { readonly event?: string; readonly alarm?: string }, message: string) => void;
+
 /** Writes lines, each with the properties of `base`. */
-export function openLog(level: string, base: object, format: "json" | "text" = "json"): Logger {
-  const options = { level, base, ...(format === "text" && { hooks: { streamWrite: textLine } }) };
+export function openLog(level: string, base: object, format: "json" | "text" = "json", listener?: LogListener): Logger {
+  function logMethod(this: Logger, line: Parameters<LogFn>, write: LogFn): void {
+    const [fields, message] = line;
+    if (typeof fields === "object" && fields !== null) listener?.(fields, String(message));
+    write.apply(this, line);
+  }
+  const hooks = { ...(format === "text" && { streamWrite: textLine }), ...(listener && { logMethod }) };
+  const options = { level, base, hooks };
   const stderr = fstatSync(2);
   if (stderr.isFIFO() || stderr.isSocket()) {
     const lines = new PipeLog(process.stderr, (count) =>

@@ -18,7 +18,7 @@ import { serveNode, StartError } from "../cluster/start.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
-import { openLog, stopOn } from "./process.js";
+import { openLog, stopOn, type LogListener } from "./process.js";
 import { idleSignals, onSignal } from "./signals.js";
 import { serveApi } from "./serve-api.js";
 import { parseSettings } from "./settings-file.js";
@@ -62,6 +62,7 @@ export interface Embedding {
   readonly openLinks?: OpenLinks;
   readonly audits?: boolean;
   readonly onStopping?: () => void;
+  readonly onLog?: LogListener;
 }
 
 /** Begins the normal shutdown. */
@@ -128,7 +129,7 @@ export async function runProgram(how: Embedding = {}): Promise<Stop | undefined>
   if (argv.includes("--help") || argv[0] === "-h") return void process.stdout.write(helpText());
   if (argv.includes("--version")) return void process.stdout.write(`${version}\n`);
   const config = readConfig();
-  const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat);
+  const logger = openLog(config.logLevel, { nodeId: config.node.id }, config.logFormat, how.onLog);
   const onFatal = stopOn(logger, "the node stops");
   for (const signal of idleSignals)
     process.on(signal, () =>

@@ -87,7 +87,7 @@ export class ContinuousBackup {
     const isLate = lagMs >= Math.max(lateMsMax, 2 * target.intervalMs);
     if (!isLate && obstacle?.isLasting !== true) return alarms.clear("backup_behind");
     const why = obstacle?.text.slice(0, textLengthMax) ?? "waits for a slow upload";
-    alarms.raise("backup_behind", `the backup is ${Math.round(lagMs / 1000)} s behind, and ${why}`);
+    alarms.raise("backup_behind", `the backup ${isLate ? `is ${Math.round(lagMs / 1000)} s behind, and ` : ""}${why}`);
   }
 }
 

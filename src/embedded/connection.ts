@@ -52,6 +52,8 @@ export function openConnection({ dir, fingerprint, replaces, waitMs }: Request):
         isKnown = message.kind === "known" && message.proof === proof;
         if (isKnown) socket.setTimeout(Math.max(waitMs, 1));
         else socket.destroy();
+      } else if (message.kind === "warning") {
+        process.emitWarning(`The node of ${dir}: ${message.text}`, "SlctWarning");
       } else if (message.kind === "stopping") {
         isNext = message.isNext;
       } else if (message.kind === "serving") {

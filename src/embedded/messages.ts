@@ -23,6 +23,8 @@ export type ToProgram =
   | { readonly kind: "known"; readonly proof: string }
   /** `isAsked`: the node has the fingerprint of this program. */
   | { readonly kind: "serving"; readonly isAsked: boolean }
+  /** For people: an alarm of the node, or a backup that lacks its end. */
+  | { readonly kind: "warning"; readonly text: string }
   /** `isNext`: this program starts the next node. The others leave it time for that. */
   | { readonly kind: "stopping"; readonly isNext: boolean };
 

@@ -58,7 +58,12 @@ async function run(): Promise<void> {
   setInterval(() => watchFolder(endpoint), watchMs);
   const { runProgram } = await import("../program.js");
   // With only one token the lines of changes tell nothing, and they would push all others out of the log.
-  const stop = await runProgram({ openLinks: noLinks, audits: false, onStopping: () => users.onStopping() });
+  const stop = await runProgram({
+    openLinks: noLinks,
+    audits: false,
+    onStopping: () => users.onStopping(),
+    onLog: (fields, message) => users.onLog(fields, message),
+  });
   users.serve((reason) => {
     watchFolder(endpoint);
     stop?.(reason);

@@ -49,6 +49,7 @@ function textOf(name: string, value: unknown): string | undefined {
   if (Array.isArray(value)) return value.join(",");
   if (typeof value !== "string") return undefined;
   // Another program may start the node again, in another working directory.
+  if (/^file:[^/]/.test(value)) return `file:${resolve(value.slice("file:".length))}`;
   return name.endsWith("File") && value !== "" ? resolve(value) : value;
 }
 

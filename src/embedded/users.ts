@@ -7,6 +7,7 @@
 import { hash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
+import type { LogListener } from "../process.js";
 import type { Control } from "./endpoint-file.js";
 import { receive, send, type ToNode } from "./messages.js";
 
@@ -30,6 +31,10 @@ export class Users {
   readonly #node: { readonly dir: string; readonly fingerprint: string };
   readonly #secrets = { key: randomBytes(16).toString("hex"), proof: randomBytes(16).toString("hex") };
   readonly #users = new Map<Socket, User>();
+  /** Those of the users, and of programs that have closed the node and wait for its end. */
+  readonly #connections = new Set<Socket>();
+  /** The text of each alarm that is raised. */
+  readonly #alarms = new Map<string, string>();
   /** Undefined until the node serves. */
   #stop: ((reason: string) => void) | undefined;
   #isStopping = false;
@@ -58,9 +63,19 @@ export class Users {
     this.#isStopping = true;
   }
 
+  /** Nobody reads the log of an embedded node, so its programs are told of what needs a person. */
+  onLog({ event, alarm = "" }: Parameters<LogListener>[0], text: string): void {
+    if (event === "alarm") this.#alarms.set(alarm, text);
+    if (event === "alarm over") this.#alarms.delete(alarm);
+    // Programs that come before the node serves get the alarms with their admission.
+    if (this.#stop === undefined || (event !== "alarm" && event !== "backup.unfinished")) return;
+    for (const socket of this.#connections) send(socket, { kind: "warning", text });
+  }
+
   #accept(socket: Socket): void {
     socket.setTimeout(helloMsMax, () => socket.destroy());
     socket.once("close", () => {
+      this.#connections.delete(socket);
       this.#users.delete(socket);
       this.#watchIdle();
     });
@@ -79,6 +94,7 @@ export class Users {
     const role = fingerprint === undefined ? "guest" : fingerprint === this.#node.fingerprint ? "owner" : "other";
     const user = { role, replaces } as const;
     this.#users.set(socket.setTimeout(0), user);
+    this.#connections.add(socket);
     send(socket, { kind: "known", proof });
     this.#admit(socket, user);
     this.#watchIdle();
@@ -86,8 +102,9 @@ export class Users {
 
   #admit(socket: Socket, { role, replaces }: User): void {
     if (this.#stop === undefined || this.#isStopping) return;
-    if (role === "other" && replaces) this.#end("a program asks for other options or another release", [socket]);
-    else send(socket, { kind: "serving", isAsked: role === "owner" });
+    if (role === "other" && replaces) return this.#end("a program asks for other options or another release", [socket]);
+    for (const text of this.#alarms.values()) send(socket, { kind: "warning", text });
+    send(socket, { kind: "serving", isAsked: role === "owner" });
   }
 
   /** If the node stops, the connection stays open, so that the program can wait for the end of the process. */

@@ -1,12 +1,13 @@
 /** The identity of an embedded folder, and a folder that a restore has made. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { readIdentity } from "../../../cluster/disk/identity.js";
 import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
+import { waitFor } from "../harness.js";
 import { embedded, newProject, start } from "./folders.js";
 
 test("a backup is restored into a new embedded folder, which keeps its own cluster ID", async () => {
@@ -45,4 +46,17 @@ test("close uploads the end of the continuous backup", async () => {
   expect(await restore.ended, restore.output()).toBe(0);
   const { client } = await embedded({ dir: join(project, "restored") });
   expect(await client.recv("jobs")).toMatchObject({ value: "last" });
+});
+
+test("the program is warned of a backup that cannot be written, and of one that lacks its end", async () => {
+  const { project, dir } = newProject();
+  writeFileSync(join(project, "no-folder"), "");
+  const warnings: string[] = [];
+  const listener = ({ message }: Error) => warnings.push(message);
+  process.on("warning", listener);
+  onTestFinished(() => void process.off("warning", listener));
+  const node = await embedded({ dir, backupTo: `file:${relative(".", join(project, "no-folder"))}` });
+  await waitFor("the alarm", () => warnings.some((text) => text.includes(`file:${project}/no-folder`)));
+  await node.close();
+  await waitFor("the last warning", () => warnings.some((text) => text.endsWith("the backup lacks the last entries")));
 });
