@@ -1,9 +1,9 @@
 /**
  * Finds the folder of an embedded node for the command.
  */
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { defaultDir, isEmbedded, problemOf } from "../embedded/folder.js";
+import { defaultDir, fileNames, isEmbedded, problemOf } from "../embedded/folder.js";
 import { UsageError } from "./errors.js";
 
 const usualNames = [defaultDir, ".slct"];
@@ -12,13 +12,21 @@ const usualNames = [defaultDir, ".slct"];
 export function nearestFolder(): string | undefined {
   try {
     for (let at = process.cwd(); ; at = dirname(at)) {
-      const found = usualNames.map((name) => join(at, name)).find((dir) => isOwn(dir) && isEmbedded(dir));
+      const found = usualNames.map((name) => join(at, name)).find((dir) => isOwn(dir) && seemsEmbedded(dir));
       if (found !== undefined || at === dirname(at)) return found;
     }
-  } catch (error) {
-    // The working directory may be deleted, or closed to this user. A damaged identity is reported.
-    if ((error as NodeJS.ErrnoException).code === undefined) throw error;
+  } catch {
+    // The working directory may be deleted, or closed to this user.
     return undefined;
+  }
+}
+
+/** A damaged folder counts only if it clearly is an embedded one. The command then reports the damage. */
+function seemsEmbedded(dir: string): boolean {
+  try {
+    return isEmbedded(dir);
+  } catch {
+    return existsSync(join(dir, fileNames.endpoint));
   }
 }
 

@@ -1,5 +1,5 @@
 /** The command and an embedded folder: it finds the node, and lets the folder grow to a cluster. */
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { createClient, worker, workflow } from "../../../sdk/sdk.js";
@@ -34,6 +34,9 @@ test("the command starts a stopped node with its last options, from a subfolder 
   expect(startsOf(dir)).toBe(2);
 
   expect(await slct(other, "-e", ".", "status")).toEqual([64, expect.stringContaining(". has no embedded node")]);
+  // The data directory of an ordinary node does not count, even if it is damaged.
+  mkdirSync(join(other, ".slct"));
+  writeFileSync(join(other, ".slct/identity.json"), "{");
   expect(await slct(other, "console")).toEqual([0, "http://127.0.0.1:8081/console\n"]);
   expect(await slct(project, "dev", "--data", dir, "--port", String(await freeRun(1)))).toEqual([
     70,
