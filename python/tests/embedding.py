@@ -1,4 +1,4 @@
-"""`slct.embed`. Its name keeps it out of the other runs of pytest: test/e2e/services/python-embedded.test.ts runs it."""
+"""`slct.embed`. The name of this file keeps it out of other runs: test/e2e/services/python-embedded.test.ts runs it."""
 
 import asyncio
 import json
