@@ -28,9 +28,9 @@ export const hostBugs: readonly Bug[] = [
   },
   {
     name: "new-term-ignored",
-    file: "cluster/driver.ts",
-    find: "if (entry.term !== this.#store.appliedTerm) this.#host.onTerm(entry.term);",
-    replace: "if (entry.term < this.#store.appliedTerm) this.#host.onTerm(entry.term);",
+    file: "cluster/applier.ts",
+    find: "if (entry.term !== this.#store.appliedTerm) this.#host?.onTerm(entry.term);",
+    replace: "if (entry.term < this.#store.appliedTerm) this.#host?.onTerm(entry.term);",
     why: "a new leader does not begin its duties",
   },
   {
