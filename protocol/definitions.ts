@@ -3,6 +3,7 @@
  * without code reads it. All definitions of one type are in one state.
  */
 import type { Json } from "./answers.js";
+import { isReference } from "./large-values.js";
 import { countMax, keyPart, limitType, parseBound, ruleId } from "./limits.js";
 import type { Bound, LimitKind, LimitName } from "./limits.js";
 import { namespaceOf, partOf, replacedIn } from "./names.js";
@@ -197,7 +198,9 @@ export function needsOf(
   const applied = limitsIn(definition).filter(({ bound }) => bound.count !== null);
   const needs = applied.map((limit) => {
     const { Key, Weight } = limit.defined;
-    if (Key === "code" || Weight === "code") return computed.find(({ Limit }) => Limit === ruleId(limit));
+    // The fields of a large input are in the store, which only a worker reads.
+    const isHidden = isReference(input) && (Key ?? Weight) !== undefined;
+    if (Key === "code" || Weight === "code" || isHidden) return computed.find(({ Limit }) => Limit === ruleId(limit));
     return needOf(limit, { key: Key && keyText(read(Key)), weight: read(Weight) });
   });
   return needs.every((need) => need !== undefined) ? needs : undefined;

@@ -9,7 +9,7 @@
  * | 0.1.0   | 1       |                                                  |                                                |
  * | 0.2.0   | 1 to 3  | `task`, `raw`, `refusedValue`, `retried`, `run`  | the marks, `kept`, `keyed`                     |
  * | 0.3.0   | 1 to 6  | `keepsDates`, `publishing`, `ran`, `end`, notes  | notes, `chan`, `causes`, spilled values        |
- * | 0.4.0   | 1 to 8  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
+ * | 0.4.0   | 1 to 9  | `minRelease`, `partial`, `owed`, `next`, `names` | `refused`, the marks of failed compensations   |
  *
  * `takes`, `spared` and the {@link StepNotes} of an entry are new in 0.4.0 too.
  * Release 0.3.0 knew the steps of an agent by name: format-agents.ts.
@@ -50,6 +50,7 @@ const layouts: Readonly<Record<Layout, Facts>> = {
   6: { isApart: true, isSpilled: true },
   7: { isExtended: true, isReserved: true },
   8: { isApart: true, isSpilled: true, isReserved: true },
+  9: { isExtended: true, isUnpinned: true, isReserved: true },
 };
 
 /** The member of the data that has the layout. */
@@ -61,7 +62,7 @@ export function factsOf({ slct }: Format): Facts {
 
 /** The layout for these facts. One number cannot say all of them, so the first one here wins. */
 export function formatFor(facts: Facts): Format {
-  if (facts.isReserved) return { slct: facts.isApart ? 8 : 7 };
+  if (facts.isReserved) return { slct: facts.isApart ? 8 : facts.isUnpinned ? 9 : 7 };
   if (facts.isSpilled) return { slct: 6 };
   if (facts.isApart) return { slct: 2 };
   if (facts.isUnpinned) return { slct: 4 };
@@ -102,6 +103,14 @@ export function readRun(stored: StoredData, stateJournal: readonly JournalEntry[
 export function writeRun({ journal, ...data }: RunningData): StoredData {
   const stored = data.minRelease ? withFacts(data, { isReserved: true }) : data;
   return factsOf(stored).isApart ? stored : Object.assign(stored, { journal });
+}
+
+/** Marks the data of a run so that workers of 0.3.0 leave it to others. Anything else stays as it is. */
+export function forNewWorkers<T>(stored: T): T {
+  if (!isProcessData(stored)) return stored;
+  const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: "0.4" });
+  if (!isDoneData(stored)) return withFacts(marked(stored as T & StoredData), { isReserved: true });
+  return stored.run ? { ...stored, run: marked(stored.run) } : stored;
 }
 
 /** What the end of a run keeps of it. No worker replays that, so it has a layout that older clients read too. */

@@ -107,6 +107,11 @@ export function requestChannel(id: string, name: string): string {
   return `${inboxPrefix(id)}?${partOf(name)}`;
 }
 
+/** An inbox, the channel of a request, or a promise. Its values have the user's value in a member, so that can be large. */
+export function carriesMessages(chan: unknown): boolean {
+  return typeof chan === "string" && /\/(?:in|~in\/.+|p\/[\d.@]+\/[0-9a-f]{32})$/.test(chan);
+}
+
 /** The name of the request that has this channel. Undefined for other channels. */
 export function requestNameIn(chan: unknown): string | undefined {
   return typeof chan === "string" ? /\/~in\/\?([^/]+)$/.exec(chan)?.[1] : undefined;

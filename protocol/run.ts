@@ -11,7 +11,7 @@ import type { Json, ResultOut } from "./answers.js";
 export type ProcessData = StoredData | DoneData;
 
 /** The version of the format. format.ts says what each one means. */
-export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8;
+export type Layout = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
 
 export interface RunningData extends StoredInput, RunNotes {
   readonly slct: Layout;
@@ -35,7 +35,7 @@ export interface RunningData extends StoredInput, RunNotes {
   readonly keepsDates?: true;
   /** Its code was told that a value cannot be stored. SDKs before 0.2 have let most of these pass. */
   readonly refusedValue?: true;
-  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, has `childKeys`, or finishes a compensation. */
+  /** Older workers would replay it wrongly: it is wide, has refused a value, has used a take, has `childKeys`, finishes a compensation, or has bytes or a large value. */
   readonly minRelease?: "0.4" | undefined;
   readonly childKeys?: ChildKeys | undefined;
   /**
@@ -267,6 +267,8 @@ export interface Envelope {
   readonly codec: string;
   /** Base64. */
   readonly bytes: string;
+  /** The keys of the large values that it names, so that a sweep keeps them. */
+  readonly values?: readonly string[];
 }
 
 export function isEnvelope(value: unknown): value is Envelope {

@@ -10,6 +10,8 @@ import type { JournalEntry, Path, RunningData } from "./run.js";
 /** The key of the input. The value of a loop has its operation as its key. */
 export const inputKey = "input";
 const op = "spill";
+/** A longer value is always stored whole, and no changes follow it. So it can go to the store, or be refused at once. */
+export const changedLengthMax = 3 * 1024 * 1024;
 
 /** It has the whole value, or its changes. */
 export type SpillEntry = JournalEntry & {

@@ -3,6 +3,7 @@
  */
 import type { Json } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
+import { withoutKey } from "../protocol/large-values.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
@@ -90,7 +91,7 @@ function dataOf(
 
 /** The order of members does not count. */
 function canonical(input: Json | undefined = null): string {
-  return JSON.stringify(input, (_, value: Json) =>
+  return JSON.stringify(withoutKey(input), (_, value: Json) =>
     typeof value === "object" && value !== null && !Array.isArray(value)
       ? Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)))
       : value,

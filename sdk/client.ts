@@ -12,6 +12,7 @@ import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
+import { largeValueCalls, valueStoreOver, withValueStore, type LargeValueCalls } from "./client/large-values.js";
 import { limitCalls, type LimitCalls } from "./client/limits.js";
 import { runCalls, type RunCalls } from "./client/runs.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
@@ -213,6 +214,7 @@ export interface Client
     Omit<ProcessCalls, keyof HandleCalls>,
     HandleCalls,
     RunCalls,
+    LargeValueCalls,
     LimitCalls {
   /** The largest log index seen in an answer. */
   readonly index: number;
@@ -242,6 +244,7 @@ export function createClient(options: ClientOptions | string): Client {
     requester,
     clock: transport.clock,
     codecs: codecList(given.codec),
+    store: valueStoreOver(transport, given.namespace),
     newSeed,
     interceptors,
   };
@@ -253,9 +256,10 @@ export function createClient(options: ClientOptions | string): Client {
     ...processCalls(access),
     ...runCalls(access),
     ...limitCalls(access),
+    ...largeValueCalls(access.store, access.codecs),
   };
   const own = checked(all, warn);
-  return withTarget<Client>(transport, {
+  const client = withTarget<Client>(transport, {
     get index() {
       return transport.index;
     },
@@ -266,4 +270,5 @@ export function createClient(options: ClientOptions | string): Client {
     ...own,
     ...handleCalls(own),
   });
+  return withValueStore(access.store, client);
 }

@@ -3,9 +3,11 @@
  */
 import type { TokenOut } from "../../protocol/inspection.js";
 import type { JournalIndexes, Service } from "../../runs/service.js";
-import { decode, encode, type Codecs } from "../values/codec.js";
+import { decode, type Codecs } from "../values/codec.js";
+import { write, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";
 import type { ClientInterceptor } from "../values/intercept.js";
+import type { ValueStore } from "../values/value-store.js";
 import type { ChannelCalls } from "./channels.js";
 import type { Clock } from "./clock.js";
 import type { CallOptions, ReadOptions, Requester } from "./request.js";
@@ -16,6 +18,7 @@ export interface Access {
   readonly requester: Requester;
   readonly clock: Clock;
   readonly codecs: Codecs;
+  readonly store: ValueStore;
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
   /** Undefined without a token, or if the service does not tell it. */
@@ -34,8 +37,16 @@ export function tokenNameOf(requester: Requester, hasToken: boolean): Access["to
 
 const indexesOf = new WeakMap<Requester, JournalIndexes>();
 
-/** For the functions of runs/. They make several requests, and each gets a Request-Id of its own. */
-export function serviceOf({ requester, clock, codecs, newSeed }: Access, options: ReadOptions): Service {
+export function codingOf({ codecs, store }: Access, { signal, timeoutMs, onRetry }: CallOptions): Coding {
+  return { codecs, store, options: { signal, timeoutMs, onRetry } };
+}
+
+/**
+ * For the functions of runs/. They make several requests, and each gets a Request-Id of its own. As in a node, they get the
+ * references of large values, and not the values.
+ */
+export function serviceOf(access: Access, options: ReadOptions): Service {
+  const { requester, clock, codecs, newSeed } = access;
   const indexes: JournalIndexes = indexesOf.get(requester) ?? new Map<string, never>();
   indexesOf.set(requester, indexes);
   return {
@@ -52,7 +63,7 @@ export function serviceOf({ requester, clock, codecs, newSeed }: Access, options
     error: (code, message, details = {}) => new SlctError(code, message, { status: statuses[code] ?? 409, details }),
     nowMs: () => clock.now(),
     newSeed,
-    codec: { encode: (value) => encode(codecs, value), decode: (value) => decode(codecs, value) },
+    codec: { encode: (value) => write(codingOf(access, options), value), decode: (value) => decode(codecs, value) },
   };
 }
 

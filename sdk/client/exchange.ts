@@ -12,7 +12,7 @@ export interface Sent {
   readonly method: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: string | undefined;
+  readonly body?: string | Uint8Array | undefined;
   readonly cutoff: Cutoff;
   /** Gets the text of an answer in lines as it arrives, in pieces of any size. `Answer.text` then lacks that text. */
   readonly onLines?: ((text: string, head: Head) => void) | undefined;

@@ -3,20 +3,22 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { askWaitMs } from "../../protocol/ask.js";
-import type { ProcessHeaders } from "../../protocol/run.js";
+import type { ProcessHeaders, Stored } from "../../protocol/run.js";
 import { ask } from "../../runs/ask.js";
 import { startAndTell } from "../../runs/start-and-tell.js";
 import { tell } from "../../runs/tell.js";
 import { validateStored } from "../values/channel.js";
+import { readMessage } from "../values/coding.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
 import { intercept } from "../values/intercept.js";
 import { copyOfInput, restore, store } from "../values/json.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { rejectionError } from "../values/shape.js";
+import { sending, survey } from "../values/size.js";
 import { newData, newSpawn, refOf, storedHeaders, type RunOptions, type Started } from "../values/start.js";
 import { topicName, type Topic } from "../values/topics.js";
-import { serviceOf, type Access } from "./access.js";
+import { codingOf, serviceOf, type Access } from "./access.js";
 import { withDefinition } from "./limits.js";
 import type { CallOptions, MutationOptions } from "./request.js";
 
@@ -69,7 +71,9 @@ export function inboxCalls(access: Access) {
       const headers = { ...options.headers };
       await intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const message = await messageOf(access, name, value, headers, others);
-        await tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true });
+        await sending(`the signal ${message.inbox}`, message.letter.value, () =>
+          tell(serviceOf(access, others), id, { ...message, requestId, isForAnyState: true }),
+        );
       });
     },
 
@@ -80,9 +84,12 @@ export function inboxCalls(access: Access) {
       return intercept(access.interceptors, "client", { kind: "tell", id, input: value, headers }, async () => {
         const { inbox, ...message } = await messageOf(access, name, value, headers, others);
         const asking = { ...message, name: inbox, requestId, waitMs: limitMs(wait) };
-        const answer = await ask(serviceOf(access, others), id, asking);
+        const answer = await sending(`the request ${inbox}`, message.letter.value, () =>
+          ask(serviceOf(access, others), id, asking),
+        );
         if ("why" in answer) throw rejectionError(answer);
-        return restore(answer) as Json;
+        const read = await readMessage(codingOf(access, others), answer as unknown as Json);
+        return restore(read as unknown as Stored) as Json;
       });
     },
 
@@ -104,17 +111,18 @@ export function inboxCalls(access: Access) {
       const start = { kind: "start" as const, id, input, headers: { ...headers } };
       const told = { kind: "tell" as const, id, input: value, headers: { ...headers } };
       const times = { ...(startAt !== undefined && { startAt }), ...(timeout !== undefined && { timeout }) };
-      const send = async () =>
-        startAndTell(serviceOf(access, limits), {
-          ...(await messageOf(access, name, value, told.headers, limits)),
-          run: await withDefinition(
-            serviceOf(access, limits),
-            newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers }),
-          ),
-          callback: URI === undefined ? undefined : { Type: 1, URI },
-          ifEnded,
-          requestId,
-        });
+      const send = async () => {
+        const service = serviceOf(access, limits);
+        const message = await messageOf(access, name, value, told.headers, limits);
+        const spawn = newSpawn(process, id, data, { ...times, labels, priority, headers: start.headers });
+        const callback = URI === undefined ? undefined : { Type: 1 as const, URI };
+        const call = { ...message, run: await withDefinition(service, spawn), callback, ifEnded, requestId };
+        const isInputLarger = survey(data.input).bytesMax > survey(message.letter.value).bytesMax;
+        const [what, larger] = isInputLarger
+          ? [`the input of ${id}`, data.input]
+          : [`the signal ${message.inbox}`, message.letter.value];
+        return sending(what, larger, () => startAndTell(service, call));
+      };
       return intercept(access.interceptors, "client", start, async () => ({
         id,
         created: await intercept(access.interceptors, "client", told, send),

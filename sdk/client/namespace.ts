@@ -55,7 +55,7 @@ export class Namespace {
   request<T extends Request>(request: T): T {
     const { method, path, headers, query, body } = request;
     const prefix = this.#prefix;
-    if (prefix === "" || path.startsWith("/cluster")) return request;
+    if (prefix === "" || /^\/(cluster|value)/.test(path)) return request;
     const limited = (filter: unknown, member: string) => {
       const global = this.global({ ...(filter as Record<string, unknown>) });
       return { ...global, [member]: global[member] || prefix };

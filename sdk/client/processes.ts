@@ -2,9 +2,11 @@
  * Calls about processes: start, await, cancel, and settle their promises.
  */
 import type { Json, StateOut } from "../../protocol/answers.js";
-import { serviceOf, type Access } from "./access.js";
+import { codingOf, serviceOf, type Access } from "./access.js";
 import { collectCalls } from "./collect.js";
 import { decode, sealed } from "../values/codec.js";
+import { readMessage, writeReadable } from "../values/coding.js";
+import { sending } from "../values/size.js";
 import { limitMs, type Duration } from "../values/duration.js";
 import { readError, SlctError, unless } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
@@ -18,6 +20,7 @@ import { copyOfInput, restore, store, toJson } from "../values/json.js";
 import { isDoneData, isProcessData } from "../../protocol/format.js";
 import { cancelChannel, heartbeatChannel, resultOwner } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
+import type { Stored } from "../../protocol/run.js";
 import { bugReason } from "../../protocol/pauses.js";
 import type { MutationOptions, ReadOptions } from "./request.js";
 import { repairCalls } from "./repairs.js";
@@ -32,7 +35,7 @@ import {
   type MessageRef,
   type RunOptions,
   type Started,
-  encodedState,
+  writtenState,
 } from "../values/start.js";
 import type { StateCalls } from "./states.js";
 import type { Clock } from "./clock.js";
@@ -127,9 +130,11 @@ function starts(access: Access) {
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
       const spawn = newSpawn(process, id, data, { ...options, headers });
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
-      const [state, ...others] = await Promise.all(plain.map((one) => encodedState(one, codecs)));
       const write = ifEnded === "restart" ? restart : create;
-      const created = await write(serviceOf(access, limits), id, { ...state, Spawn: others });
+      const created = await sending(`the input of ${id}`, data.input, async () => {
+        const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, codingOf(access, limits))));
+        return write(serviceOf(access, limits), id, { ...state, Spawn: others });
+      });
       if (!created && request !== undefined) await checkRequest(id, request);
       return { id, created };
     });
@@ -154,7 +159,8 @@ function runs(access: Access) {
         throw new SlctError("bad_answer", `state ${id} is not that of a run`);
       }
       if ("error" in data.result) throw readError(data.result.error);
-      return restore(data.result) as Output;
+      const result = await readMessage(codingOf(access, options), data.result as unknown as Json);
+      return restore(result as unknown as Stored) as Output;
     },
 
     /**
@@ -199,11 +205,16 @@ function runs(access: Access) {
   };
 }
 
-function promises({ calls: channels, codecs }: Access) {
+function promises(access: Access) {
+  const { calls: channels, codecs } = access;
   return {
     /** Resolves a promise of a process. @throws SlctError `closed` if the promise is settled already */
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
-      await channels.closeChannel(promise, { ...store(value, "the value of a promise") }, options);
+      const [what, coding] = ["the value of a promise", codingOf(access, options)];
+      const stored = store(value, what);
+      await sending(what, stored.value, async () =>
+        channels.closeChannel(promise, { ...(await writeReadable(coding, stored)) }, options),
+      );
     },
 
     /**

@@ -11,6 +11,7 @@ import { sleep, systemClock, type Clock } from "./clock.js";
 import { Cutoff } from "./cutoff.js";
 import { globalExchange } from "./dispatcher.js";
 import { Endpoints } from "./endpoints.js";
+import { isUint8Array } from "../values/bytes.js";
 import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
 import { answerOf, exchangeBy, initOf, isOk } from "./exchange.js";
 import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
@@ -66,7 +67,7 @@ export interface Call {
   readonly path: string;
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
   readonly headers?: Readonly<Record<string, string | undefined>>;
-  /** A text is JSON already. */
+  /** A text is JSON already, and bytes are sent as they are. */
   readonly body?: object | string | undefined;
   /** How long the service may hold the request, ms. It is added to the timeouts. */
   readonly waitMs?: number | undefined;
@@ -278,6 +279,7 @@ export class Transport {
     addHeaders(headers, this.#headers);
     addHeaders(headers, given);
     if (this.#session && this.#index > 0) headers["slct-min-index"] ??= String(this.#index);
+    if (isUint8Array(body)) return { headers: { ...headers, "content-type": "application/octet-stream" }, body };
     if (body !== undefined) headers["content-type"] = "application/json";
     try {
       return { headers, body: body === undefined || typeof body === "string" ? body : JSON.stringify(body) };

@@ -36,6 +36,8 @@ export type Input =
   | { readonly kind: "notStored"; readonly error: unknown }
   /** The cluster has journals, so this one leaves `Data` if it needs to. */
   | { readonly kind: "hasJournals" }
+  /** The worker has stored bytes or a reference for the run. */
+  | { readonly kind: "hasNewForm" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
   /** The service has refused a portion, and may take all changes together. */
@@ -72,6 +74,8 @@ export function step(run: Run, input: Input): void {
       return void (run.trouble = { ...run.trouble, isTooMuch: isLasting(input.error) });
     case "hasJournals":
       return needsJournal(run) ? run.journal.moveApart() : undefined;
+    case "hasNewForm":
+      return void (run.needsNewWorker = true);
     case "accepted":
       return accepted(run, input.op, input.input);
     case "threw":

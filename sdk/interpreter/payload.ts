@@ -2,9 +2,11 @@
  * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
  * the service can tell what is too much.
  */
+import { storeAdvice } from "../../protocol/large-values.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import { runOf, type JournalEntry } from "../../protocol/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
+import { isOfStore, sizeText } from "../values/size.js";
 import type { Commit } from "./commit.js";
 import type { Effect } from "./run.js";
 
@@ -56,7 +58,9 @@ export function explained(error: unknown, { patch, commit }: Sent): unknown {
   return new SlctError("too_large", `${describeExcess(bytesOf(patch), commit)}; ${limitOf(error)}`, more);
 }
 
-function limitOf({ code, message }: SlctError): string {
+function limitOf(error: SlctError): string {
+  const { code, message } = error;
+  if (isOfStore(error)) return message;
   if (code === "bad_answer")
     return `a proxy in front of the service refuses that with 413. Raise its limit, such as client_max_body_size of nginx, or ${sizeAdvice}`;
   const bytesMax = Number(/larger than (\d+) bytes/.exec(message)?.[1]);
@@ -68,15 +72,20 @@ function warningSize(bytes: number): number | undefined {
   return warningSizes.find((step) => bytes >= step);
 }
 
+/** A part that is larger than its whole request has gone to the store, so it is not to blame. A codec may pack it. */
+function bytesIn(requestBytes: number): (value: unknown) => number {
+  return (value) => (bytesOf(value) > 2 * requestBytes ? 0 : bytesOf(value));
+}
+
 /** `612 KiB, most of it step "fetch" (operation 3) with 580 KiB` */
 function describeSize(bytes: number, commit: Commit): string {
-  const { name, size } = largest(commit, bytesOf);
+  const { name, size } = largest(commit, bytesIn(bytes));
   return `${kib(bytes)}, most of it ${name} with ${kib(size)}`;
 }
 
 /** `the result of step render (operation 3) has 9.5 MiB`, or the number of parts if none of them is to blame. */
 function describeExcess(bytes: number, commit: Commit): string {
-  const { name, size, op } = largest(commit, bytesOf);
+  const { name, size, op } = largest(commit, bytesIn(bytes));
   const what =
     op !== undefined && stepNameIn(name) !== undefined ? `the result of ${name}` : name.replace(/^its /, "the run's ");
   // The result of a run is stored twice, and a codec adds a third.
@@ -92,7 +101,7 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
   return { ...part, values: size };
 }
 
-const sizeAdvice = "store large values elsewhere, and keep only their names in the run";
+const sizeAdvice = `${storeAdvice}, or keep only their names in the run`;
 
 /** Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota. */
 export function isAboutValues({ code, message }: SlctError): boolean {
@@ -134,10 +143,6 @@ function partsOf({ data, journal, vars, add, effects }: Commit): Part[] {
   for (const [op, value] of Object.entries(run.retries ?? {}))
     parts.push({ name: `${value.is} (operation ${op})`, value });
   return parts;
-}
-
-function sizeText(bytes: number): string {
-  return bytes < mebibyte ? kib(bytes) : `${Number((bytes / mebibyte).toFixed(1))} MiB`;
 }
 
 function kib(bytes: number): string {

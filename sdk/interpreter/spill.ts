@@ -7,7 +7,15 @@
 import type { Json } from "../../protocol/answers.js";
 import { withFacts } from "../../protocol/format.js";
 import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
-import { changesOf, inputKey, isSpillEntry, spillEntry, valueIn, type SpillEntry } from "../../protocol/spill.js";
+import {
+  changedLengthMax,
+  changesOf,
+  inputKey,
+  isSpillEntry,
+  spillEntry,
+  valueIn,
+  type SpillEntry,
+} from "../../protocol/spill.js";
 import { lengthOf } from "./journal.js";
 
 /** What the journal of the state has besides the entries of the interpreter. */
@@ -35,8 +43,6 @@ type Value = Readonly<Record<string, unknown>>;
 const inDataMax = 4 * 1024;
 /** After so many changes a value is stored whole again. */
 const changesMax = 500;
-/** A longer value is always stored whole, so that the service refuses it as soon as it is too large for a request. */
-const changedLengthMax = 3 * 1024 * 1024;
 /** Entries that one commit writes again, to remove those that are no longer needed. */
 const movedMax = { entries: 200, length: 256 * 1024 } as const;
 
@@ -81,7 +87,7 @@ function heldFor(key: string, value: Value, before: Held | undefined): Held | un
   const { length } = JSON.stringify(value);
   if (length <= inDataMax) return undefined;
   const whole = { value, entries: [spillEntry(key, { whole: value as Json })] };
-  if (before === undefined || length > changedLengthMax) return whole;
+  if (before === undefined || Math.max(length, sumOf(before.entries.slice(0, 1))) > changedLengthMax) return whole;
   const changes = changesOf(before.value as Json, value as Json);
   if (changes.length === 0) return { ...before, value };
   const entries = [...before.entries, spillEntry(key, { changes })];

@@ -6,8 +6,10 @@
  * are there to be read by people.
  */
 import type { Json } from "../../protocol/answers.js";
+import { keysIn } from "../../protocol/large-values.js";
 import { isEnvelope, type Envelope, type WrittenError } from "../../protocol/run.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";
+import { fromBase64, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 
 /** Turns JSON text into the bytes that are stored for a process, and back. Both functions may throw. */
@@ -31,8 +33,9 @@ export function codecList(codec: Codec | Codecs | undefined): Codecs {
 export async function encode(codecs: Codecs, value: object): Promise<object> {
   const [codec] = codecs;
   if (codec === undefined) return value;
-  const bytes = await codec.encode(JSON.stringify(value));
-  return { codec: codec.name, bytes: toBase64(bytes) } satisfies Envelope;
+  const text = JSON.stringify(value);
+  const [bytes, values] = [toBase64(await codec.encode(text)), keysIn(text)];
+  return { codec: codec.name, bytes, ...(values.length > 0 && { values }) } satisfies Envelope;
 }
 
 /**
@@ -52,10 +55,7 @@ export async function decode(codecs: Codecs, value: Json | undefined): Promise<J
   if (error && isEnvelope(whole) && codecs.some(({ name }) => name === whole.codec))
     return decode(codecs, whole).catch(() => value);
   if (!isEnvelope(value)) return value;
-  const codec = codecs.find(({ name }) => name === value.codec);
-  const details = { Codec: value.codec };
-  if (codec === undefined)
-    throw new SlctError("bad_answer", `nothing here reads what the codec ${value.codec} wrote`, { details });
+  const [codec, details] = [codecNamed(codecs, value.codec), { Codec: value.codec }];
   try {
     return JSON.parse(await codec.decode(fromBase64(value.bytes))) as Json;
   } catch (cause) {
@@ -65,6 +65,13 @@ export async function decode(codecs: Codecs, value: Json | undefined): Promise<J
       details,
     });
   }
+}
+
+/** @throws SlctError `bad_answer` */
+export function codecNamed(codecs: Codecs, name: string): Codec {
+  const codec = codecs.find((one) => one.name === name);
+  if (codec !== undefined) return codec;
+  throw new SlctError("bad_answer", `nothing here reads what the codec ${name} wrote`, { details: { Codec: name } });
 }
 
 /**
@@ -107,15 +114,4 @@ export function packed(
     encode: (text) => library.pack(JSON.parse(text)),
     decode: (bytes) => JSON.stringify(library.unpack(bytes)),
   };
-}
-
-function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  const chunk = 0x8000;
-  for (let at = 0; at < bytes.length; at += chunk) binary += String.fromCharCode(...bytes.subarray(at, at + chunk));
-  return btoa(binary);
-}
-
-function fromBase64(text: string): Uint8Array {
-  return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
 }

@@ -2,8 +2,11 @@
  * Turns values of programs into JSON, and refuses those that would lose something on the way.
  *
  * As in JSON, properties that are undefined or functions are left out, `undefined` elsewhere is null, and `toJSON` is
- * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where.
+ * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where. In a
+ * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
+import { isBytes, isEscaped, isReference, type Bytes, type Escaped } from "../../protocol/large-values.js";
+import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
 import type { Path, Stored, StoredInput } from "../../protocol/run.js";
@@ -30,9 +33,56 @@ export function lostKind(value: unknown): string | undefined {
  * @throws SlctError if something would be lost: `bad_request` in calls of a client, `not_durable` in a process
  */
 export function toJson(value: unknown, what: string, code: Code = "bad_request"): Json {
+  return converted(value, what, code, () => undefined);
+}
+
+/** Gives the JSON that stands for a part of a value. Undefined: JSON's own rules apply. */
+type FormOf = (part: unknown) => Json | undefined;
+
+/** A `Buffer` has `toJSON`, which earlier releases have promised to apply. */
+export function isStoredAsBytes(value: unknown): value is Uint8Array {
+  return isUint8Array(value) && !("toJSON" in value);
+}
+
+function formOf(part: unknown): Bytes | Escaped | undefined {
+  if (typeof part !== "object" || part === null) return undefined;
+  if (isStoredAsBytes(part)) return { $slct: "bytes", base64: toBase64(part) };
+  const isLookalike = "$slct" in part && (isReference(part) || isBytes(part) || isEscaped(part));
+  return isLookalike ? { $slct: "escaped", json: JSON.stringify(part) } : undefined;
+}
+
+/** The value with its bytes, and with the objects that were escaped. Parts without these keep their identity. */
+function revived(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (isBytes(value)) return fromBase64(value.base64);
+  if (isEscaped(value)) return unescaped(value);
+  let copy: object | undefined;
+  const members = value as Readonly<Record<string | number, unknown>>;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const member = revived(members[key]);
+    if (member === members[key]) continue;
+    copy ??= Array.isArray(value) ? [...(value as unknown[])] : { ...value };
+    // An assignment to `__proto__` would set the prototype.
+    Object.defineProperty(copy, key, { value: member });
+  }
+  return copy ?? value;
+}
+
+/** Anyone can send a message, so its text may be anything. */
+function unescaped(value: Escaped): unknown {
+  try {
+    return JSON.parse(value.json);
+  } catch {
+    return value;
+  }
+}
+
+function converted(value: unknown, what: string, code: Code, form: FormOf): Json {
   if (value === undefined || value === null) return null;
   if (typeof value === "string" || typeof value === "boolean") return value;
-  const text = toText(value, what, code);
+  const whole = form(value);
+  if (whole !== undefined) return whole;
+  const text = toText(value, what, code, form);
   return text === undefined ? null : (JSON.parse(text) as Json);
 }
 
@@ -49,19 +99,19 @@ export function toPlainJson(value: unknown, what: string): Json {
 /** @throws SlctError as {@link toJson} */
 export function store(value: unknown, what: string, code?: Code): Stored {
   if (value === undefined) return { value: null, none: true };
-  const json = toJson(value, what, code);
+  const json = converted(value, what, code ?? "bad_request", formOf);
   const dates: Path[] = [];
   eachConverted(value, (one, path) => isDate(one) && dates.push([...path]));
   return { value: json, ...(dates.length > 0 && { dates }) };
 }
 
-/** The value that was stored. It is a copy if it has dates. */
+/** The value that was stored. It is a copy if it has dates or bytes. */
 export function restore({ value, none, dates }: Stored): unknown {
   if (none) return undefined;
   // Anyone can send a message or settle a promise, so `dates` may be anything.
-  if (!Array.isArray(dates)) return value;
+  if (!Array.isArray(dates)) return revived(value);
   const paths = (dates as unknown[]).filter((path) => Array.isArray(path)) as Path[];
-  return paths.reduce(withDate, copyOf(value));
+  return revived(paths.reduce(withDate, copyOf(value)));
 }
 
 function withDate(value: unknown, [key, ...rest]: Path): unknown {
@@ -87,9 +137,11 @@ export function copyOf(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, copyOf(member)]));
 }
 
-function toText(value: unknown, what: string, code: Code): string | undefined {
+function toText(value: unknown, what: string, code: Code, form: FormOf): string | undefined {
   try {
     return JSON.stringify(value, function (this: Record<string, unknown>, key: string, member: unknown): unknown {
+      const special = form(this[key]);
+      if (special !== undefined) return special;
       const kind = lostKind(this[key]);
       if (kind !== undefined) throw new TypeError(`JSON cannot hold ${kind}${key === "" ? "" : ` (at "${key}")`}`);
       return member instanceof Error ? { ...member, name: member.name, message: member.message } : member;
@@ -107,6 +159,7 @@ export function eachConverted(
 ): void {
   if (typeof value !== "object" || value === null) return;
   if (typeof (value as { toJSON?: unknown }).toJSON === "function") return visit(value, path);
+  if (ArrayBuffer.isView(value)) return;
   for (const [key, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
     path.push(key);
     eachConverted(member, visit, path);
@@ -120,7 +173,7 @@ export function checkPlain(json: unknown, what: string, depthLeft = depthMax): v
     const message = `${what} has the integer ${json}, beyond 2^53, where numbers are not exact: use a string`;
     throw new SlctError("not_durable", message);
   }
-  if (typeof json !== "object" || json === null) return;
+  if (typeof json !== "object" || json === null || ArrayBuffer.isView(json)) return;
   if (depthLeft === 0) throw new SlctError("not_durable", `${what} is nested deeper than ${depthMax} levels`);
   for (const member of Object.values(json)) checkPlain(member, what, depthLeft - 1);
 }

@@ -2,9 +2,10 @@
  * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
 import type { Json } from "../../protocol/answers.js";
-import type { CallbackBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import { carriesMessages } from "../../protocol/names.js";
+import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
-import { encode, type Codecs } from "./codec.js";
+import { write, writeReadable, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
 import { copyOf, inputOf, storedInput } from "./json.js";
@@ -183,6 +184,22 @@ export function newStates(spawn: Spawn, Callback?: CallbackBody | null): SpawnBo
   return [state, ...(sent ? newStates(sent.object, Callback) : [])];
 }
 
-export async function encodedState(state: SpawnBody, codecs: Codecs): Promise<SpawnBody> {
-  return { ...state, Data: await encode(codecs, state.Data as object) };
+/** A new state as the service gets it. A message to an object has its input in its first select. */
+export async function writtenState(state: SpawnBody, coding: Coding): Promise<SpawnBody> {
+  const Selects = await Promise.all((state.Selects ?? []).map((select) => writtenSelect(select, coding)));
+  return { ...state, Data: await write(coding, state.Data as object), Selects };
+}
+
+/** @param isCovered the codec covers the value that this case sends */
+export async function writtenSelect(
+  select: SelectBody,
+  coding: Coding,
+  isCovered: (one: CaseBody) => boolean = () => false,
+): Promise<SelectBody> {
+  const written = async (one: CaseBody): Promise<CaseBody> => {
+    if (isCovered(one)) return { ...one, Data: await write(coding, one.Data as object) };
+    const isMessage = one.Data !== undefined && carriesMessages(one.Chan);
+    return isMessage ? { ...one, Data: await writeReadable(coding, one.Data) } : one;
+  };
+  return { ...select, Cases: await Promise.all((select.Cases ?? []).map(written)) };
 }

@@ -4,7 +4,7 @@
 import type { Json } from "../../protocol/answers.js";
 import { journalChange, factsOf, readRun, writeRun } from "../../protocol/format.js";
 import type { PatchBody } from "../../protocol/requests.js";
-import { decode, encode, type Codecs } from "./codec.js";
+import { read, write, type Coding } from "./coding.js";
 import { SlctError } from "./errors.js";
 import type { JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
 
@@ -14,15 +14,15 @@ import type { JournalEntry, RunningData, StoredData } from "../../protocol/run.j
  */
 export async function withJournal(
   data: StoredData,
-  codecs: Codecs,
-  read: (() => Promise<readonly Json[]>) | undefined,
+  coding: Coding,
+  readJournal: (() => Promise<readonly Json[]>) | undefined,
 ): Promise<RunningData> {
   if (!factsOf(data).isApart) return readRun(data);
-  if (read === undefined) {
+  if (readJournal === undefined) {
     const message = "its journal is not part of its state: `serve` needs endpoints to read it";
     throw new SlctError("unknown_process", message);
   }
-  const entries = await Promise.all((await read()).map((entry) => decode(codecs, entry)));
+  const entries = await Promise.all((await readJournal()).map((entry) => read(coding, entry)));
   return readRun(data, entries as unknown as readonly JournalEntry[]);
 }
 
@@ -30,13 +30,13 @@ export async function withJournal(
 export async function rewritten(
   data: RunningData,
   before: readonly JournalEntry[],
-  codecs: Codecs,
+  coding: Coding,
 ): Promise<PatchBody> {
-  const Data = await encode(codecs, writeRun(data));
+  const Data = await write(coding, writeRun(data));
   const change = journalChange(data, before);
   if (change === undefined) return { Data };
   return {
     Data,
-    Journal: { Keep: change.keep, Add: await Promise.all(change.add.map((entry) => encode(codecs, entry))) },
+    Journal: { Keep: change.keep, Add: await Promise.all(change.add.map((entry) => write(coding, entry))) },
   };
 }

@@ -35,7 +35,7 @@ import {
   type Remedy,
   takeAborted,
 } from "../interpreter/for-worker.js";
-import type { Json, ResultOut, StateOut } from "../../protocol/answers.js";
+import type { Json, StateOut } from "../../protocol/answers.js";
 import { isProcessData } from "../../protocol/format.js";
 import type { Admitted } from "../../protocol/admission.js";
 import { prefixOf } from "../../protocol/names.js";
@@ -43,7 +43,7 @@ import { returnedIn } from "../../protocol/run.js";
 import type { Labels } from "../../protocol/labels.js";
 import type { Delivery, Outbox } from "../process/outbox.js";
 import type { Runner } from "../process/runner.js";
-import { decode } from "../values/codec.js";
+import { read, readResults, type Coding } from "../values/coding.js";
 import { isLasting, isSlctError, SlctError } from "../values/errors.js";
 import { admission, hasTakes } from "./admission.js";
 import { runAttempt, type StepEnd } from "./attempt.js";
@@ -64,7 +64,7 @@ import { hasJournals } from "./journals.js";
  * @throws SlctError `bad_id`, `bug`, `journal_mismatch`, `not_durable` or `unknown_process`, and errors of requests
  */
 export async function activate(state: StateOut, holder: Holder, runtime: Runtime): Promise<void> {
-  const data = (await decode(runtime.codecs, state.Data)) as unknown;
+  const data = (await read(runtime.codingFor(holder), state.Data)) as unknown;
   if (!isProcessData(data)) throw new SlctError("unknown_process", `state ${state.ID} is not that of a run`);
   // Tokens have rights by ID. `Data` can name any process, also one that its writer may not start.
   if (!state.ID.startsWith(prefixOf(data.process)))
@@ -88,6 +88,8 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
 
 /** Characters of the reason in the error of a lost attempt. */
 const whyLengthMax = 300;
+/** How long a worker that leaves a run tries to upload the results that it has. */
+const rescueMsMax = 5000;
 
 /** What the end of an attempt adds to a commit. */
 function storedOf({ result }: StepEnd): unknown {
@@ -98,6 +100,7 @@ class Activation {
   readonly #state: StateOut;
   readonly #holder: Holder;
   readonly #runtime: Runtime;
+  readonly #coding: Coding;
   readonly #outbox: Outbox;
   readonly #pacer: Pacer;
   readonly #notices: Notices;
@@ -121,6 +124,7 @@ class Activation {
     this.#runner = runner;
     this.#holder = holder;
     this.#runtime = runtime;
+    this.#coding = runtime.codingFor(holder, true);
   }
 
   async run(life: string): Promise<void> {
@@ -130,7 +134,8 @@ class Activation {
     const why = returned?.lostAttempts ? returned.message : this.#runner.run.stored.data.interrupted;
     step(this.#runner.run, { kind: "handedOut", selects: Selects.length, results: Results.length });
     try {
-      await this.#runner.deliver(await this.#decoded(Results), { isRepeated: attempt > 1 || why !== undefined, why });
+      const results = await readResults(this.#runtime.codingFor(this.#holder), Results);
+      await this.#runner.deliver(results, { isRepeated: attempt > 1 || why !== undefined, why });
       for (let hasWorked = false; ;) {
         this.#holder.throwIfAborted();
         for (let rewind; (rewind = this.#runner.withoutInvalidValue());)
@@ -173,7 +178,8 @@ class Activation {
       why: error === stopping ? "its worker has stopped" : shortened(firstLineOf(error), whyLengthMax),
       outgoing: this.#outbox.outgoing(this.#state.ID, () => "waiting"),
     });
-    return patchOf(request, this.#runtime.codecs);
+    // The signal of the holder may have aborted already.
+    return (await patchOf(request, { ...this.#coding, options: { timeoutMs: rescueMsMax } })).patch;
   }
 
   /** Starts the steps that are due, then waits for one of them to end, or for a new result. */
@@ -205,7 +211,7 @@ class Activation {
       this.#pacer.ended(event.op, "value" in event.result);
       this.#holder.subject = event.report(await runner.endStep(event.op, event.result, event.span), runner);
     } else {
-      await runner.deliver(await this.#decoded(event));
+      await runner.deliver(await readResults(this.#coding, event));
       this.#holder.send({ kind: "delivered", selects: event.map(({ Select }) => Select) });
     }
   }
@@ -309,7 +315,8 @@ class Activation {
   /** Stores published values and nothing else. @returns false if the service has refused them: a commit has the remedies */
   async #sendValues(outgoing: Delivery): Promise<boolean> {
     try {
-      await this.#holder.store(await patchOf(plainRequestOf(outgoing.published), this.#runtime.codecs), true);
+      const { patch } = await patchOf(plainRequestOf(outgoing.published), this.#coding);
+      await this.#holder.store(patch, true);
     } catch (error) {
       if (isLasting(error) || isSlctError(error, "closed")) return false;
       throw error;
@@ -328,10 +335,13 @@ class Activation {
 
   /** @returns why the service has refused the commit. @throws an error that is no refusal */
   async #request(commit: Commit, keepsLock: boolean): Promise<Refusal | undefined> {
-    const patch = await patchOf(commit.request, this.#runtime.codecs);
-    const warning = sizeWarning(this.#state.ID, { commit, patch });
-    if (warning) this.#runtime.warn(...warning);
+    let patch: Patch = commit.request.body;
     try {
+      const written = await patchOf(commit.request, this.#coding);
+      ({ patch } = written);
+      if (written.needsNewWorker) step(this.#runner.run, { kind: "hasNewForm" });
+      const warning = sizeWarning(this.#state.ID, { commit, patch });
+      if (warning) this.#runtime.warn(...warning);
       await ("result" in commit.data && !keepsLock ? this.#holder.end(patch) : this.#holder.store(patch, keepsLock));
       return undefined;
     } catch (thrown) {
@@ -349,7 +359,7 @@ class Activation {
   /** Adds what the interpreter cannot find out. */
   async #completed(refusal: Refusal): Promise<Refusal> {
     if (refusal.kind === "resolved") {
-      const [result = refusal.result] = await this.#decoded([refusal.result]);
+      const [result = refusal.result] = await readResults(this.#coding, [refusal.result]);
       return { ...refusal, result };
     }
     if (refusal.kind !== "exists") return refusal;
@@ -395,17 +405,5 @@ class Activation {
         { subject, hasInbox: instance.hasInbox, received: run.takeover.received, names: run.names },
         client,
       );
-  }
-
-  /** Decodes values that a codec has written, for example results of processes. */
-  async #decoded(results: readonly ResultOut[]): Promise<readonly ResultOut[]> {
-    const { codecs } = this.#runtime;
-    if (codecs.length === 0) return results;
-    return Promise.all(
-      results.map(async (result) => {
-        const Data = await decode(codecs, result.Data);
-        return Data === undefined ? result : { ...result, Data };
-      }),
-    );
   }
 }

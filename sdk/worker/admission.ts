@@ -9,7 +9,7 @@ import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import type { Demand } from "../process/limits.js";
 import { bugOf } from "../process/thrown.js";
-import { encode } from "../values/codec.js";
+import { write } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
@@ -46,7 +46,7 @@ export async function admission(
     throw new SlctError("unknown_process", waitsForUpgrade([stored.process]));
   const { patch, data } = decision;
   try {
-    await holder.store(data ? { ...patch, Data: await encode(runtime.codecs, data) } : patch);
+    await holder.store(data ? { ...patch, Data: await write(runtime.codingFor(holder), data) } : patch);
   } catch (error) {
     // The run was interrupted before it got its timeout.
     if (!isSlctError(error, "already_resolved")) throw error;

@@ -18,7 +18,7 @@ import { writeThrown } from "../values/frames.js";
 import { withGetter } from "../values/getter.js";
 import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
-import { checkPlain, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
+import { checkPlain, isStoredAsBytes, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
 import type { StepContext } from "../process/context.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
@@ -190,7 +190,7 @@ class Limits {
  */
 function checked(value: unknown, { is }: OpenStep, { instance }: Runner): StepResult {
   const what = `the result of ${is}`;
-  const kind = lostKind(value);
+  const kind = isStoredAsBytes(value) ? undefined : lostKind(value);
   if (kind !== undefined && typeof value === "object") {
     return { value: {}, lost: `${what} is ${kind}, which JSON cannot hold` };
   }

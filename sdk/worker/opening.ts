@@ -12,7 +12,7 @@ import {
 } from "../interpreter/for-worker.js";
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
-import { encode } from "../values/codec.js";
+import { write } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
 import { cancelChannel, isEndChannel, ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
 import {
@@ -87,7 +87,11 @@ export async function completeRetry(
   const hasLostCaller = ended.some(({ Result }) => isEndChannel(Result?.Chan));
   const Close = [{ Chan: cancelChannel(state.ID), Value: callerEndedReason, IfOpen: true }];
   const closed = await withoutGaps(options);
-  return { ...(await rewritten(closed, options.data.journal, runtime.codecs)), Add, ...(hasLostCaller && { Close }) };
+  return {
+    ...(await rewritten(closed, options.data.journal, runtime.codingFor(holder))),
+    Add,
+    ...(hasLostCaller && { Close }),
+  };
 }
 
 /** The data with which a run continues after a retry, a reset or a fork. @throws SlctError if the code does not fit */
@@ -109,19 +113,20 @@ export async function withoutGaps(options: Settings): Promise<RunningData> {
 }
 
 /** The put-back of a process that has ended. It closes the result again if a client has opened it and then died. */
-export async function endedAgain(state: StateOut, data: DoneData, { client }: Holder, { codecs }: Runtime) {
+export async function endedAgain(state: StateOut, data: DoneData, holder: Holder, runtime: Runtime) {
+  const { client } = holder;
   const Cancel = state.Selects.filter(({ Result }) => Result === undefined).map(({ ID }) => ID);
   if (!state.Selects.some(({ ID }) => ID.startsWith(repairSelect))) return { Cancel, Failed: data.failed };
   const Chan = resultChannel(state.ID);
   const isOpen = client && !(await client.getChannel(Chan).catch(unless("not_found")))?.Closed;
-  const Close = isOpen ? [{ Chan, Value: await encode(codecs, data.result) }] : [];
+  const Close = isOpen ? [{ Chan, Value: await write(runtime.codingFor(holder), data.result) }] : [];
   return { Cancel, Failed: data.failed, Close, Own: ownChannels(state.ID) };
 }
 
 async function optionsOf(state: StateOut, data: StoredData, holder: Holder, runtime: Runtime): Promise<Settings> {
   const { client } = holder;
   const read = client && (() => readJournal(state, client, holder.signal));
-  const found = runtime.registry.find(await withJournal(data, runtime.codecs, read));
+  const found = runtime.registry.find(await withJournal(data, runtime.codingFor(holder), read));
   const lack = found.process.lacks?.(found.data.input);
   if (lack !== undefined && (isNew(state, runtime) || (await isServedElsewhere(state, found, holder))))
     throw new SlctError("unknown_process", lack);

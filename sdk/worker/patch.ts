@@ -1,33 +1,60 @@
 /**
- * Applies the codecs of a worker to a request of the interpreter.
+ * Turns a request of the interpreter into what the service gets: large values go to the store, and codecs apply.
  */
-import type { CaseBody, CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
+import { forNewWorkers } from "../../protocol/format.js";
+import { replacedInRun } from "../../protocol/large-values.js";
+import { carriesMessages } from "../../protocol/names.js";
+import type { CloseItem, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import type { Request } from "../interpreter/for-worker.js";
 import type { Patch } from "../session/types.js";
-import { encode, sealed, type Codecs } from "../values/codec.js";
-import { encodedState } from "../values/start.js";
+import { sealed } from "../values/codec.js";
+import { hasNewForm, needsWriting, withReferences, write, writeReadable, type Coding } from "../values/coding.js";
+import { writtenSelect, writtenState } from "../values/start.js";
 
-export async function patchOf({ body, covered }: Request, codecs: Codecs): Promise<Patch> {
-  if (codecs.length === 0) return body;
-  const { Data, Journal, Add, Close, Spawn } = body;
-  const encodeValue = (value: unknown) => encode(codecs, value as object);
-  const encodeClose = async (close: string | CloseItem) => {
+export interface Written {
+  readonly patch: Patch;
+  /** The run has bytes or a reference in its data or its journal, which workers of 0.3.0 would misread. */
+  readonly needsNewWorker: boolean;
+}
+
+/** @throws SlctError `too_large`, and errors of the store */
+export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Written> {
+  if (coding.codecs.length === 0 && !partsOf(body).some(needsWriting)) return { patch: body, needsNewWorker: false };
+  const { Journal, Add, Close, Spawn } = body;
+  const small = <T>(part: T) => withReferences(coding, part, replacedInRun, coding.codecs[0]);
+  const [Data, ...entries] = await Promise.all([body.Data, ...(Journal?.Add ?? [])].map(small));
+  const needsNewWorker = [Data, ...entries].some(hasNewForm);
+  const writePart = (part: unknown) => write(coding, part as object);
+  const writeClose = async (close: string | CloseItem) => {
     if (typeof close === "string" || !covered.has(close) || !close.Value) return close;
-    const Value = covered.get(close) === "value" ? await encodeValue(close.Value) : await sealed(codecs, close.Value);
-    return { ...close, Value };
+    if (covered.get(close) === "value") return { ...close, Value: await writePart(close.Value) };
+    const Value = carriesMessages(close.Chan) ? await writeReadable(coding, close.Value) : close.Value;
+    return { ...close, Value: await sealed(coding.codecs, Value) };
   };
-  const encodeState = async (state: SpawnBody) => (covered.has(state) ? encodedState(state, codecs) : state);
-  const encodeCase = async (one: CaseBody) => (covered.has(one) ? { ...one, Data: await encodeValue(one.Data) } : one);
-  const encodeSelect = async (select: SelectBody) => ({
-    ...select,
-    Cases: await Promise.all((select.Cases ?? []).map(encodeCase)),
-  });
-  return {
+  const writeState = async (state: SpawnBody) => (covered.has(state) ? writtenState(state, coding) : state);
+  const writeSelect = (select: SelectBody) => writtenSelect(select, coding, (one) => covered.has(one));
+  const patch = {
     ...body,
-    ...(Data !== undefined && { Data: await encodeValue(Data) }),
-    ...(Journal?.Add && { Journal: { ...Journal, Add: await Promise.all(Journal.Add.map(encodeValue)) } }),
-    ...(Add && { Add: await Promise.all(Add.map(encodeSelect)) }),
-    ...(Close && { Close: await Promise.all(Close.map(encodeClose)) }),
-    ...(Spawn && { Spawn: await Promise.all(Spawn.map(encodeState)) }),
+    ...(Data !== undefined && { Data: await writePart(needsNewWorker ? forNewWorkers(Data) : Data) }),
+    ...(Journal?.Add && { Journal: { ...Journal, Add: await Promise.all(entries.map(writePart)) } }),
+    ...(Add && { Add: await Promise.all(Add.map(writeSelect)) }),
+    ...(Close && { Close: await Promise.all(Close.map(writeClose)) }),
+    ...(Spawn && { Spawn: await Promise.all(Spawn.map(writeState)) }),
   };
+  return { patch, needsNewWorker };
+}
+
+/** All that can have a value of the user. */
+function partsOf({ Data, Journal, Add, Close, Spawn }: Request["body"]): unknown[] {
+  const parts: unknown[] = [Data, ...(Journal?.Add ?? [])];
+  const addSent = (selects: readonly SelectBody[]) => {
+    for (const { Cases } of selects) for (const one of Cases ?? []) parts.push(one.Data);
+  };
+  addSent(Add ?? []);
+  for (const close of Close ?? []) if (typeof close !== "string") parts.push(close.Value);
+  for (const state of Spawn ?? []) {
+    parts.push(state.Data);
+    addSent(state.Selects ?? []);
+  }
+  return parts;
 }

@@ -6,7 +6,10 @@
  */
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
-import { codecList, decode, type Codec, type Codecs } from "../values/codec.js";
+import type { Client } from "../client.js";
+import { valueStoreOf } from "../client/large-values.js";
+import { codecList, type Codec, type Codecs } from "../values/codec.js";
+import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { isProcessData } from "../../protocol/format.js";
 import type { WrittenError } from "../../protocol/run.js";
@@ -23,6 +26,8 @@ import { originOf } from "./opening.js";
 export interface ReplayOptions {
   /** The codec of the workers. Default: plain JSON. */
   readonly codec?: Codec | Codecs;
+  /** Reads the large values of the run. A run without any needs none. */
+  readonly client?: Client;
   /** How long the code may await something that is not an operation of `p`, ms. Default 2000. */
   readonly foreignMs?: number;
   /** Those of the workers that use `p`, or change results. */
@@ -79,10 +84,11 @@ export interface Replayed {
 export async function replay(
   process: Runnable | readonly Runnable[],
   state: WholeState,
-  { codec, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
+  { codec, client, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
   const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
-  const stored = await runningData(state, codecList(codec));
+  const coding = { codecs: codecList(codec), store: valueStoreOf(client) };
+  const stored = await runningData(state, coding);
   const found = choose(processes, stored);
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
@@ -97,11 +103,12 @@ export async function replay(
     interceptors,
     isTraced: true,
   });
-  await runner.deliver(state.Results);
+  const results = await readResults(coding, state.Results);
+  await runner.deliver(results);
   const { run, trace: asked } = runner.instance;
   const [error, outcome] = [brokenBy(run), outcomeOf(run)];
   const given = new Map(found.data.journal.map((entry) => [entry.op, entry]));
-  for (const result of state.Results) {
+  for (const result of results) {
     const is = asked.find(({ op }) => op === result.Select)?.is;
     if (is !== undefined && !given.has(result.Select)) given.set(result.Select, entryOf(result, is));
   }
@@ -115,15 +122,15 @@ export async function replay(
   };
 }
 
-async function runningData(state: WholeState, codecs: Codecs): Promise<RunningData> {
-  const found = (await decode(codecs, state.Data)) as unknown;
+async function runningData(state: WholeState, coding: Coding): Promise<RunningData> {
+  const found = (await read(coding, state.Data)) as unknown;
   if (!isProcessData(found)) throw new SlctError("bad_request", `state ${state.ID} is not that of a run`);
   const data = runOf(found);
   if (data === undefined) {
     throw new SlctError("bad_request", `run ${state.ID} has ended: its result is kept, its journal is not`);
   }
   const { JournalLength = 0, Journal = [] } = state;
-  if (Journal.length >= JournalLength) return withJournal(data, codecs, () => Promise.resolve(Journal));
+  if (Journal.length >= JournalLength) return withJournal(data, coding, () => Promise.resolve(Journal));
   const message = `the journal of ${state.ID} is missing: read the state with client.getState, or add the Entries of`;
   throw new SlctError("bad_request", `${message} GET /state/{id}/journal as Journal`);
 }

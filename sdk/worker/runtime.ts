@@ -2,14 +2,18 @@
  * Shared by all runs of processes in one worker: the definitions, the codecs, and the processes kept in memory.
  */
 import { systemClock, type Clock } from "../client/clock.js";
+import { valueStoreOf } from "../client/large-values.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
+import type { Coding } from "../values/coding.js";
 import type { SlctError } from "../values/errors.js";
+import { withGetter } from "../values/getter.js";
 import { carriedBy } from "../values/options.js";
 import { queuesOf, type Implementation } from "../library/activity.js";
 import type { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
+import type { Holder } from "./holder.js";
 import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { Registry, type Runnable } from "./registry.js";
@@ -100,6 +104,20 @@ export class Runtime {
     this.#keptMax = cached;
     for (const one of [...processes, ...activities.map(({ activity }) => activity)])
       for (const warning of carriedBy(one)) this.warn(warning);
+  }
+
+  /**
+   * How this worker reads and writes the run of a holder.
+   * @param isPatient it waits as long as it holds the run, because steps have ended or still run
+   */
+  codingFor(holder: Holder, isPatient = false): Coding {
+    const onRetry = ({ message }: SlctError) =>
+      this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
+    const { codecs } = this;
+    return withGetter({ codecs, store: valueStoreOf(holder.client) }, "options", () => ({
+      signal: holder.signal,
+      ...(isPatient && { timeoutMs: Infinity, onRetry }),
+    }));
   }
 
   keep(id: string, runner: Runner, life: string): void {

@@ -10,7 +10,9 @@ import { upTo } from "../../../protocol/serves.js";
 import type { Client } from "../../client.js";
 import type { CallOptions } from "../../client/request.js";
 import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states.js";
-import { decode, type Codecs } from "../../values/codec.js";
+import { valueStoreOf } from "../../client/large-values.js";
+import type { Codecs } from "../../values/codec.js";
+import { read, readResults, type Coding } from "../../values/coding.js";
 import { SlctError, unless } from "../../values/errors.js";
 import { isRecord } from "../../values/options.js";
 import { withJournal } from "../../values/stored.js";
@@ -24,12 +26,12 @@ function isOpen({ Status }: StateOut): boolean {
 
 export class Reader {
   readonly #client: Client;
-  readonly #codecs: Codecs;
+  readonly #coding: Coding;
   readonly #call: CallOptions;
 
   constructor(client: Client, codecs: Codecs, call: CallOptions) {
     this.#client = client;
-    this.#codecs = codecs;
+    this.#coding = { codecs, store: valueStoreOf(client), options: call };
     this.#call = call;
   }
 
@@ -73,7 +75,7 @@ export class Reader {
 
   /** Undefined if the state is no run. @throws SlctError if it cannot be read */
   async dataOf({ Data }: StateOut): Promise<ProcessData | undefined> {
-    const data: unknown = await decode(this.#codecs, Data);
+    const data: unknown = await read(this.#coding, Data);
     if (isProcessData(data)) return data;
     const isLikeRun = isRecord(data) && ["process", "version", "seed", "turn"].every((member) => member in data);
     if (!isLikeRun) return undefined;
@@ -83,16 +85,12 @@ export class Reader {
   /** What the run has kept, with its journal. @throws SlctError if it cannot be read */
   async runOf({ Journal = [] }: WholeState, data: ProcessData): Promise<RunningData | undefined> {
     const kept = runOf(data);
-    return kept && !isEnvelope(kept) ? withJournal(kept, this.#codecs, () => Promise.resolve(Journal)) : undefined;
+    return kept && !isEnvelope(kept) ? withJournal(kept, this.#coding, () => Promise.resolve(Journal)) : undefined;
   }
 
   /** @throws SlctError if a result cannot be read */
   async withDecodedResults(state: StateOut): Promise<StateOut> {
-    const decoded = state.Results.map(async (result) => {
-      const Data = await decode(this.#codecs, result.Data);
-      return Data === undefined ? result : { ...result, Data };
-    });
-    return { ...state, Results: await Promise.all(decoded) };
+    return { ...state, Results: await readResults(this.#coding, state.Results) };
   }
 
   /** The state as the next worker would get it. A deployment may end its holder, so a lease counts as a lost delivery. */

@@ -1,0 +1,178 @@
+/**
+ * Large values and bytes, as JSON has them. The manual is docs/sdk/large-values.md.
+ *
+ * A large value goes to the store of the nodes, and the log gets a {@link Reference} in its place. Only the user's value
+ * is replaced, so nodes can still read, retry and fork the run around it.
+ */
+import type { Json } from "./answers.js";
+
+/** A value of more bytes goes to the store, if the nodes have one. */
+export const inlineBytesMax = 256 * 1024;
+/** The largest value. Bytes count as they are, and not as base64. */
+export const valueBytesMax = 100 * 1024 * 1024;
+/** The largest object in the store: such a value in base64, with room for a codec. */
+export const objectBytesMax = 136 * 1024 * 1024;
+/** Characters of {@link Reference.begins}. */
+export const beginningLength = 200;
+
+/** What a message advises if a value is too large for the log. */
+export const storeAdvice =
+  "start the nodes with --values-to URL, so that large inputs, results and signals go to a folder or a bucket";
+
+// --------------------------------------------------------------------------------------------------------------- forms
+
+/** Stands for a value in the store. The object has its JSON text, unless `binary` or `codec` is set. */
+export type Reference = {
+  /** The key of the object. */
+  readonly $slct: string;
+  /** The size of the object. */
+  readonly bytes: number;
+  /** The beginning of the JSON text, for people. */
+  readonly begins?: string;
+  /** The value is bytes, and the object has them as they are. */
+  readonly binary?: true;
+  /** The object is what this codec has made of the JSON text. */
+  readonly codec?: string;
+};
+
+/** A `Uint8Array`, or `bytes` of Python, anywhere in a value. */
+export type Bytes = { readonly $slct: "bytes"; readonly base64: string };
+
+/** An object of a user that looks like one of these three forms. `json` is its text. */
+export type Escaped = { readonly $slct: "escaped"; readonly json: string };
+
+type Members = { readonly [name: string]: Json | undefined };
+
+const membersOf = (value: unknown): Members =>
+  typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Members) : {};
+
+export function isReference(value: unknown): value is Reference {
+  const { $slct, bytes } = membersOf(value);
+  return typeof $slct === "string" && typeof bytes === "number" && parseKey($slct) !== undefined;
+}
+
+export function isBytes(value: unknown): value is Bytes {
+  const { $slct, base64 } = membersOf(value);
+  return $slct === "bytes" && typeof base64 === "string";
+}
+
+export function isEscaped(value: unknown): value is Escaped {
+  const { $slct, json } = membersOf(value);
+  return $slct === "escaped" && typeof json === "string";
+}
+
+// ---------------------------------------------------------------------------------------------------------------- keys
+
+/** A node makes the key of each upload. Whoever has it, and a token for its namespace, can read the value. */
+export interface Key {
+  /** The cluster that has stored it. Only that one deletes it. A restored cluster reads the values of the earlier one. */
+  readonly cluster: string;
+  /** Without its colon. Empty if the writer had none. */
+  readonly namespace: string;
+  /** The time of the upload, unix ms. */
+  readonly atMs: number;
+  /** 24 random hex digits. */
+  readonly secret: string;
+  /** Of the object, in hex. */
+  readonly sha256: string;
+}
+
+/** How every key begins. JSON escapes no character of a key, so a sweep finds keys in stored bytes. */
+export const keyMark = "slctv1~";
+const keyForm = String.raw`${keyMark}([\w.-]{1,64})~([\w.-]{0,40})~(\d{1,15})~([0-9a-f]{24})~([0-9a-f]{64})`;
+const [oneKey, allKeys] = [new RegExp(`^${keyForm}$`), new RegExp(keyForm, "g")];
+
+export function keyText({ cluster, namespace, atMs, secret, sha256 }: Key): string {
+  return keyMark + [cluster, namespace, atMs, secret, sha256].join("~");
+}
+
+export function parseKey(text: string): Key | undefined {
+  const [found, cluster = "", namespace = "", atMs, secret = "", sha256 = ""] = oneKey.exec(text) ?? [];
+  return found === undefined ? undefined : { cluster, namespace, atMs: Number(atMs), secret, sha256 };
+}
+
+/** All keys in a text, each once. */
+export function keysIn(text: string): string[] {
+  return text.includes(keyMark) ? [...new Set(text.match(allKeys))] : [];
+}
+
+/** For a fingerprint: two uploads of one value have different keys, and the same hash. */
+export function withoutKey(value: Json): Json {
+  return isReference(value) ? { $slct: parseKey(value.$slct)?.sha256 ?? "" } : value;
+}
+
+// -------------------------------------------------------------------------------------------------------------- routes
+
+/** The response of `GET /value`. */
+export interface ValueStoreOut {
+  /** The node has `--values-to`. */
+  readonly HasStore: boolean;
+}
+
+/** The response of `PUT /value/{sha256}`. */
+export interface ValueKeyOut {
+  readonly Key: string;
+}
+
+// -------------------------------------------------------------------------------------------------------------- places
+
+/**
+ * Gives the value that takes the place of `value`.
+ * @param isLoopState later entries of the journal may store changes of it (spill.ts)
+ */
+export type Replace = (value: Json, isLoopState: boolean) => Json;
+
+/**
+ * Replaces the user's value in a signal, a request, its answer, a result, or a message to an object. What has not changed
+ * keeps its identity.
+ */
+export function replacedInMessage<T>(message: T, replace: Replace): T {
+  return changed(message, ["value", "input"], (value) => replace(value, false));
+}
+
+/** As {@link replacedInMessage}, for all users' values in the data of a run, or in an entry of its journal. */
+export function replacedInRun<T>(stored: T, replace: Replace): T {
+  const { task } = membersOf(stored);
+  const plain = (value: Json) => replace(value, false);
+  const inner = (part: Json) => replacedInRun(part, replace);
+  return changed(stored, places, (part, name) => {
+    switch (name) {
+      case "value":
+      case "carry":
+        return plain(part);
+      case "input":
+        // A node reads the name and the options of an activity from the input of its task.
+        return task ? changed(part, ["input"], plain) : plain(part);
+      case "whole":
+        return changed(part, ["input", "carry"], (value, which) => replace(value, which === "carry"));
+      case "data":
+      case "Data":
+        return replacedInMessage(part, replace);
+      case "journal":
+      case "ended":
+      case "received":
+      case "loops":
+        return changed(part, Object.keys(part ?? {}), inner);
+      default:
+        return inner(part);
+    }
+  });
+}
+
+const places = [
+  ...["value", "carry", "input", "whole", "data", "Data"],
+  ...["journal", "ended", "received", "loops", "result", "run", "ran", "last", "frame"],
+];
+
+/** A copy of an object or a list with other members of these names. It is `parent` itself if they are the same. */
+function changed<T>(parent: T, names: readonly string[], change: (member: Json, name: string) => Json): T {
+  if (typeof parent !== "object" || parent === null) return parent;
+  const members = parent as Members;
+  let copy: Record<string, unknown> | undefined;
+  for (const name of names) {
+    const before = members[name];
+    const after = before === undefined ? undefined : change(before, name);
+    if (after !== before) (copy ??= Object.assign(Array.isArray(parent) ? [] : {}, members))[name] = after;
+  }
+  return (copy as T | undefined) ?? parent;
+}

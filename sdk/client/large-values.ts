@@ -1,0 +1,135 @@
+/**
+ * The routes `/value`, through which a client reaches the store of the nodes. So a program needs no credentials for it.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { isReference, type Reference, type ValueKeyOut, type ValueStoreOut } from "../../protocol/large-values.js";
+import type { Codecs } from "../values/codec.js";
+import { isSlctError, SlctError } from "../values/errors.js";
+import { restore } from "../values/json.js";
+import { ValueStore, type TransferOptions, type ValueRoutes } from "../values/value-store.js";
+import type { CallOptions } from "./request.js";
+import type { Transport } from "./transport.js";
+
+/** An attempt gets a millisecond more for so many bytes: a transfer may be as slow as 4 Mbit/s. */
+const bytesPerMs = 500;
+/** Nodes get or lose their store with a restart, so a client asks again after this time. */
+const askAgainMs = { yes: 60_000, no: 10_000 } as const;
+/** A download whose connection breaks begins again. */
+const downloadsMax = 3;
+/** The transfers of one client at a time. A replay may need thousands. */
+const transfersMax = 8;
+const bodyMsMin = 15_000;
+
+export function valueStoreOver(transport: Transport, namespace: string | undefined): ValueStore {
+  const { clock } = transport;
+  let known: { readonly hasStore: boolean; readonly untilMs: number } | undefined;
+  const inTurn = turns(transfersMax);
+  const routes: ValueRoutes = {
+    async hasStore(options) {
+      if (known !== undefined && clock.now() < known.untilMs) return known.hasStore;
+      const hasStore = await askForStore(transport, options);
+      known = { hasStore, untilMs: clock.now() + askAgainMs[hasStore ? "yes" : "no"] };
+      return hasStore;
+    },
+    async upload(body, sha256, options) {
+      const call = { path: `/value/${sha256}`, query: { namespace }, body, waitMs: body.length / bytesPerMs };
+      const answer = await inTurn(() => transport.send({ ...options, ...call, method: "PUT" })).catch(aboutUpload);
+      return (JSON.parse(answer.text) as ValueKeyOut).Key;
+    },
+    download: (reference, options) => inTurn(() => download(transport, reference, options)),
+  };
+  return new ValueStore(routes, () => clock.now());
+}
+
+/** Runs at most `count` calls at once, in the order of their arrival. */
+function turns(count: number): <T>(call: () => Promise<T>) => Promise<T> {
+  const waiting: (() => void)[] = [];
+  let free = count;
+  return async (call) => {
+    if (free > 0) free--;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    try {
+      return await call();
+    } finally {
+      const next = waiting.shift();
+      if (next) next();
+      else free++;
+    }
+  };
+}
+
+async function askForStore(transport: Transport, options: TransferOptions): Promise<boolean> {
+  try {
+    const { text } = await transport.send({ ...options, method: "GET", path: "/value" });
+    return (JSON.parse(text) as ValueStoreOut).HasStore;
+  } catch (error) {
+    // Nodes of 0.3.0 lack the route, and keep unknown routes for admins.
+    if (isSlctError(error) && [403, 404].includes(error.status ?? 0)) return false;
+    throw error;
+  }
+}
+
+function aboutUpload(error: unknown): never {
+  if (!isSlctError(error) || error.status !== 413) throw error;
+  const byProxy =
+    "a proxy refuses its upload with 413. Raise its limit for /value, such as client_max_body_size of nginx";
+  const message = error.code === "too_large" ? error.message : byProxy;
+  throw new SlctError("too_large", message, { status: 413, details: { reason: "value_store" }, cause: error });
+}
+
+async function download(
+  transport: Transport,
+  { $slct: key, bytes }: Pick<Reference, "$slct" | "bytes">,
+  options: TransferOptions,
+): Promise<Uint8Array> {
+  for (let tries = 1; ; tries++) {
+    const late = new AbortController();
+    const signal = AbortSignal.any([late.signal, ...(options.signal ? [options.signal] : [])]);
+    const response = await transport.open({ ...options, method: "GET", path: `/value/${key}`, signal }).catch(aboutKey);
+    const cancel = transport.clock.after(bodyMsMin + bytes / bytesPerMs, () => late.abort());
+    try {
+      return new Uint8Array(await response.arrayBuffer());
+    } catch (cause) {
+      options.signal?.throwIfAborted();
+      const error = new SlctError("unreachable", `the download of the large value ${key} broke off`, { cause });
+      if (tries >= downloadsMax && options.timeoutMs !== Infinity) throw error;
+      options.onRetry?.(error);
+    } finally {
+      cancel();
+    }
+  }
+}
+
+/** Callers take `not_found` for a run that is gone. */
+function aboutKey(error: unknown): never {
+  if (!isSlctError(error, "not_found")) throw error;
+  throw new SlctError("bad_answer", `a large value is missing. ${error.message}`, { cause: error });
+}
+
+export type LargeValueCalls = ReturnType<typeof largeValueCalls>;
+
+export function largeValueCalls(store: ValueStore, codecs: Codecs) {
+  return {
+    /**
+     * Reads a value that `getRun`, `getTimeline` or `getState` shows as a reference, because it is large. Any other value
+     * is returned as it is, with its bytes as a `Uint8Array`.
+     * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
+     */
+    async getValue<T = Json>(shown: Json | undefined, options: CallOptions = {}): Promise<T> {
+      const value = isReference(shown) ? await store.get(shown, codecs, options) : shown;
+      return (value === undefined ? undefined : restore({ value })) as T;
+    },
+  };
+}
+
+/** The same in the copies of the SDK that `import` and `require` load. */
+const storeKey = Symbol.for("slct.values");
+
+/** For a worker, which has codecs of its own. */
+export function withValueStore<C extends object>(store: ValueStore, client: C): C {
+  return Object.defineProperty(client, storeKey, { value: store });
+}
+
+export function valueStoreOf(client: object | undefined): ValueStore | undefined {
+  return (client as { [storeKey]?: ValueStore } | undefined)?.[storeKey];
+}

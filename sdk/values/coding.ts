@@ -1,0 +1,123 @@
+/**
+ * The way of a run's data between a program and the service. On the way out, large values go to the store and the codec
+ * encodes the rest. On the way in, both are undone. So the interpreter and the user's code never see a reference.
+ */
+import type { Json, ResultOut } from "../../protocol/answers.js";
+import { forNewWorkers } from "../../protocol/format.js";
+import {
+  inlineBytesMax,
+  isReference,
+  replacedInMessage,
+  replacedInRun,
+  type Replace,
+} from "../../protocol/large-values.js";
+import { changedLengthMax } from "../../protocol/spill.js";
+import { utf8Length } from "./bytes.js";
+import { decode, encode, type Codec, type Codecs } from "./codec.js";
+import { SlctError } from "./errors.js";
+import { survey } from "./size.js";
+import type { TransferOptions, ValueStore } from "./value-store.js";
+
+export interface Coding {
+  readonly codecs: Codecs;
+  /** Undefined without a client. Large values then stay where they are. */
+  readonly store?: ValueStore | undefined;
+  readonly options?: TransferOptions;
+}
+
+/** {@link replacedInRun} or {@link replacedInMessage}. */
+type Places = <T>(stored: T, replace: Replace) => T;
+
+/** The data of a run, an entry of its journal or a message, as the service gets it. @throws SlctError `too_large` */
+export async function write(coding: Coding, stored: object): Promise<object> {
+  const small = await withReferences(coding, stored, replacedInRun, coding.codecs[0]);
+  return encode(coding.codecs, small !== stored || hasNewForm(stored) ? forNewWorkers(small) : small);
+}
+
+/** As {@link write}, for a message that no codec covers. */
+export function writeReadable<T>(coding: Coding, message: T): Promise<T> {
+  return withReferences(coding, message, replacedInMessage, undefined);
+}
+
+/** The data of a run, or an entry of its journal. @throws SlctError `bad_answer`, and errors of requests */
+export async function read(coding: Coding, stored: Json | undefined): Promise<Json | undefined> {
+  return withValues(coding, await decode(coding.codecs, stored), replacedInRun);
+}
+
+/** What a channel has delivered. @throws as {@link read} */
+export async function readMessage(coding: Coding, message: Json | undefined): Promise<Json | undefined> {
+  return withValues(coding, await decode(coding.codecs, message), replacedInMessage);
+}
+
+/** The results of selects, with what they have received. @throws as {@link read} */
+export async function readResults(coding: Coding, results: readonly ResultOut[]): Promise<readonly ResultOut[]> {
+  const hasReference = ({ Data }: ResultOut) =>
+    valuesIn(Data, replacedInMessage).some(({ value }) => isReference(value));
+  if (coding.codecs.length === 0 && !results.some(hasReference)) return results;
+  const readResult = async (result: ResultOut) => {
+    const Data = await readMessage(coding, result.Data);
+    return Data === undefined ? result : { ...result, Data };
+  };
+  return Promise.all(results.map(readResult));
+}
+
+/** Whether {@link write} does more with it than a codec does. It is quick for small values. */
+export function needsWriting(stored: unknown): boolean {
+  return valuesIn(stored, replacedInRun).some(({ value }) => {
+    const found = survey(value);
+    return found.hasNewForm || found.bytesMax > inlineBytesMax;
+  });
+}
+
+/** Whether it has bytes or a reference among its values. */
+export function hasNewForm(stored: unknown): boolean {
+  return valuesIn(stored, replacedInRun).some(({ value }) => survey(value).hasNewForm);
+}
+
+/** Replaces the large values of `stored`, one after the other, so that only one has copies in memory. */
+export async function withReferences<T>(
+  coding: Coding,
+  stored: T,
+  places: Places,
+  codec: Codec | undefined,
+): Promise<T> {
+  const { store } = coding;
+  if (store === undefined) return stored;
+  const references = new Map<Json, Json>();
+  for (const { value, isLoopState } of valuesIn(stored, places)) {
+    if (references.has(value) || survey(value).bytesMax <= inlineBytesMax) continue;
+    const text = JSON.stringify(value);
+    // The journal stores changes of a shorter state of a loop, and a node could not apply them to a reference.
+    const isLarge = isLoopState ? text.length > changedLengthMax : utf8Length(text) > inlineBytesMax;
+    const { options = {} } = coding;
+    if (isLarge && (await store.exists(options))) references.set(value, await store.put(value, text, codec, options));
+  }
+  return replaced(stored, places, references);
+}
+
+async function withValues<T>(coding: Coding, stored: T, places: Places): Promise<T> {
+  const { store, codecs } = coding;
+  const values = new Map<Json, Json>();
+  for (const { value } of valuesIn(stored, places)) {
+    if (!isReference(value)) continue;
+    if (store === undefined)
+      throw new SlctError(
+        "unknown_process",
+        "it has a large value: give `serve` endpoints, and `replay` a client, to read it",
+      );
+    values.set(value, await store.get(value, codecs, coding.options ?? {}));
+  }
+  return replaced(stored, places, values);
+}
+
+function valuesIn(stored: unknown, places: Places): { readonly value: Json; readonly isLoopState: boolean }[] {
+  const found: { value: Json; isLoopState: boolean }[] = [];
+  places(stored, (value, isLoopState) => (found.push({ value, isLoopState }), value));
+  return found;
+}
+
+function replaced<T>(stored: T, places: Places, others: ReadonlyMap<Json, Json>): T {
+  return others.size === 0
+    ? stored
+    : places(stored, (value) => (others.has(value) ? (others.get(value) ?? null) : value));
+}

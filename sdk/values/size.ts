@@ -1,0 +1,78 @@
+/**
+ * The size of a value, and its limit.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { inlineBytesMax, isBytes, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
+import { utf8Length } from "./bytes.js";
+import { isSlctError, SlctError } from "./errors.js";
+
+export interface Survey {
+  /** No JSON text of the value has more bytes. It is much cheaper than that text. */
+  bytesMax: number;
+  /** The bytes that base64 adds to that text. */
+  base64Bytes: number;
+  /** It has bytes or a reference, which workers of 0.3.0 would take for plain objects. */
+  hasNewForm: boolean;
+}
+
+/** As `\u0000`. */
+const characterBytesMax = 6;
+/** A number and its comma. */
+const otherBytesMax = 25;
+const mebibyte = 1024 * 1024;
+
+export function survey(value: Json | undefined, found: Survey = { bytesMax: 0, base64Bytes: 0, hasNewForm: false }) {
+  found.bytesMax += otherBytesMax + (typeof value === "string" ? value.length * characterBytesMax : 0);
+  if (typeof value !== "object" || value === null) return found;
+  if (Array.isArray(value)) {
+    for (const item of value as readonly Json[]) survey(item, found);
+    return found;
+  }
+  if ("$slct" in value) found.hasNewForm = true;
+  if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
+  for (const [name, member] of Object.entries(value)) {
+    found.bytesMax += name.length * characterBytesMax;
+    survey(member, found);
+  }
+  return found;
+}
+
+/** The size of a value for its limit: that of its JSON, but bytes and a single string count as they are. */
+export function sizeOf(value: Json, text?: string): number {
+  if (typeof value === "string") return utf8Length(value);
+  if (isBytes(value)) return Math.floor((value.base64.replace(/=?=$/, "").length * 3) / 4);
+  return utf8Length(text ?? JSON.stringify(value)) - survey(value).base64Bytes;
+}
+
+/** @throws SlctError `too_large`, with the status of a node's refusal */
+export function checkSize(size: number): void {
+  if (size <= valueBytesMax) return;
+  const message = `a value has at most ${sizeText(valueBytesMax)}: split it, or store it elsewhere and keep only its name`;
+  throw new SlctError("too_large", message, { status: 413, details: { reason: "value_store" } });
+}
+
+/** Whether the value is too large even for the store. The message then says what to do. */
+export function isOfStore({ details }: SlctError): boolean {
+  return details["reason"] === "value_store";
+}
+
+/** Runs a call of a client that sends `value`. A refusal for its size then names the value, its size, and what to do. */
+export async function sending<T>(what: string, value: Json | undefined, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!isSlctError(error) || error.status !== 413 || value === undefined) throw error;
+    const size = sizeOf(value);
+    if (size <= inlineBytesMax) throw error;
+    const why = isOfStore(error) ? error.message : `${error.message.replace(/\.?$/, ".")} To send it, ${storeAdvice}`;
+    const { code, status, details } = error;
+    throw new SlctError(code, `${what} has ${sizeText(size)}; ${why}`, { status, details, cause: error });
+  }
+}
+
+export function sizeText(bytes: number): string {
+  if (bytes < mebibyte) return `${Math.ceil(bytes / 1024)} KiB`;
+  const rounded = Number((bytes / mebibyte).toFixed(1));
+  // A value just above the limit must not seem to fit.
+  return bytes > valueBytesMax && rounded * mebibyte === valueBytesMax ? `${bytes} bytes` : `${rounded} MiB`;
+}

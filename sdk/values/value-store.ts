@@ -1,0 +1,114 @@
+/**
+ * Puts one value into the store of the nodes, and gets one from there. A value that has just been put or got is not
+ * uploaded again: a result often goes on to a child, an activity, and the end of its run.
+ */
+import type { Json } from "../../protocol/answers.js";
+import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../protocol/large-values.js";
+import { fromBase64, sha256, toBase64 } from "./bytes.js";
+import { codecNamed, type Codec, type Codecs } from "./codec.js";
+import { SlctError } from "./errors.js";
+import { wellFormed } from "./excerpt.js";
+import { checkSize, sizeOf } from "./size.js";
+import type * as web from "./web.js";
+
+export interface TransferOptions {
+  readonly signal?: web.AbortSignal | undefined;
+  /** For all attempts, without the time that the size needs. */
+  readonly timeoutMs?: number | undefined;
+  readonly onRetry?: ((error: SlctError) => void) | undefined;
+}
+
+/** The routes `/value` of the nodes. */
+export interface ValueRoutes {
+  hasStore(options: TransferOptions): Promise<boolean>;
+  /** @returns the key */
+  upload(bytes: Uint8Array, sha256: string, options: TransferOptions): Promise<string>;
+  download(reference: Pick<Reference, "$slct" | "bytes">, options: TransferOptions): Promise<Uint8Array>;
+}
+
+interface Recent {
+  readonly reference: Promise<Reference>;
+  readonly atMs: number;
+}
+
+/** A reference is used again for so long. A sweep keeps a value for much longer after it has last seen it. */
+const recentMsMax = 600_000;
+const recentMax = 1000;
+
+export class ValueStore {
+  readonly #routes: ValueRoutes;
+  readonly #nowMs: () => number;
+  /** By the codec and the hash of the value, the oldest first. */
+  readonly #recent = new Map<string, Recent>();
+
+  constructor(routes: ValueRoutes, nowMs: () => number) {
+    this.#routes = routes;
+    this.#nowMs = nowMs;
+  }
+
+  exists(options: TransferOptions): Promise<boolean> {
+    return this.#routes.hasStore(options);
+  }
+
+  /** @param text the JSON of `value` @throws SlctError `too_large`, and errors of requests */
+  async put(value: Json, text: string, codec: Codec | undefined, options: TransferOptions): Promise<Reference> {
+    checkSize(sizeOf(value, text));
+    const binary = codec === undefined && isBytes(value);
+    const plain = binary ? fromBase64(value.base64) : new TextEncoder().encode(text);
+    const hash = await sha256(plain);
+    const name = nameOf({ codec: codec?.name, binary }, hash);
+    const recent = this.#recent.get(name);
+    // The other call may have had another signal or less patience, so its failure is not this one's.
+    const known = recent && this.#nowMs() - recent.atMs < recentMsMax && (await recent.reference.catch(() => false));
+    if (typeof known === "object") return known;
+    const upload = async (): Promise<Reference> => {
+      const bytes = codec ? await codec.encode(text) : plain;
+      const $slct = await this.#routes.upload(bytes, codec ? await sha256(bytes) : hash, options);
+      const form = codec ? { codec: codec.name } : binary ? { binary } : { begins: beginningOf(text) };
+      return { $slct, bytes: bytes.length, ...form };
+    };
+    return this.#remember(name, upload());
+  }
+
+  /** @throws SlctError `bad_answer` if the object is damaged or no codec reads it; errors of requests */
+  async get(reference: Reference, codecs: Codecs, options: TransferOptions): Promise<Json> {
+    const { $slct: key, binary } = reference;
+    const codec = reference.codec === undefined ? undefined : codecNamed(codecs, reference.codec);
+    const bytes = await this.#routes.download(reference, options);
+    const hash = await sha256(bytes);
+    if (hash !== parseKey(key)?.sha256)
+      throw new SlctError("bad_answer", `the large value ${key} is damaged in the store: its hash is wrong`);
+    try {
+      const text = codec ? await codec.decode(bytes) : binary ? undefined : new TextDecoder().decode(bytes);
+      const value = text === undefined ? bytesOf(bytes) : (JSON.parse(text) as Json);
+      const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
+      void this.#remember(nameOf(reference, plainHash), Promise.resolve(reference));
+      return value;
+    } catch (cause) {
+      const details = codec ? { Codec: codec.name } : {};
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new SlctError("bad_answer", `the large value ${key} cannot be read: ${why}`, { cause, details });
+    }
+  }
+
+  #remember(name: string, reference: Promise<Reference>): Promise<Reference> {
+    this.#recent.delete(name);
+    this.#recent.set(name, { reference, atMs: this.#nowMs() });
+    const [oldest] = this.#recent.keys();
+    if (this.#recent.size > recentMax && oldest !== undefined) this.#recent.delete(oldest);
+    return reference;
+  }
+}
+
+function nameOf(form: { readonly codec?: string | undefined; readonly binary?: boolean }, hash: string): string {
+  return JSON.stringify([hash, form.binary ?? false, form.codec]);
+}
+
+function bytesOf(bytes: Uint8Array): Bytes {
+  return { $slct: "bytes", base64: toBase64(bytes) };
+}
+
+/** A slice of a string keeps all of it in memory, so this makes a copy. */
+function beginningOf(text: string): string {
+  return JSON.parse(JSON.stringify(wellFormed(text.slice(0, beginningLength)))) as string;
+}
