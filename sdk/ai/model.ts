@@ -2,7 +2,7 @@
  * One attempt of a model call: runs `streamText` without letting it run tools, publishes its chunks, and returns what the
  * journal keeps of it. All of this runs inside a step.
  */
-import { convertToModelMessages, streamText, toUIMessageChunk } from "ai";
+import { streamText, toUIMessageChunk } from "ai";
 import type { AssistantModelMessage, FinishReason, LanguageModelUsage, ModelMessage, StepResult } from "ai";
 import type { TextStreamPart, ToolSet, UIMessage } from "ai";
 import type { StepContext } from "../process/context.js";
@@ -10,6 +10,7 @@ import { checkPlain, toJson } from "../values/json.js";
 import type { CallIds } from "./call-ids.js";
 import { modelError } from "./model-errors.js";
 import { settingsOf, type AgentOptions, type AgentUsage } from "./options.js";
+import { forModel } from "./told.js";
 import { plain, write } from "./ui.js";
 
 /** An agent at one of its model calls. */
@@ -108,11 +109,8 @@ function withoutCode(tools: ToolSet): ToolSet {
 }
 
 /** The conversion is asynchronous and calls `toModelOutput`, so only steps may do it. */
-export async function modelMessagesOf({ chat, options: { tools = {} } }: Round): Promise<ModelMessage[]> {
-  const converted = chat.map(async (message) =>
-    "parts" in message ? convertToModelMessages([message], { tools, ignoreIncompleteToolCalls: true }) : [message],
-  );
-  return (await Promise.all(converted)).flat();
+export function modelMessagesOf({ chat, options: { tools = {} } }: Round): Promise<ModelMessage[]> {
+  return forModel(chat, tools);
 }
 
 /** The agent frames the message itself. It asks a person only about a call that is stored. */

@@ -20,6 +20,15 @@ export const agentSteps = {
   abort: "~ui abort",
 } as const;
 
+/** The result of the steps `~ui`. It tells a chat that its workers can read a stored history, which those of 0.3.0 cannot. */
+export const readsHistories = 1;
+
+/**
+ * The type of the chunks into which a chunk is split that is too long for a value of a stream. Each is transient, and has
+ * `data: { text, isLast }`. Their texts together are the JSON of that chunk.
+ */
+export const pieceType = "data-slct-piece";
+
 /** The ID of the tool call follows. */
 export const approvalInbox = "approve-";
 

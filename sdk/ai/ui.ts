@@ -9,7 +9,7 @@ import type { Json } from "../../protocol/answers.js";
 import type { StepNotes } from "../../protocol/run.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
 import { isUnsafe } from "../values/excerpt.js";
-import { agentSteps } from "./names.js";
+import { agentSteps, readsHistories } from "./names.js";
 
 const stream = "ui";
 /** Characters of a tool's output or error that the stream shows. The model gets longer ones too. */
@@ -26,7 +26,7 @@ export async function announce(
 ): Promise<void> {
   const run = ({ publish }: StepContext): unknown => {
     for (const chunk of chunks) void publish(stream, plain(chunk), { withResult: true });
-    return step.result;
+    return "result" in step ? step.result : readsHistories;
   };
   await p.step(step.name, run, "result" in step ? {} : { notes: hidden });
 }
