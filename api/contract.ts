@@ -6,6 +6,7 @@
 import type * as answers from "../protocol/answers.js";
 import type { DefinitionsOut } from "../protocol/definitions.js";
 import type * as inspection from "../protocol/inspection.js";
+import type * as values from "../protocol/large-values.js";
 import type * as runs from "../protocol/runs.js";
 import type { StreamOut } from "../protocol/streams.js";
 
@@ -100,4 +101,9 @@ export interface Answers {
   readonly Answered: runs.AnsweredOut;
   readonly Retried: runs.RetryOut;
   readonly RunsChanged: runs.RunsChangedOut;
+
+  readonly ValueStore: values.ValueStoreOut;
+  readonly ValueKey: values.ValueKeyOut;
+  /** @contentMediaType application/octet-stream */
+  readonly ValueBytes: string;
 }

@@ -1,12 +1,12 @@
 /**
  * One HTTP request and its answer: what handlers get and return.
  *
- * Handlers return a {@link Reply} or throw. Only streams, sessions and backups write to the response themselves.
+ * Handlers return a {@link Reply} or throw. Only streams, sessions, backups and large values write to the response themselves.
  */
 import type { OutgoingHttpHeader, ServerResponse } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
-import type { Committed, Freshness, Node } from "../cluster/node.js";
+import type { Committed, Freshness, Node, ValueStore } from "../cluster/node.js";
 import type { Command } from "../select/command.js";
 import type { Acceptance, Answer, AnswerOf } from "../select/outcome.js";
 import { receiveBody } from "./wire/body.js";
@@ -24,6 +24,7 @@ import { minIndexOf, msOf, preconditionsOf } from "./wire/query.js";
 import type { Asked, Query } from "./wire/query.js";
 import type { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
+import type { Transfers } from "./transfers.js";
 import type { Rules } from "./rules.js";
 import { checkBody, readBody } from "./wire/checks.js";
 import type { BodyName, BodyOf } from "./bodies.js";
@@ -43,6 +44,9 @@ export interface Api {
   /** Absent if this node runs no host. */
   readonly sessions: Sessions | undefined;
   readonly relay: Relay;
+  /** Absent if this node has no store for large values. */
+  readonly values: ValueStore | undefined;
+  readonly transfers: Transfers;
   /** A silent event stream sends a comment this often, so that proxies keep it open. */
   readonly heartbeatMs: number;
   /** A backup ends when its client has read nothing for this long. */

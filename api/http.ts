@@ -83,7 +83,8 @@ export function hardenedServer(app: Express, options: Hardening): Server {
   server.on("connect", (_req: IncomingMessage, socket: Duplex) => refuseSocket(socket, noTunnel(), node));
   server.on("clientError", (error: Error & { code?: string }, socket: Socket) => {
     const isUnused = error.code === timeoutCode && connections.keepUnused(socket);
-    if (!isUnused) onClientError(error, socket, node);
+    const isUpload = error.code === timeoutCode && uploads.get(socket)?.complete === false;
+    if (!isUnused && !isUpload) onClientError(error, socket, node);
   });
 
   function admit(req: IncomingMessage, res: ServerResponse, expectsContinue: boolean): void {
@@ -100,6 +101,17 @@ export function hardenedServer(app: Express, options: Hardening): Server {
     stalls.unlessAbandoned(req, () => (app as unknown as RequestListener)(req, res));
   }
   return server;
+}
+
+/** The last upload of each connection. */
+const uploads = new WeakMap<Socket, IncomingMessage>();
+
+/**
+ * The body of this request may take longer than `receiveTimeoutMs`. The caller sets other limits, and answers only with a
+ * status that closes the connection unless it has read the whole body.
+ */
+export function liftReceiveTimeout(req: IncomingMessage): void {
+  uploads.set(req.socket, req);
 }
 
 function newServer(options: ServerOptions, onRequest: RequestListener, secure: TlsOptions | undefined): Server {

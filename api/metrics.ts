@@ -10,6 +10,7 @@ export interface ApiMetrics {
   /** For the requests in a batch, which are counted but not timed. */
   readonly answers: Counter;
   readonly softLimit: Counter;
+  readonly storeFailures: Counter;
 }
 
 /** Seconds. A long poll counts with its wait, hence the upper buckets. */
@@ -35,6 +36,12 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
     help: "Bodies above the soft limit that were accepted",
     registers,
   });
+  const storeFailures = new Counter({
+    name: "slct_value_store_failures_total",
+    help: "Uploads and downloads of large values that failed because of their store, or because there is none",
+    labelNames: ["direction"] as const,
+    registers,
+  });
   return {
     observe: ({ route, method, code }, elapsed) => {
       seconds.observe({ route, method }, elapsed);
@@ -42,5 +49,6 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
     },
     answers,
     softLimit,
+    storeFailures,
   };
 }

@@ -38,6 +38,7 @@ export const problems = {
   not_ready: { status: 409, title: "Nothing was ready" },
   overloaded: { status: 503, title: "Too much work at once" },
   no_leader: { status: 503, title: "No leader can be reached" },
+  no_store: { status: 503, title: "The store for large values cannot be used" },
   timeout: { status: 504, title: "Not finished in time" },
   compacted: { status: 410, title: "Older than what is kept" },
   internal: { status: 500, title: "Internal error" },

@@ -23,6 +23,7 @@ import { listStates } from "./handlers/search.js";
 import { openSession, postToSession } from "./handlers/sessions.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
+import { getValue, getValueStore, putValue } from "./handlers/values.js";
 import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
@@ -105,6 +106,8 @@ export const routes: readonly Route[] = [
   { path: "/run/:id/release", right: "names", methods: { POST: overStates(releaseTask) } },
   { path: "/session", right: "token", methods: { POST: openSession } },
   { path: "/session/:id", right: "pulse", methods: { POST: postToSession } },
+  { path: "/value", right: "token", methods: { GET: getValueStore } },
+  { path: "/value/:key", right: "token", methods: { GET: getValue, PUT: putValue } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },
   { path: "/state/:id/history", right: "names", methods: { GET: inspect("history") } },

@@ -8,7 +8,7 @@ import express from "express";
 import type { NextFunction, Request, Response } from "express";
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
-import type { Node } from "../cluster/node.js";
+import type { Node, ValueStore } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
 import { Access, type Right } from "./access/access.js";
 import { TokenList } from "./access/token-list.js";
@@ -30,6 +30,7 @@ import type { Method, Route } from "./routes.js";
 import type { ApiLimits } from "./rules.js";
 import { Relay } from "./sessions/relay.js";
 import type { Sessions } from "./sessions/sessions.js";
+import { defaultTransferLimits, Transfers, type TransferLimits } from "./transfers.js";
 
 export interface ApiOptions {
   readonly limits: ApiLimits;
@@ -59,6 +60,9 @@ export interface ApiOptions {
   readonly sessions?: Sessions | undefined;
   /** The URL of a member, for requests to its sessions. Default: none is passed on. */
   readonly memberUrl?: (id: string) => string | undefined;
+  /** Default: there is no store for large values. */
+  readonly values?: ValueStore | undefined;
+  readonly transfers?: Partial<TransferLimits>;
 }
 
 /** The server; it does not listen yet. */
@@ -75,6 +79,8 @@ export function createServer(node: Node, options: ApiOptions): Server {
     ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
     sessions: options.sessions,
     audits: options.audits,
+    values: options.values,
+    transfers: new Transfers({ ...defaultTransferLimits, ...options.transfers }, { logger, metrics }),
     relay: new Relay({ self: node.id, memberUrl: options.memberUrl ?? (() => undefined), limits, logger }),
   };
   const app = express();

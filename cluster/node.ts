@@ -1,6 +1,8 @@
 /**
  * A node as `api/` sees it: commands go in, answers come out. Production: restarting-node.ts.
  */
+import type { Download, Upload } from "../objects/store.js";
+import type { Key } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
@@ -86,6 +88,14 @@ export interface Node {
   ready(): boolean;
   /** Prometheus text of the node's registry. */
   metrics(): Promise<string>;
+}
+
+/** The store for large values. Its calls throw SlctError `no_store`, or the reason of their signal. */
+export interface ValueStore {
+  /** @returns the key of the new value */
+  put(namespace: string, upload: Upload, signal: AbortSignal): Promise<string>;
+  /** Abort `signal` in the end, unless all chunks were read. */
+  get(key: Key, signal: AbortSignal): Promise<Download | undefined>;
 }
 
 export interface ClusterStatus {

@@ -13,6 +13,7 @@ import type { AnswerOf } from "../select/outcome.js";
 import type { Ref } from "../select/types.js";
 import { versionIn } from "../select/version.js";
 import type { MembershipRequest } from "./links.js";
+import { seedOf } from "./members/cluster-mark.js";
 import type { Committed, Event, Freshness, JournalRange, Node, Question, Until, Waitable } from "./node.js";
 import type { Replica } from "./replica.js";
 import { isReached, listChans, listStates, readChan, readingOf, readJournal, readState } from "./requests/queries.js";
@@ -130,6 +131,11 @@ export class RestartingNode implements Node {
   /** Unlike {@link cluster}, it measures nothing. Undefined if there is no such member. */
   memberUrl(id: string): string | undefined {
     return this.#present().members.all.find((member) => member.id === id)?.api;
+  }
+
+  /** See members/cluster-mark.ts. Empty while this node has no records. */
+  get mark(): string {
+    return this.#replica ? seedOf(this.#replica.store) : "";
   }
 
   async change(request: MembershipRequest): ReturnType<Node["change"]> {

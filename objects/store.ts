@@ -1,5 +1,5 @@
 /**
- * What slct asks of a folder or a bucket. Backups and the archive of runs are written against this contract.
+ * What slct asks of a folder or a bucket. Backups, large values and the archive of runs are written against this contract.
  */
 
 export interface ObjectStore {
@@ -9,12 +9,30 @@ export interface ObjectStore {
   put(key: string, bytes: Uint8Array, options?: CallOptions): Promise<void>;
   /** @returns undefined if there is no such object */
   get(key: string, options?: CallOptions): Promise<Uint8Array | undefined>;
+  /**
+   * As {@link put}, without the whole object in memory. It is not repeated after a failure, because the chunks are gone.
+   * If they end with an error, nothing is stored.
+   */
+  putStream(key: string, upload: Upload, options?: CallOptions): Promise<void>;
+  /** As {@link get}, and not repeated either. Read the chunks to their end, or abort the signal. */
+  getStream(key: string, options?: CallOptions): Promise<Download | undefined>;
   /** The objects whose keys begin with `prefix`, in the order of their UTF-8 bytes. It reads only as far as the caller does. */
   list(prefix: string, options?: ListOptions): AsyncIterable<Listed>;
   /** The first parts of all keys that have a `/`, each once and in no order. It may also name folders that are empty. */
   folders(options?: CallOptions): AsyncIterable<string>;
   /** Does nothing if there is no such object. */
   delete(key: string, options?: CallOptions): Promise<void>;
+}
+
+export interface Download {
+  /** Of all chunks together. */
+  readonly bytes: number;
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+export interface Upload extends Download {
+  /** Of all chunks together, in hex. Not every store checks it. */
+  readonly sha256: string;
 }
 
 export interface CallOptions {

@@ -32,6 +32,7 @@ export const errorCodes = [
   "not_ready",
   "overloaded",
   "no_leader",
+  "no_store",
   "timeout",
   "compacted",
   "internal",

@@ -71,7 +71,7 @@ export interface Key {
   readonly namespace: string;
   /** The time of the upload, unix ms. */
   readonly atMs: number;
-  /** 24 random hex digits. */
+  /** 24 hex digits: 16 are random, and 8 tell apart two clusters of one ID. */
   readonly secret: string;
   /** Of the object, in hex. */
   readonly sha256: string;
@@ -112,6 +112,25 @@ export interface ValueStoreOut {
 /** The response of `PUT /value/{sha256}`. */
 export interface ValueKeyOut {
   readonly Key: string;
+}
+
+/** The response of `POST /value/sweep`. It counts only the values that this cluster has stored. */
+export interface SweepOut {
+  /** Values that a record names. */
+  readonly Needed: ValueCountOut;
+  /** Values that no record names, and that are kept for now. */
+  readonly Unneeded: ValueCountOut;
+  /** With `dryRun`, those that would be deleted. */
+  readonly Deleted: ValueCountOut;
+  /** How long an unneeded value is kept: `--values-keep`, or the reach of the continuous backup if that is longer. */
+  readonly KeepMs: number;
+  /** Why deletions are put off, if they are. */
+  readonly Delayed?: string;
+}
+
+export interface ValueCountOut {
+  readonly Count: number;
+  readonly Bytes: number;
 }
 
 // -------------------------------------------------------------------------------------------------------------- places

@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import type { ApiLimits } from "../api/rules.js";
 import type { BackupTarget } from "../cluster/backup/uploader.js";
 import type { NodeConfig } from "../cluster/config.js";
+import type { ValuesTarget } from "../cluster/values/value-store.js";
 import { parseAllow } from "../cluster/callbacks/guard.js";
 import { urlHost } from "../api/addresses.js";
 import { entryBytesMax } from "../cluster/codec.js";
@@ -22,6 +23,8 @@ export interface Config {
   readonly api: ApiConfig;
   /** Absent: no continuous backup. */
   readonly backup?: BackupTarget;
+  /** Absent: no store for large values. */
+  readonly largeValues?: ValuesTarget;
   readonly logLevel: Values["logLevel"];
   readonly logFormat: Values["logFormat"];
   /** Values that the node lowers or ignores, for its log. */
@@ -73,12 +76,13 @@ export function parseConfig(source: { readonly argv: readonly string[]; readonly
   }
   readSecretsFile(values, problems);
   const backup = readBackup(values, source.env, problems);
+  const largeValues = readLargeValues(values, source.env, problems);
   problems.push(...contradictions(values));
   if (problems.length > 0) throw new ConfigError(problems);
   const isGiven = (name: OptionName) => flags.has(flagOf(name)) || variables.has(variableOf(name));
   // Release 0.1.0 had only `--attempts-max`, for callbacks too.
   const areCounted = isGiven("attemptsMax") && !isGiven("callbackRetryMs");
-  return { ...assemble(values as Values, areCounted), ...(backup && { backup }) };
+  return { ...assemble(values as Values, areCounted), ...(backup && { backup }), ...(largeValues && { largeValues }) };
 }
 
 /** Reads the keys of callbacks, if they are in a file. */
@@ -109,6 +113,16 @@ function readBackup(values: Partial<Values>, env: Variables, problems: string[])
   const objects = attempt("--backup-to", () => openObjectStore(backupTo, env));
   const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
   return objects && keys && { objects, keys, intervalMs, keepMs };
+}
+
+/** It makes no request to the store either. */
+function readLargeValues(values: Partial<Values>, env: Variables, problems: string[]): ValuesTarget | undefined {
+  const { valuesTo, valuesKeep: keepMs = 0 } = values;
+  try {
+    return valuesTo === undefined ? undefined : { stores: [openObjectStore(valuesTo, env)], keepMs };
+  } catch (error) {
+    return void problems.push(`--values-to: ${(error as Error).message}`);
+  }
 }
 
 /** Options for data that go into one log entry. A larger value is allowed, as in earlier versions, but has no effect. */

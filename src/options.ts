@@ -265,6 +265,17 @@ export const options = {
     about: "time between two uploads of the log",
   }),
 
+  valuesTo: url({
+    about: "where [large values](api/values.md) go: `s3://bucket/prefix`, or a `file:/folder` that all nodes share",
+  }),
+  valuesKeep: duration({
+    default: "9d",
+    min: "1s",
+    about:
+      "a large value is deleted when no run has needed it for this long. Older backups then lack it. " +
+      "With less than an hour, a value can be deleted just before a run stores its reference",
+  }),
+
   hostSessions: integer("count", {
     default: 256,
     min: 0,

@@ -15,6 +15,7 @@ import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks, OpenLinks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import { serveNode, StartError } from "../cluster/start.js";
+import { openValueStore } from "../cluster/values/value-store.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
@@ -97,8 +98,10 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
   const memberUrl = (id: string) => node.memberUrl(id);
-  const { audits } = how;
-  const listener = await serveApi(node, config.api, credentials, { ...rules, logger, registry, memberUrl, audits });
+  const owner = () => ({ clusterId: config.node.clusterId, mark: node.mark });
+  const values = config.largeValues && openValueStore({ ...config.largeValues, owner, nowMs: () => node.nowMs() });
+  const options = { ...rules, logger, registry, memberUrl, values, audits: how.audits };
+  const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
 

@@ -25,6 +25,8 @@ export interface ExploreOptions extends Pick<WorkerOptions, "interceptors" | "na
   readonly scenario: (cluster: TestCluster) => Promise<unknown>;
   /** Activities that the processes call. */
   readonly activities?: WorkerOptions["activities"];
+  /** Each cluster has a store for large values. Default: false. */
+  readonly largeValues?: boolean;
   /**
    * Also lets steps throw, once or at every attempt: all of them, or those with these names. The scenario must accept what
    * follows. Default false.
@@ -109,7 +111,8 @@ function* plansFor({ putBacks, possible }: Run, options: ExploreOptions): Genera
 async function playOnce(plan: Plan, given: Runs, options: ExploreOptions): Promise<Run> {
   const { activities = [], interceptors = [], namespace, scenario, within = "365 days", failSteps = true } = options;
   const { isRemote = false } = options;
-  const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1, isRemote });
+  const { largeValues } = options;
+  const cluster = createTestCluster({ seed: plan.seed + 1, alwaysReplay: plan.seed % 2 === 1, largeValues, isRemote });
   const silent = () => undefined;
   const logger = { debug: silent, info: silent, error: silent, warn: (text: string) => run.warnings.add(text) };
   let workers = 0;

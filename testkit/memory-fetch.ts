@@ -29,7 +29,7 @@ export function memoryFetch(server: Server): MemoryFetch {
     try {
       const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
         outgoing.once("response", resolve).once("error", reject);
-        outgoing.end(body as string | undefined);
+        outgoing.end(body as string | Uint8Array | undefined);
       });
       return responseOf(incoming);
     } catch (cause) {

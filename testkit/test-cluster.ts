@@ -10,6 +10,8 @@ import { TokenList } from "../api/access/token-list.js";
 import { hashOf, parseTokens } from "../api/access/tokens.js";
 import { defaultLimits } from "../api/rules.js";
 import { createServer } from "../api/server.js";
+import { openValueStore } from "../cluster/values/value-store.js";
+import { openMemory, type MemoryStore } from "../objects/memory.js";
 import { createClient, type Client, type ClientOptions } from "../sdk/client.js";
 import { codecList, type Codec } from "../sdk/values/codec.js";
 import { SlctError } from "../sdk/values/errors.js";
@@ -38,6 +40,8 @@ export interface TestClusterOptions {
   readonly namespace?: string | undefined;
   /** The cluster version (docs/upgrades.md). Default: that of a new cluster. */
   readonly clusterVersion?: number | undefined;
+  /** The cluster has a store for large values, in memory, as nodes with `--values-to` do. Default: false. */
+  readonly largeValues?: boolean | undefined;
   /**
    * @internal The test is another program (src/host/testing/). Its steps may take any real time. The end of a request's wait,
    * and of the retention, is no event to which time moves.
@@ -53,6 +57,7 @@ export interface SentRequest {
   readonly method: string;
   /** The path with its query, percent-encoded. */
   readonly path: string;
+  /** Undefined also for the upload of a large value. */
   readonly body: string | undefined;
   /** The worker that sends the request, if it is one. */
   readonly worker?: TestWorker;
@@ -73,6 +78,7 @@ const idleTurns = 8;
 const centuryMs = 36_500 * 86_400_000;
 const endpoint = "http://memory";
 const token = "slct_test";
+const owner = { clusterId: "test", mark: "0".repeat(16) };
 /**
  * The most requests that may fail at one moment of virtual time. Clients retry without a pause here, and that must end.
  */
@@ -92,6 +98,7 @@ export class TestCluster {
   readonly guests = new Set<Pick<Worker, "running">>();
   readonly #node: MemoryNode;
   readonly #memory: MemoryFetch;
+  readonly #objects: MemoryStore | undefined;
   readonly #workers = new Set<TestWorker>();
   readonly #options: TestClusterOptions;
   /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
@@ -122,8 +129,10 @@ export class TestCluster {
     });
     const tokens = new TokenList();
     if (namespace !== undefined) tokens.use(parseTokens(`test write ${namespace}: ${hashOf(token)}`));
+    this.#objects = options.largeValues ? openMemory() : undefined;
     const server = createServer(this.#node, {
       tokens,
+      values: this.#objects && openValueStore({ stores: [this.#objects], owner: () => owner, nowMs: this.time.now }),
       limits: defaultLimits,
       logger: pino({ level: "silent" }),
       registry: new Registry(),
@@ -140,6 +149,16 @@ export class TestCluster {
 
   /** A `fetch` that calls this cluster, whatever the host of the URL. */
   readonly fetch: Fetch = (input, init) => this.#send(input, init);
+
+  /**
+   * Takes the store for large values down, or brings it back with all its values. While it is down, clients and workers try
+   * again after each second of virtual time.
+   * @throws Error without the option `largeValues`
+   */
+  setValueStore(state: "down" | "up"): void {
+    if (this.#objects === undefined) throw new Error("this test cluster has no store: give it `largeValues: true`");
+    this.#objects.isDown = state === "down";
+  }
 
   /** Makes another client of this cluster. */
   newClient(options: Partial<ClientOptions> = {}): Client {
@@ -294,7 +313,7 @@ export class TestCluster {
     if (this.#isClosed) throw new SlctError("unreachable", "the test cluster is closed");
     const url = new URL(input);
     const { method = "GET", body } = init;
-    const request = { method, path: url.pathname + url.search, body: body as string | undefined };
+    const request = { method, path: url.pathname + url.search, body: typeof body === "string" ? body : undefined };
     const fault = await this.#hold(() => this.onRequest({ ...request, ...(worker && { worker }) }));
     if (fault === "drop") throw this.#failure("dropped by the test");
     const response = await this.#memory.fetch(input, init);

@@ -35,6 +35,26 @@ export function checkRight({ name, rights }: Token, right: "admin" | "metrics"):
   if (!rights.admin && !rights[right]) throw new SlctError("forbidden", `The token ${name} has no right ${right}.`);
 }
 
+/**
+ * For a large value, which has a namespace and no name: a right to any name in that namespace is enough.
+ * @param namespace without its colon. Empty: a right to any name at all is enough
+ * @throws SlctError `forbidden`
+ */
+export function checkWithin(
+  { name, rights }: Pick<Token, "name" | "rights">,
+  right: "read" | "write",
+  namespace: string,
+): void {
+  const space = namespace === "" ? "" : `${namespace}:`;
+  const prefixes = right === "read" ? visibleTo({ rights }) : rights.write;
+  if (rights.admin || prefixes.some((prefix) => prefix.startsWith(space) || space.startsWith(prefix))) return;
+  const where = namespace === "" ? "" : ` in the namespace ${namespace}`;
+  throw new SlctError(
+    "forbidden",
+    `The token ${name} may not ${right} large values: it has no right ${right}${where}.`,
+  );
+}
+
 /** Prefixes of the names that an answer may show to the token. */
 export function visibleTo({ rights }: Pick<Token, "rights">): readonly string[] {
   return rights.admin ? [""] : [...rights.read, ...rights.write];

@@ -698,6 +698,7 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
           "not_ready",
           "overloaded",
           "no_leader",
+          "no_store",
           "timeout",
           "compacted",
           "internal",
@@ -1821,7 +1822,15 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
             Encoded: {
               description: "A value that a codec has written.",
               type: "object",
-              properties: { codec: { type: "string" }, bytes: { description: "Base64.", type: "string" } },
+              properties: {
+                codec: { type: "string" },
+                bytes: { description: "Base64.", type: "string" },
+                values: {
+                  description: "The keys of the large values that it names, so that a sweep keeps them.",
+                  type: "array",
+                  items: { type: "string" },
+                },
+              },
               required: ["codec", "bytes"],
             },
           },
@@ -2204,4 +2213,17 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     },
     required: ["DryRun", "Changed", "Refused", "Cursor"],
   },
+  ValueStore: {
+    description: "The response of `GET /value`.",
+    type: "object",
+    properties: { HasStore: { description: "The node has `--values-to`.", type: "boolean" } },
+    required: ["HasStore"],
+  },
+  ValueKey: {
+    description: "The response of `PUT /value/{sha256}`.",
+    type: "object",
+    properties: { Key: { type: "string" } },
+    required: ["Key"],
+  },
+  ValueBytes: { type: "string", contentMediaType: "application/octet-stream" },
 };

@@ -22,6 +22,7 @@ const tags: Readonly<Record<string, string>> = {
   events: "Events",
   queue: "Runs",
   session: "Runs",
+  value: "Runs",
   findings: "Inspection",
   waits: "Inspection",
   timers: "Inspection",
@@ -76,6 +77,7 @@ function operation(method: string, path: string, doc: RouteDoc): object {
         content: content("application/json", doc.body, examples[doc.body]),
       },
     }),
+    ...(doc.takesBytes && { requestBody: { required: true, content: content(bytesType, "ValueBytes") } }),
     responses: { ...answers(doc), ...errorAnswers([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]) },
   };
 }
@@ -84,6 +86,8 @@ function pathErrors(path: string): ErrorCode[] {
   return path.includes("{") ? ["bad_id"] : [];
 }
 
+const bytesType = "application/octet-stream";
+
 /** Answers that are not JSON. */
 const mediaTypes: Readonly<Record<string, string>> = {
   MetricsText: "text/plain",
@@ -91,7 +95,8 @@ const mediaTypes: Readonly<Record<string, string>> = {
   SessionLines: "application/x-ndjson",
   EventStream: "text/event-stream",
   StreamEvents: "text/event-stream",
-  Archive: "application/octet-stream",
+  Archive: bytesType,
+  ValueBytes: bytesType,
 };
 
 const freshness = { description: "The answer is at least as fresh as this log index.", schema: index };

@@ -52,6 +52,21 @@ export const parameters = {
     description: "Session, from the first line of the response to POST /session.",
     schema: text,
   },
+  valueHash: {
+    name: "key",
+    in: "path",
+    required: true,
+    description: "The SHA-256 of the body, as 64 lower-case hex digits.",
+    schema: text,
+  },
+  valueKey: {
+    name: "key",
+    in: "path",
+    required: true,
+    description: "The key of a large value: the field $slct of its reference.",
+    schema: text,
+  },
+  valueNamespace: query("namespace", text, "Only tokens with a right in this namespace can read the value."),
   node: {
     name: "node",
     in: "path",

@@ -11,6 +11,8 @@ export interface RouteDoc {
   readonly parameters?: readonly (keyof typeof parameters)[];
   readonly body?: BodyName;
   readonly bodyRequired?: true;
+  /** The body is not JSON, but any bytes. */
+  readonly takesBytes?: true;
   /** The schema of the answer by status, or one for each media type. */
   readonly answers: Readonly<Record<number, AnswerName | readonly AnswerName[]>>;
   /** What the status 204 means, if the route has it. */
@@ -443,6 +445,20 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     summary: "For each type: its pending and running runs, and its workers. Backlog is the sum, for autoscalers.",
     parameters: ["prefix", "types", ...read],
     answers: { 200: "Queues" },
+  },
+  "GET /value": { summary: "Whether this node has a store for large values.", answers: { 200: "ValueStore" } },
+  "PUT /value/{key}": {
+    summary: "Store a large value. A reference with the key of the response can then stand for it in a run.",
+    parameters: ["valueHash", "valueNamespace"],
+    takesBytes: true,
+    answers: { 201: "ValueKey" },
+    errors: ["unsupported_media_type", "no_store"],
+  },
+  "GET /value/{key}": {
+    summary: "The bytes of a large value, as they were stored.",
+    parameters: ["valueKey"],
+    answers: { 200: "ValueBytes" },
+    errors: ["not_found", "no_store"],
   },
   "GET /token": { summary: "The name and the rights of the token of this request.", answers: { 200: "Token" } },
   "GET /cluster": { summary: "Every node of the cluster.", answers: { 200: "Cluster" } },

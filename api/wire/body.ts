@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { SlctError } from "../../protocol/errors.js";
+import { objectBytesMax } from "../../protocol/large-values.js";
 import { HttpRefusal } from "../problem.js";
 import type { ApiLimits } from "../rules.js";
 
@@ -20,8 +21,11 @@ export async function receiveBody(
 }
 
 /** Refuses a body because of its headers, before any of it is read. */
-export function checkDeclared(req: IncomingMessage, { bodyBytesMax }: Pick<ApiLimits, "bodyBytesMax">): void {
+export function checkDeclared(req: IncomingMessage, limits: Pick<ApiLimits, "bodyBytesMax">): void {
   if (!hasBody(req)) return;
+  // A large value is never parsed or kept in memory, so it has its own limit, and may have any type.
+  const isValue = req.method === "PUT" && req.url?.startsWith("/value/") === true;
+  const bodyBytesMax = isValue ? objectBytesMax : limits.bodyBytesMax;
   if (Number(req.headers["content-length"] ?? 0) > bodyBytesMax) throw tooLarge(bodyBytesMax);
   const encoding = req.headers["content-encoding"];
   if (encoding !== undefined && encoding.toLowerCase() !== "identity") {
@@ -29,7 +33,7 @@ export function checkDeclared(req: IncomingMessage, { bodyBytesMax }: Pick<ApiLi
     throw new HttpRefusal(415, "unsupported_media_type", "A body may not be compressed.", headers);
   }
   const type = req.headers["content-type"];
-  if (type !== undefined) checkMediaType(type);
+  if (type !== undefined && !isValue) checkMediaType(type);
 }
 
 function hasBody({ headers }: IncomingMessage): boolean {

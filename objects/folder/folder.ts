@@ -1,10 +1,10 @@
 /**
  * A folder as a store: each object is a file, and its key is the path. Several processes may use one folder.
  */
-import { readFile, rmdir, unlink } from "node:fs/promises";
+import { open, readFile, rmdir, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { badKey, canBeginKey, checkKey } from "../keys.js";
-import type { ObjectStore } from "../store.js";
+import type { Download, ObjectStore } from "../store.js";
 import { hasCode, storeErrorOf } from "./errors.js";
 import { listFiles, listFolders } from "./listing.js";
 import { isReserved } from "./names.js";
@@ -28,13 +28,13 @@ export function openFolder({ root, url }: { readonly root: string; readonly url:
     }
   }
 
-  async function* listing<T>(items: AsyncIterable<T> | Iterable<T>, signal: AbortSignal | undefined) {
+  async function* reading<T>(failed: string, items: AsyncIterable<T> | Iterable<T>, signal: AbortSignal | undefined) {
     try {
       signal?.throwIfAborted();
       yield* items;
     } catch (error) {
       signal?.throwIfAborted();
-      throw storeErrorOf(error, `Cannot list ${url}`);
+      throw storeErrorOf(error, failed);
     }
   }
 
@@ -43,10 +43,16 @@ export function openFolder({ root, url }: { readonly root: string; readonly url:
     put: (key, bytes, { signal } = {}) =>
       atPath("write", key, signal, (path) => writeDurably({ root, path }, bytes, signal)),
     get: (key, { signal } = {}) => atPath("read", key, signal, (path) => read(path, signal)),
+    putStream: (key, { chunks }, { signal } = {}) =>
+      atPath("write", key, signal, (path) => writeDurably({ root, path }, chunks, signal)),
+    async getStream(key, { signal } = {}) {
+      const found = await atPath("read", key, signal, (path) => readStream(path, signal));
+      return found && { bytes: found.bytes, chunks: reading(`Cannot read ${key} in ${url}`, found.chunks, signal) };
+    },
     delete: (key, { signal } = {}) => atPath("delete", key, signal, (path) => remove({ root, path })),
     list: (prefix, { after = "", signal } = {}) =>
-      listing(canBeginKey(prefix) ? listFiles(root, { prefix, after, signal }) : [], signal),
-    folders: ({ signal } = {}) => listing(listFolders(root), signal),
+      reading(`Cannot list ${url}`, canBeginKey(prefix) ? listFiles(root, { prefix, after, signal }) : [], signal),
+    folders: ({ signal } = {}) => reading(`Cannot list ${url}`, listFolders(root), signal),
   };
 }
 
@@ -66,6 +72,21 @@ async function read(path: string, signal: AbortSignal | undefined): Promise<Uint
     const file = await readFile(path, { signal });
     return new Uint8Array(file.buffer, file.byteOffset, file.length);
   } catch (error) {
+    if (hasCode(error, noSuchFile)) return undefined;
+    throw error;
+  }
+}
+
+async function readStream(path: string, signal: AbortSignal | undefined): Promise<Download | undefined> {
+  let file;
+  try {
+    file = await open(path, "r");
+    const stats = await file.stat();
+    if (!stats.isFile()) return void (await file.close());
+    // The stream closes the file. The reader gets its error, if there is a reader.
+    return { bytes: stats.size, chunks: file.createReadStream({ signal }).on("error", () => undefined) };
+  } catch (error) {
+    await file?.close();
     if (hasCode(error, noSuchFile)) return undefined;
     throw error;
   }

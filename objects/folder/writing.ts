@@ -1,7 +1,7 @@
 /**
  * Writes a file so that it is whole or absent after a crash: a temporary file, fsync, rename, and fsync of the folders.
  */
-import { mkdir, open, rename, rm, type FileHandle } from "node:fs/promises";
+import { mkdir, open, rename, rm, writeFile, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { hasCode } from "./errors.js";
 import { temporaryName } from "./names.js";
@@ -11,13 +11,13 @@ const folderAttemptsMax = 100;
 
 export async function writeDurably(
   { root, path }: { readonly root: string; readonly path: string },
-  bytes: Uint8Array,
+  content: Uint8Array | AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const temporary = join(dirname(path), temporaryName());
   const file = await create({ root, path: temporary });
   try {
-    await file.writeFile(bytes, { signal });
+    await writeFile(file, content, { signal });
     await file.sync();
     await file.close();
     signal?.throwIfAborted();

@@ -1,8 +1,9 @@
 /**
  * A prefix in a bucket of S3 as a store: PutObject, GetObject, ListObjectsV2 and DeleteObject.
  */
+import { Readable } from "node:stream";
 import { checkKey } from "../keys.js";
-import type { ObjectStore } from "../store.js";
+import type { Download, ObjectStore } from "../store.js";
 import type { Address, Environment } from "./address.js";
 import type { Caller, Limits, Send } from "./caller.js";
 import type { Incoming } from "./exchange.js";
@@ -35,6 +36,10 @@ export function openBucket(address: Address, env: Environment, limits: Partial<L
         read: readObject,
         ifMissing: nothing,
       }),
+    putStream: async (key, upload, { signal } = {}) =>
+      send({ ...about("write", key), method: "PUT", upload, signal, read: readStored }),
+    getStream: async (key, { signal } = {}) =>
+      send({ ...about("read", key), method: "GET", isDownload: true, signal, read: readStream, ifMissing: nothing }),
     delete: async (key, { signal } = {}) =>
       send({ ...about("delete", key), method: "DELETE", signal, read: readDeleted, ifMissing: nothing }),
     list: (beginning, options = {}) => listObjects(send, address, beginning, options),
@@ -52,6 +57,14 @@ function readObject({ headers, body }: Incoming) {
   if (body.length === 0 && headers.etag === '""') return nothing;
   const isWebPage = headers["content-type"]?.startsWith("text/html") && headers["x-amz-request-id"] === undefined;
   return isWebPage ? undefined : { value: new Uint8Array(body.buffer, body.byteOffset, body.length) };
+}
+
+function readStream(response: Incoming): { readonly value: Download | undefined } | undefined {
+  const { headers, chunks } = response;
+  const whole = readObject(response);
+  if (whole?.value === undefined) return whole && nothing;
+  if (chunks !== undefined) return { value: { bytes: Number(headers["content-length"]), chunks } };
+  return { value: { bytes: whole.value.length, chunks: Readable.from([whole.value]) } };
 }
 
 function readDeleted({ body }: Incoming) {

@@ -2,12 +2,13 @@
  * Makes a call to S3: signs and sends it, and repeats it while that can help. All calls of a store are idempotent.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { StoreError } from "../store.js";
+import { StoreError, type Upload } from "../store.js";
 import { requestUrl, type Address, type Environment } from "./address.js";
 import { credentialSource, type Credentials, type CredentialSource } from "./credentials.js";
-import { exchange, type ExchangeLimits, type Incoming } from "./exchange.js";
+import { exchange, type ExchangeLimits, type Incoming, type Outgoing } from "./exchange.js";
 import { errorCodeOf, failureOfConnection, failureOfContent, failureOfResponse, type Failure } from "./failures.js";
-import { contentHeaders, sign } from "./signing.js";
+import { contentHeaders, sign, streamHeaders } from "./signing.js";
+import { receiveStream, sendStream } from "./streaming.js";
 
 export interface Limits extends ExchangeLimits {
   readonly attemptsMax: number;
@@ -39,6 +40,10 @@ export interface Call<T> {
   readonly key: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  /** In place of `body`. */
+  readonly upload?: Upload;
+  /** The response has `chunks`. Such a call, like one with `upload`, makes no pauses: a client waits, and repeats it. */
+  readonly isDownload?: true;
   readonly signal: AbortSignal | undefined;
   /** Reads a response with a status of 2xx. @returns undefined if S3 would not send it */
   read(response: Incoming): { readonly value: T } | undefined;
@@ -75,9 +80,9 @@ export class Caller {
 
   async #repeat<T>(call: Call<T>): Promise<T> {
     const { attemptsMax, firstPauseMsMax, pauseMsMax, retryingMsMax } = this.#limits;
-    const { signal } = call;
-    const headers = await contentHeaders(call.body);
-    const endMs = performance.now() + retryingMsMax;
+    const { signal, upload } = call;
+    const headers = upload ? streamHeaders(upload.sha256) : await contentHeaders(call.body);
+    const endMs = performance.now() + (upload || call.isDownload ? 0 : retryingMsMax);
     let hasMoved = false;
     let hasRenewed = false;
     for (let attempt = 1; ; attempt++) {
@@ -99,6 +104,8 @@ export class Caller {
         if (!failure.isPassing || isLast) throw errorOf(failure, attempt, credentials);
         await pause(pauseMs, undefined, { signal });
       }
+      // The chunks may be gone. The next call has the new region or the new credentials.
+      if (upload) throw errorOf(failure, attempt, credentials);
     }
   }
 
@@ -108,7 +115,7 @@ export class Caller {
     const outgoing = await sign({ method: call.method, url, headers, body: call.body }, credentials, region);
     let response: Incoming;
     try {
-      response = await exchange(outgoing, this.#limits, call.signal);
+      response = await this.#exchange(outgoing, call);
     } catch (error) {
       return { failure: failureOfConnection(error, url) };
     }
@@ -116,6 +123,22 @@ export class Caller {
     if (call.ifMissing && errorCodeOf(response) === "NoSuchKey") return call.ifMissing;
     const retryAfterMs = Number(response.headers["retry-after"]) * 1000 || 0;
     return { failure: failureOfResponse(response, region), retryAfterMs };
+  }
+
+  async #exchange(outgoing: Outgoing, { upload, isDownload, signal, failed }: Call<unknown>): Promise<Incoming> {
+    if (upload) return sendStream(outgoing, upload, this.#limits, signal);
+    if (!isDownload) return exchange(outgoing, this.#limits, signal);
+    const { chunks, ...response } = await receiveStream(outgoing, this.#limits, signal);
+    async function* withStoreErrors(given: AsyncIterable<Uint8Array>) {
+      try {
+        yield* given;
+      } catch (error) {
+        signal?.throwIfAborted();
+        const { kind, text, detail } = failureOfConnection(error, outgoing.url);
+        throw new StoreError(kind, `${failed}: ${text} (${detail}).`);
+      }
+    }
+    return chunks ? { ...response, chunks: withStoreErrors(chunks) } : response;
   }
 }
 

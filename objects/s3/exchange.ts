@@ -18,6 +18,8 @@ export interface Incoming {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: Buffer;
+  /** In place of the body, if that was asked for as a stream. */
+  readonly chunks?: AsyncIterable<Uint8Array>;
 }
 
 export interface ExchangeLimits {
@@ -31,19 +33,17 @@ export interface ExchangeLimits {
 /** A server that refuses a large upload may close the connection, and its reason is lost. So such an upload asks first. */
 const unannouncedBytesMax = 256 * 1024;
 /** Some proxies never send `100 Continue` (RFC 9110, section 10.1.1). */
-const continueMsMax = 1000;
+export const continueMsMax = 1000;
 
 /** @throws Error with the `code` of Node.js, or `ETIMEDOUT` or `EMSGSIZE` for a limit */
 export async function exchange(outgoing: Outgoing, limits: ExchangeLimits, signal?: AbortSignal): Promise<Incoming> {
-  const { method, url, body } = outgoing;
+  const { body } = outgoing;
   const asksFirst = body !== undefined && body.length > unannouncedBytesMax;
   const headers = {
-    ...outgoing.headers,
     ...(body && { "content-length": body.length }),
     ...(asksFirst && { expect: "100-continue" }),
   };
-  const { request: send } = url.protocol === "https:" ? https : http;
-  const request = send(url, { method, headers, signal, timeout: limits.silenceMsMax });
+  const request = requestOf(outgoing, headers, { signal, timeout: limits.silenceMsMax });
   const sendBody = () => void (request.writableEnded || request.end(body));
   const timers = asksFirst ? [setTimeout(sendBody, continueMsMax)] : [];
   if (asksFirst) request.once("continue", sendBody);
@@ -63,7 +63,20 @@ export async function exchange(outgoing: Outgoing, limits: ExchangeLimits, signa
   }
 }
 
-async function readWhole(response: http.IncomingMessage, { responseBytesMax }: ExchangeLimits): Promise<Incoming> {
+/** @param unsigned further headers */
+export function requestOf(
+  { method, url, headers }: Outgoing,
+  unsigned: http.OutgoingHttpHeaders,
+  options: http.RequestOptions,
+): http.ClientRequest {
+  const { request } = url.protocol === "https:" ? https : http;
+  return request(url, { ...options, method, headers: { ...headers, ...unsigned } });
+}
+
+export async function readWhole(
+  response: http.IncomingMessage,
+  { responseBytesMax }: ExchangeLimits,
+): Promise<Incoming> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
@@ -74,6 +87,6 @@ async function readWhole(response: http.IncomingMessage, { responseBytesMax }: E
   return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) };
 }
 
-function errorWithCode(code: string, message: string): Error {
+export function errorWithCode(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }

@@ -29,6 +29,11 @@ export async function contentHeaders(body: Uint8Array | undefined): Promise<Reco
   };
 }
 
+/** The MD5 of a stream is not known in time. */
+export function streamHeaders(sha256: string): Record<string, string> {
+  return { "x-amz-content-sha256": sha256, "content-type": "application/octet-stream" };
+}
+
 export async function sign(outgoing: Outgoing, credentials: Credentials, region: string): Promise<Outgoing> {
   const { method, url, headers } = outgoing;
   const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;

@@ -1,11 +1,12 @@
 /**
  * `slct check`: tries what a node needs at its start. It leaves the data directory as it was.
  */
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
+import { Readable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { urlHost } from "../../api/addresses.js";
 import type { BackupTarget } from "../../cluster/backup/uploader.js";
@@ -13,6 +14,9 @@ import type { NodeConfig } from "../../cluster/config.js";
 import { findIdentity } from "../../cluster/disk/identity.js";
 import { skewMsMax } from "../../cluster/health/cluster-clock.js";
 import { spaceOf } from "../../cluster/health/disk-space.js";
+import { valuesPrefixOf } from "../../cluster/values/names.js";
+import type { ValuesTarget } from "../../cluster/values/value-store.js";
+import type { ObjectStore } from "../../objects/store.js";
 import { parseConfig } from "../config.js";
 import { readCertificate, readPeerKeys, readTokens, type Reader } from "../files.js";
 import { readSettings } from "./init.js";
@@ -32,6 +36,7 @@ const certificateWarnMs = 21 * 86_400_000;
 const answerMs = 2000;
 const clockSamples = 22;
 const sampleMs = 50;
+const sample = Buffer.from("slct check\n");
 const columns: Columns<Finding> = {
   CHECK: (one) => one.Check,
   RESULT: (one) => one.Result,
@@ -41,7 +46,10 @@ const columns: Columns<Finding> = {
 /** @returns the exit code @throws ConfigError */
 export async function check(out: Output, argv: readonly string[], settings?: string): Promise<number> {
   const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
-  const { node, api, backup, warnings } = parseConfig({ argv, env: { ...storeVariables(), ...file.variables } });
+  const { node, api, backup, largeValues, warnings } = parseConfig({
+    argv,
+    env: { ...storeVariables(), ...file.variables },
+  });
   const { tokensFile, tls } = api;
   const { peerKeyFile, members, id } = node;
   const doubts = [
@@ -59,6 +67,7 @@ export async function check(out: Output, argv: readonly string[], settings?: str
     ...(tls && { certificate: () => checkCertificate(tls) }),
     disk: () => checkDisk(node),
     ...(backup && { backup: () => checkBackup(backup, node) }),
+    ...(largeValues && { "large values": () => checkValues(largeValues, node) }),
     "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
   };
   for (const member of members) {
@@ -121,10 +130,23 @@ function storeVariables(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SLCT_")));
 }
 
-/** Tries each of the four calls that the backup needs, on an object of its own. */
 async function checkBackup({ objects, keys }: BackupTarget, { clusterId }: NodeConfig): Promise<string> {
-  const [key, options] = [`${clusterId}/check-${randomUUID()}`, { signal: stopSignal }];
-  await objects.put(key, Buffer.from("slct check\n"), options);
+  const text = await checkStore(objects, `${clusterId}/`, (key) => objects.put(key, sample, { signal: stopSignal }));
+  return keys.length > 0 ? `${text}, encrypted` : text;
+}
+
+function checkValues({ stores: [objects] }: ValuesTarget, { clusterId }: NodeConfig): Promise<string> {
+  const sha256 = createHash("sha256").update(sample).digest("hex");
+  const upload = { bytes: sample.length, sha256, chunks: Readable.from([sample]) };
+  return checkStore(objects, valuesPrefixOf(clusterId), (key) =>
+    objects.putStream(key, upload, { signal: stopSignal }),
+  );
+}
+
+/** Tries each of the four calls that a node needs, on an object of its own. */
+async function checkStore(objects: ObjectStore, prefix: string, put: (key: string) => Promise<void>): Promise<string> {
+  const [key, options] = [`${prefix}check-${randomUUID()}`, { signal: stopSignal }];
+  await put(key);
   try {
     const isListed = (await objects.list(key, options)[Symbol.asyncIterator]().next()).done !== true;
     if (!isListed || (await objects.get(key, options)) === undefined)
@@ -132,7 +154,7 @@ async function checkBackup({ objects, keys }: BackupTarget, { clusterId }: NodeC
   } finally {
     await objects.delete(key, options);
   }
-  return `can write, list, read and delete at ${objects.url}${keys.length > 0 ? ", encrypted" : ""}`;
+  return `can write, list, read and delete at ${objects.url}`;
 }
 
 /** The port stays open until the command ends, so that two equal ports in the settings collide. */

@@ -108,6 +108,10 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "POST /session/:id": ["/session/local.1", everybody, []],
   "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
+  "GET /value": ["/value", everybody],
+  // These are about namespaces: values.test.ts.
+  "PUT /value/:key": [`/value/${"0".repeat(64)}`, writers],
+  "GET /value/:key": [`/value/slctv1~a~~1~${"0".repeat(24)}~${"0".repeat(64)}`, readers],
   "GET /token": ["/token", everybody],
   "POST /channel/:chan/send": ["/channel/NAME/send", writers, { Data: 1 }],
   "POST /channel/:chan/recv": ["/channel/NAME/recv", writers],

@@ -41,6 +41,7 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   members: ["disk", "requests", "health"],
   snapshots: ["disk", "log", "store", "peers", "members"],
   backup: ["store", "peers", "health", "snapshots"],
+  values: ["store", "requests", "backup"],
 };
 const outsideOfCluster = [
   within("raft", "select"),
@@ -95,7 +96,12 @@ export const matrix: readonly Row[] = [
   { from: within("console"), may: [within("console"), openSdk, /^(preact|uplot|@dagrejs|@fontsource-variable)\b/] },
   {
     from: within("testkit"),
-    may: [within("testkit", "api", "cluster", "select"), openSdk, builtin, /^(pino|prom-client|acorn|eslint-scope)$/],
+    may: [
+      within("testkit", "api", "cluster", "objects", "select"),
+      openSdk,
+      builtin,
+      /^(pino|prom-client|acorn|eslint-scope)$/,
+    ],
     mayTypes: [syntax],
   },
   // What users have at hand: the package, and the libraries that it can write to.

@@ -8,7 +8,8 @@ import { neededBytesOf } from "../../../api/sessions/backlog.js";
 import { SlctError } from "../../../protocol/errors.js";
 
 export interface Bodies {
-  readonly clusters: { readonly Seed?: number };
+  readonly clusters: { readonly Seed?: number; readonly LargeValues?: boolean };
+  readonly "value-store": { readonly Down: boolean };
   readonly advance: { readonly For?: number };
   readonly kill: { readonly Worker: string };
   readonly explore: {
@@ -29,7 +30,8 @@ const whole = { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER };
 const object = (properties: object, required: readonly string[] = []) => ({ type: "object", properties, required });
 
 const schemas: Readonly<Record<keyof Bodies, SchemaObject>> = {
-  clusters: object({ Seed: whole }),
+  clusters: object({ Seed: whole, LargeValues: flag }),
+  "value-store": object({ Down: flag }, ["Down"]),
   advance: object({ For: whole }),
   kill: object({ Worker: text }, ["Worker"]),
   explore: object(

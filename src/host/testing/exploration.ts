@@ -22,6 +22,7 @@ type Progress = { readonly Play: number } | { readonly Runs: number } | { readon
 interface Stage {
   readonly host: Host;
   readonly gateway: Gateway;
+  readonly largeValues: boolean;
   readonly definitionsOf: (worker: string) => readonly AnyProcess[];
 }
 
@@ -45,7 +46,8 @@ export class Exploration {
     const [workflows, deploy] = [tracked(Worker), Deploy === undefined ? undefined : tracked(Deploy)];
     const given = withoutMissing({ deploy, runs: Runs, seed: Seed, plan: Plan, failSteps: FailSteps, cancel: Cancel });
     this.first = this.#progress();
-    void explore(workflows, { ...given, isRemote: true, scenario: (cluster) => this.#play(cluster) })
+    const { largeValues } = stage;
+    void explore(workflows, { ...given, largeValues, isRemote: true, scenario: (cluster) => this.#play(cluster) })
       .then(
         ({ runs }) => ({ Runs: runs }),
         (error: Error) => ({ Failed: error.message, ...withoutMissing({ Cause: this.#causeOf(error) }) }),

@@ -25,7 +25,7 @@ interface Passage {
   readonly req: Request;
   readonly res: Outgoing;
   readonly worker: string;
-  readonly body: string;
+  readonly body: Buffer;
   readonly life: AbortController;
 }
 
@@ -39,6 +39,11 @@ export class Gateway {
   constructor(cluster: TestCluster) {
     this.#keeper = this.#home = new Timekeeper(cluster);
     cluster.guests.add(this.#pollers);
+  }
+
+  /** The one that gets the requests now. */
+  get cluster(): TestCluster {
+    return this.#keeper.cluster;
   }
 
   advance(ms: number): Promise<number> {
@@ -67,7 +72,7 @@ export class Gateway {
   }
 
   async pass(req: Request, res: Outgoing): Promise<void> {
-    const [body, waitMs] = [(await buffer(req)).toString(), waitMsOf(req)];
+    const [body, waitMs] = [await buffer(req), waitMsOf(req)];
     const passage = { req, res, body, worker: workerOf(req), life: new AbortController() };
     this.checkAlive(passage.worker);
     this.#open.add(passage);
@@ -96,11 +101,11 @@ export class Gateway {
     let isOver = false;
     const stuck = new AbortController();
     const sending = this.#fetch(passage, url, AbortSignal.any([life.signal, stuck.signal]));
-    const answer = sending.then(async (response) => [response, await response.text()] as const);
+    const answer = sending.then(async (response) => [response, Buffer.from(await response.arrayBuffer())] as const);
     void answer.catch(() => undefined).then(() => (isOver = true));
     await keeper.moveUntil(() => isOver, waitMs).finally(() => isOver || stuck.abort());
-    const [response, text] = await answer;
-    headOf(res.set("Slct-Test-Waited", String(time.now() - begunMs)), response).end(text);
+    const [response, bytes] = await answer;
+    headOf(res.set("Slct-Test-Waited", String(time.now() - begunMs)), response).end(bytes);
   }
 
   async #poll(passage: Passage): Promise<void> {
@@ -125,14 +130,16 @@ export class Gateway {
     // After 400 and 413 a worker sends another outcome.
     const isOver = action === "heartbeat" ? !response.ok : action !== undefined;
     if (isOver && response.status !== 400 && response.status !== 413)
-      this.#pollers.ended(worker, /"Lock"\s*:\s*"([^"]*)"/.exec(body)?.[1] ?? "");
+      this.#pollers.ended(worker, /"Lock"\s*:\s*"([^"]*)"/.exec(body.toString())?.[1] ?? "");
     await pipeline(Readable.from(response.body ?? []), headOf(res, response));
   }
 
   #fetch({ req, body, life }: Passage, url = new URL(req.url, "http://memory"), signal = life.signal) {
     const given = Object.entries(req.headers).filter(([name]) => !ownHeaders.has(name));
     const headers = given.map(([name, value]): [string, string] => [name, String(value)]);
-    return this.#keeper.cluster.fetch(url.href, { method: req.method, headers, signal, ...(body !== "" && { body }) });
+    // An exploration reads the text of the other bodies.
+    const sent = body.length === 0 ? {} : { body: req.path.startsWith("/value/") ? body : body.toString() };
+    return this.cluster.fetch(url.href, { method: req.method, headers, signal, ...sent });
   }
 }
 

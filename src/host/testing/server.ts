@@ -33,10 +33,12 @@ export class TestServer {
   readonly #children = new Set<TestServer>();
   /** The last session of each worker. */
   readonly #sessions = new Map<string, { readonly id: string; readonly token: string | undefined }>();
+  readonly #largeValues: boolean;
   #exploration: Exploration | undefined;
 
   constructor(options: Bodies["clusters"] = {}) {
-    this.#cluster = createTestCluster({ seed: options.Seed ?? 1, isRemote: true });
+    this.#largeValues = options.LargeValues ?? false;
+    this.#cluster = createTestCluster({ seed: options.Seed ?? 1, largeValues: this.#largeValues, isRemote: true });
     this.#gateway = new Gateway(this.#cluster);
     this.#host = new Host({ id: "test", connect: connectTo(this.#cluster), ...hostLimits });
     const sessions = new Sessions(this.#namingHost(), defaultLimits);
@@ -63,6 +65,7 @@ export class TestServer {
       router.post(`/test/${name}`, async (req: Request, res) => void res.json(await answer(await readBody(name, req))));
     post("clusters", (body) => this.#addChild(body));
     post("advance", async ({ For = 0 }) => ({ Now: await this.#gateway.advance(For) }));
+    post("value-store", ({ Down }) => (this.#setValueStore(Down), {}));
     post("kill", ({ Worker }) => (this.#kill(Worker), {}));
     post("explore", (body) => this.#explore(body));
     post("explore/next", (verdict) => {
@@ -80,6 +83,12 @@ export class TestServer {
     return { URL: await child.listen(0) };
   }
 
+  #setValueStore(isDown: boolean): void {
+    if (!this.#largeValues)
+      throw new SlctError("not_found", "This cluster has no store. Make one with LargeValues: POST /test/clusters.");
+    this.#gateway.cluster.setValueStore(isDown ? "down" : "up");
+  }
+
   #kill(worker: string): void {
     const session = this.#sessions.get(worker);
     if (session) this.#host.close(session.id);
@@ -94,7 +103,8 @@ export class TestServer {
       if (session === undefined) throw new SlctError("not_found", `The worker ${worker} has no session here.`);
       return this.#host.definitionsOf(session.id, session.token);
     };
-    this.#exploration = new Exploration(body, { definitionsOf, host: this.#host, gateway: this.#gateway });
+    const stage = { definitionsOf, host: this.#host, gateway: this.#gateway, largeValues: this.#largeValues };
+    this.#exploration = new Exploration(body, stage);
     return this.#exploration.first;
   }
 

@@ -165,6 +165,8 @@ test("every route of the running service is covered", async () => {
       ...["ask", "reset", "settle", "resume"].map((action) => `POST /run/{id}/${action}`),
       "POST /run/tell",
       ...forOthers,
+      // Large values go there by themselves, and `getValue` reads a reference.
+      ...["GET /value", "GET /value/{key}", "PUT /value/{key}"],
       "POST /batch",
       "POST /batch/lines",
     ].sort(),
