@@ -10,7 +10,7 @@ import { Machine } from "../select/machine.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
 import type { NodeConfig } from "./config.js";
 import { EventsFile } from "./disk/events-file.js";
-import { correctAddresses, findIdentity, keepSeed, openIdentity } from "./disk/identity.js";
+import { checkFinished, correctAddresses, findIdentity, keepSeed, openIdentity } from "./disk/identity.js";
 import { Instances, strangerText } from "./disk/instances.js";
 import { foreignOwnerText } from "./disk/owner.js";
 import { Refusals } from "./disk/refusals.js";
@@ -63,6 +63,7 @@ export async function openNode(
 
 async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: OpenLinks): Promise<Replica> {
   const { id, clusterId, dataDir, overlayBytesMax } = config;
+  checkFinished(dataDir);
   const known = findIdentity(dataDir, clusterId, id);
   const log = await SegmentLog.open({
     dir: join(dataDir, "log"),
@@ -93,7 +94,9 @@ async function openReplica(config: NodeConfig, hooks: NodeHooks, openLinks: Open
     const applied = readConfiguration(store);
     if (applied?.removed.includes(id) === true) throw new Error(removedText(id));
     // As long as the members have never changed, their addresses are in no log.
-    if (applied === undefined) identity = correctAddresses(dataDir, identity, config.members.filter(hasAddress));
+    const isAlone = !identity.members.some(hasAddress);
+    const given = config.members.filter((member) => isAlone || hasAddress(member));
+    if (applied === undefined) identity = correctAddresses(dataDir, identity, given);
     const configuration = applied ?? firstConfiguration(identity.members);
     if (!config.join) checkMembers(config, { configuration, founders: identity.members }, hooks.logger);
     const machine = new Machine(store);

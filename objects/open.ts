@@ -23,7 +23,7 @@ export function openObjectStore(url: string, env: Environment): ObjectStore {
 }
 
 /** Only the form with `//` is percent-encoded. The others are paths, as a user types them. */
-function folderOf(url: string): string {
+export function folderOf(url: string): string {
   const path = url.slice("file:".length);
   if (path === "" || path.includes("\0"))
     throw new StoreError("bad_url", "Name a folder behind file:, as in file:/srv/slct.");

@@ -6,13 +6,14 @@
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import type { ApiLimits } from "../api/rules.js";
+import { resolve, sep } from "node:path";
 import type { BackupTarget } from "../cluster/backup/uploader.js";
 import type { NodeConfig } from "../cluster/config.js";
 import type { ValuesTarget } from "../cluster/values/value-store.js";
 import { parseAllow } from "../cluster/callbacks/guard.js";
 import { urlHost } from "../api/addresses.js";
 import { entryBytesMax } from "../cluster/codec.js";
-import { openObjectStore } from "../objects/open.js";
+import { folderOf, openObjectStore } from "../objects/open.js";
 import { nearest } from "../protocol/near.js";
 import { readBackupKeys } from "./backup-keys.js";
 import { SecretError, type Option } from "./option-kinds.js";
@@ -111,8 +112,14 @@ function readBackup(values: Partial<Values>, env: Variables, problems: string[])
     }
   };
   const objects = attempt("--backup-to", () => openObjectStore(backupTo, env));
+  const isInside = objects?.url.startsWith("file:") && isWithin(folderOf(backupTo), values.dataDir);
+  if (isInside) problems.push("--backup-to is inside --data-dir, and would be lost with it: name another disk");
   const keys = attempt("--backup-key-file", () => readBackupKeys(backupKeyFile));
   return objects && keys && { objects, keys, intervalMs, keepMs };
+}
+
+function isWithin(path: string, dir: string | undefined): boolean {
+  return dir !== undefined && (path + sep).startsWith(resolve(dir) + sep);
 }
 
 /** It makes no request to the store either. */

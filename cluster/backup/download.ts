@@ -58,7 +58,8 @@ export async function downloadSnapshot(options: DownloadOptions, incoming: Incom
   }
   const [oldest] = snapshots;
   if (oldest === undefined) throw new BackupError(`${folder.url} has no complete snapshot`);
-  throw new BackupError(`${folder.url} does not reach back so far. It begins at ${pointText(oldest)}`);
+  const wanted = until.timeMs < Infinity ? isoOf(until) : `index ${until.index}`;
+  throw new BackupError(`${folder.url} does not reach back so far: to ${wanted}. It begins at ${pointText(oldest)}`);
 }
 
 async function receive(folder: BackupFolder, id: SnapshotId, incoming: Incoming): Promise<ArchiveHeader> {

@@ -1,6 +1,7 @@
 /**
  * Finds the backup of a cluster at a URL. Several clusters may back up to one URL, each into the folder of its ID.
  */
+import { pointText } from "./download.js";
 import { BackupError } from "./errors.js";
 import { BackupFolder, type FolderOptions } from "./folder.js";
 import type { SnapshotId } from "./names.js";
@@ -33,7 +34,7 @@ export async function findBackup(search: Search): Promise<BackupFolder> {
   const problem = clusterId === undefined ? "has backups of several clusters" : `has no backup of cluster ${clusterId}`;
   const lines = found
     .sort((a, b) => b.newest.timeMs - a.newest.timeMs)
-    .map((one) => `--from-cluster ${one.clusterId} (last snapshot ${new Date(one.newest.timeMs).toISOString()})`);
+    .map((one) => `--from-cluster ${one.clusterId} (last snapshot ${pointText(one.newest)})`);
   throw new BackupError([`${store.url} ${problem}. Choose one:`, ...lines].join("\n"));
 }
 

@@ -71,6 +71,11 @@ export class BackupFolder {
     return this.urlOf("").slice(0, -1);
   }
 
+  /** Undefined if the store is the folder of the cluster itself. */
+  get clusterId(): string | undefined {
+    return this.#options.prefix.slice(0, -1) || undefined;
+  }
+
   /** The identity of the key that encrypts new objects. */
   get keyId(): string | undefined {
     return this.#options.keys[0]?.identity;
@@ -165,10 +170,12 @@ export class BackupFolder {
     const bytes = Buffer.from(found.buffer, found.byteOffset, found.byteLength);
     const envelope = envelopeOf(bytes, place);
     this.#mark ??= envelope.mark;
-    if (envelope.mark !== this.#mark)
-      throw new BackupError(
-        `${place.url} belongs to another cluster of the same ID. Give each cluster its own --cluster-id or --backup-to`,
-      );
+    if (envelope.mark !== this.#mark) {
+      const foreign = `${place.url} belongs to another cluster of the same ID`;
+      // For a restore it stands in the place of an object of its own cluster.
+      if (this.#options.mark === undefined) throw new DamageError(foreign);
+      throw new BackupError(`${foreign}. Give each cluster its own --cluster-id or --backup-to`);
+    }
     return { content: await unseal(bytes, place, keys), envelope };
   }
 }

@@ -26,7 +26,7 @@ export interface SnapshotUploadParts {
   /** The clock that stamps the entries. */
   readonly stampMs: () => number;
   readonly time: Pick<Time, "nowMs">;
-  readonly logger: Pick<Logger, "info">;
+  readonly logger: Pick<Logger, "info" | "warn">;
   readonly signal: AbortSignal;
 }
 
@@ -54,6 +54,7 @@ export class SnapshotUpload {
   #gap: Gap | undefined;
   /** The size of the uploaded log behind the base. */
   #logBytes = 0;
+  #checkedIndex: Index | undefined;
 
   constructor(parts: SnapshotUploadParts) {
     this.#parts = parts;
@@ -86,6 +87,24 @@ export class SnapshotUpload {
 
   onGap(index: Index, sinceMs: number): void {
     this.#gap = { index: Math.max(index, this.#gap?.index ?? 0), sinceMs: this.#gap?.sinceMs ?? sinceMs };
+  }
+
+  /**
+   * Notices a backup that was deleted, or whose disk was unmounted, because uploads of the log still succeed then. It
+   * makes one request, and none while the log stands still.
+   * @throws StoreError, BackupError
+   */
+  async checkBase(uploadedIndex: Index): Promise<void> {
+    const { folder, stampMs, logger } = this.#parts;
+    const base = this.#base;
+    if (base === undefined || uploadedIndex === this.#checkedIndex) return;
+    const found = await this.#readBase(base, base.parts);
+    this.#checkedIndex = uploadedIndex;
+    if (found !== undefined || base !== this.#base) return;
+    const text = `the last snapshot has vanished from ${folder.url}. Was it deleted, or its disk unmounted?`;
+    logger.warn({ event: "backup.vanished" }, text);
+    this.#base = undefined;
+    this.onGap(uploadedIndex, stampMs());
   }
 
   /**

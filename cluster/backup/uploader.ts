@@ -1,6 +1,6 @@
 /**
- * The work of the node that makes the backup, from the moment it takes this duty until it gives it up: three jobs that
- * upload the log, upload snapshots, and delete what has expired. No request ever waits for them.
+ * The work of the node that makes the backup, from the moment it takes this duty until it gives it up: jobs that
+ * upload the log, upload and check snapshots, and delete what has expired. No request ever waits for them.
  */
 import type { Logger } from "pino";
 import type { ObjectStore } from "../../objects/store.js";
@@ -39,6 +39,8 @@ const hourMs = 3_600_000;
 const snapshotAgeMsMax = 24 * hourMs;
 /** How often the list of the objects is checked, and expired ones are deleted. With a short retention time, more often. */
 const upkeepMsMax = hourMs;
+/** How often a busy cluster checks that its last snapshot is still there. */
+const checkMs = 10_000;
 const logRetryMsMax = 2000;
 const upkeepRetryMsMax = 300_000;
 /** A node that stops or no longer leads has so long for its last uploads. */
@@ -49,7 +51,7 @@ export class Uploader {
   readonly #stop = new AbortController();
   readonly #log: LogUpload;
   readonly #snapshots: SnapshotUpload;
-  readonly #jobs: Readonly<Record<"log" | "snapshots" | "retention", Job>>;
+  readonly #jobs: Readonly<Record<"log" | "snapshots" | "check" | "retention", Job>>;
 
   constructor(parts: UploaderParts) {
     const { target, clusterId, mark, stampMs, time, logger } = parts;
@@ -77,6 +79,12 @@ export class Uploader {
     this.#jobs = {
       log: new Job({ ...often, what: "upload the log", run: () => log.upload() }),
       snapshots: new Job({ ...seldom, what: "upload a snapshot", run: () => snapshots.upload(log.index ?? 0) }),
+      check: new Job({
+        ...often,
+        intervalMs: checkMs,
+        what: "check its last snapshot",
+        run: () => snapshots.checkBase(log.index ?? 0),
+      }),
       retention: new Job({
         ...seldom,
         what: "delete expired objects",
@@ -113,10 +121,11 @@ export class Uploader {
   }
 
   tick(): void {
-    const { log, snapshots, retention } = this.#jobs;
+    const { log, snapshots, check, retention } = this.#jobs;
     this.#log.observe();
     log.tick();
     if (!this.#ownsFolder) return;
+    check.tick();
     snapshots.tick(this.#snapshots.reason !== undefined);
     if (this.#snapshots.isWhole) retention.tick();
   }
@@ -124,7 +133,7 @@ export class Uploader {
   /** Uploads the rest, as far as {@link finishMsMax} allows. It never rejects. */
   async finish(): Promise<void> {
     const { time, logger } = this.#parts;
-    const { log, snapshots, retention } = this.#jobs;
+    const { log, snapshots, check, retention } = this.#jobs;
     const cancel = time.after(finishMsMax, () => this.#stop.abort());
     this.#log.observe();
     await log.runNow();
@@ -132,7 +141,7 @@ export class Uploader {
     if (!this.#snapshots.isWhole && this.#ownsFolder) await snapshots.runNow();
     cancel();
     this.#stop.abort();
-    await Promise.all([snapshots.idle, retention.idle]);
+    await Promise.all([snapshots.idle, check.idle, retention.idle]);
     if (this.#log.pendingSinceMs !== undefined || !this.#snapshots.isWhole)
       logger.warn({ event: "backup.unfinished" }, "this node ends its uploads, and the backup lacks the last entries");
   }

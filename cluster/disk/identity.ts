@@ -27,6 +27,15 @@ export interface Identity {
   readonly seed?: string;
 }
 
+/** A file that is in the directory while a restore fills it. */
+export const unfinishedName = "restore-unfinished";
+
+/** @throws Error if a restore into `dir` was killed */
+export function checkFinished(dir: string): void {
+  if (readIfThere(join(dir, unfinishedName)) === undefined) return;
+  throw new Error(`a restore into ${dir} has not finished. Delete all that is in it, and repeat the restore`);
+}
+
 /** The identity of `dir`, whichever node it belongs to; undefined if it is new. @throws Error when it is damaged */
 export function readIdentity(dir: string): Identity | undefined {
   return read(fileOf(dir));

@@ -20,8 +20,8 @@ import type { Configuration, NodeId, Address } from "../../raft/types.js";
 import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer } from "./archive-format.js";
 import { readArchive } from "./archive.js";
 import { configurationKey, forgetting } from "../members/configuration.js";
-import { makeDirectory, move, syncDirectory } from "../disk/directory.js";
-import { identityName, openIdentity } from "../disk/identity.js";
+import { makeDirectory, move, replaceFile, syncDirectory } from "../disk/directory.js";
+import { checkFinished, identityName, openIdentity, unfinishedName } from "../disk/identity.js";
 import { giveToOwner, lostAndFound } from "../disk/owner.js";
 import { isMissing } from "../disk/storage-error.js";
 import { loadIndexes } from "../store/load-indexes.js";
@@ -79,13 +79,14 @@ export async function restoreNode(archive: Inspected, node: NewNode): Promise<vo
   const { dataDir, id, clusterId, members, logSegmentBytes } = node;
   const { header } = archive;
   if (clusterId === header.clusterId)
-    throw new Error(`the backup is of cluster ${clusterId}: a restored cluster needs a name of its own`);
+    throw new Error(
+      `the backup is of cluster ${clusterId}: a restored cluster needs a name of its own, in --cluster-id`,
+    );
   await checkUnused(dataDir);
   await makeDirectory(dataDir);
   const index = header.index + 1;
   try {
-    // The log comes first and the identity last: if a crash interrupts this, a node refuses the directory, as it has a
-    // log but no identity.
+    replaceFile(join(dataDir, unfinishedName), "");
     const log = await SegmentLog.open({
       dir: join(dataDir, logName),
       clusterId,
@@ -102,9 +103,11 @@ export async function restoreNode(archive: Inspected, node: NewNode): Promise<vo
     await copyRecords(archive, dataDir);
     await beginNewCluster(archive, node);
     openIdentity(dataDir, clusterId, id, members, { backup: fingerprintOf(archive), index });
+    await rm(join(dataDir, unfinishedName));
+    await syncDirectory(dataDir);
     giveToOwner(dataDir);
   } catch (error) {
-    for (const name of [identityName, logName, incomingName, storeName])
+    for (const name of [identityName, logName, incomingName, storeName, unfinishedName])
       await rm(join(dataDir, name), { recursive: true, force: true });
     throw error;
   }
@@ -120,6 +123,7 @@ async function* partsOf(file: string): AsyncGenerator<ArchivePart> {
 
 /** @throws Error when the directory is not empty */
 export async function checkUnused(dir: string): Promise<void> {
+  checkFinished(dir);
   const found = await readdir(dir).catch((error: unknown) => {
     if (isMissing(error)) return [];
     throw error;

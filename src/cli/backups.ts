@@ -90,9 +90,15 @@ async function download({ requester, signal }: Shell, file: string, stale?: bool
 }
 
 /** `slct backup verify` and `slct restore --check`. */
-export async function check(out: Output, from: string, moment: Moment, variables: Variables = {}): Promise<void> {
-  if (isStoreUrl(from)) process.exitCode = await verify(out, sourceOf(from, moment, variables));
-  else process.stdout.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
+export async function check(out: Output, from: string, moment: Moment, settings?: string): Promise<void> {
+  if (!isStoreUrl(from)) return void process.stdout.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
+  const variables = variablesIn(settings);
+  const fromCluster = moment.fromCluster ?? variables[variableOf("clusterId")];
+  process.exitCode = await verify(out, sourceOf(from, { ...moment, fromCluster }, variables));
+}
+
+function variablesIn(settings: string | undefined): Variables {
+  return settings === undefined ? {} : readSettings(settings).variables;
 }
 
 type Variables = Record<string, string>;
@@ -110,8 +116,8 @@ export async function restore(out: Output, options: Restore): Promise<void> {
   const { from, to, embedded, check: isCheck, settings, at, index, fromCluster, backupKeyFile, ...flags } = options;
   const moment = { at, index, fromCluster, backupKeyFile };
   const file = isStoreUrl(from) ? undefined : fileOf(from, { ...moment, to });
-  const variables = settings === undefined || (file && isCheck) ? {} : readSettings(settings).variables;
-  if (isCheck) return check(out, from, moment, variables);
+  if (isCheck) return check(out, from, moment, settings);
+  const variables = variablesIn(settings);
   const source = sourceOf(from, moment, variables);
   if (to !== undefined) return restoreFile(out, source, to);
   if ((file ?? settings ?? embedded) === undefined && Object.keys(flags).length === 0)
@@ -119,7 +125,10 @@ export async function restore(out: Output, options: Restore): Promise<void> {
   const node = embedded === undefined ? newNodeOf(flags, variables) : newEmbeddedNode(embedded);
   await checkUnused(node.dataDir);
   if (file !== undefined) await restoreDirectory(await inspectArchive(file), from, node);
-  else await withArchive(source, (archive, { url }) => restoreDirectory(archive, url, node));
+  else
+    await withArchive({ ...source, newClusterId: node.clusterId }, (archive, { url }) =>
+      restoreDirectory(archive, url, node),
+    );
 }
 
 function sourceOf(url: string, moment: Moment, variables: Variables): Source {
@@ -143,7 +152,8 @@ function newNodeOf(flags: NodeFlags, variables: Variables): NewNode {
   const env = { ...variables };
   for (const [name, value] of Object.entries(flags)) env[variableOf(name)] = value;
   const { node } = parseConfig({ argv: ["--callback-slots", "0", "--backup-to", ""], env });
-  if (env["SLCT_MEMBERS"] === undefined || node.join)
+  // Settings without members are those of a cluster of one.
+  if ((env["SLCT_MEMBERS"] === undefined && Object.keys(variables).length === 0) || node.join)
     throw new ConfigError(["--members is missing: all members of the new cluster, without --join"]);
   return node;
 }

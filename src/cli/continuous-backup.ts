@@ -4,15 +4,17 @@
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { pointText } from "../../cluster/backup/download.js";
 import { findBackup } from "../../cluster/backup/find.js";
+import { StorageError } from "../../cluster/disk/storage-error.js";
 import { restoreToPoint, type Restored } from "../../cluster/point-in-time.js";
 import { inspectArchive, type Inspected } from "../../cluster/snapshots/restore.js";
 import { openObjectStore } from "../../objects/open.js";
 import { readBackupKeys } from "../backup-keys.js";
+import { ConfigError } from "../config.js";
 import { variableOf } from "../options.js";
-import { exits, noteOf, UsageError } from "./errors.js";
+import { exits, noteOf, Stopped, UsageError } from "./errors.js";
 import type { Output } from "./output.js";
 import { stopSignal } from "./shell.js";
 
@@ -29,6 +31,8 @@ export interface Source extends Moment {
   readonly url: string;
   /** Has the credentials of the store, and perhaps the name of the key file. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The ID of the cluster that the restore makes. */
+  readonly newClusterId?: string;
 }
 
 export interface Fetched extends Restored {
@@ -40,7 +44,7 @@ export interface Fetched extends Restored {
 
 /** A file may have such a name too. */
 export function isStoreUrl(text: string): boolean {
-  return /^(file:|[a-z][a-z0-9]+:\/\/)/i.test(text) && !existsSync(text);
+  return /^(file:|s3:|[a-z][a-z0-9]+:\/\/)/i.test(text) && !existsSync(text);
 }
 
 /** Writes the records of that moment to `file`, as an ordinary backup. It needs a directory beside the file meanwhile. */
@@ -53,17 +57,24 @@ export async function fetchArchive(source: Source, file: string): Promise<Fetche
     clusterId: fromCluster,
     signal: stopSignal,
   });
+  if (folder.clusterId !== undefined && folder.clusterId === source.newClusterId)
+    throw new ConfigError([
+      `the backup is of cluster ${folder.clusterId}: give the new cluster another SLCT_CLUSTER_ID`,
+    ]);
   const damage: string[] = [];
   const onDamage = (message: string) => {
     damage.push(message);
     process.stderr.write(noteOf(`warning: ${message}`));
   };
-  const workDir = await mkdtemp(`${file}.`);
+  const workDir = await temporaryDirectory(`${file}.`);
   try {
     const restored = await restoreToPoint({ folder, until: { index, timeMs: at }, workDir, file, onDamage });
     if (restored.isAtEnd && at < Infinity)
       process.stderr.write(noteOf(`the backup ends before that time, at ${pointText(restored.reached)}`));
     return { ...restored, url: folder.url, damage };
+  } catch (error) {
+    const isOfDisk = error instanceof StorageError ? error.kind === "io" : "syscall" in (error as Error);
+    throw isOfDisk ? withoutRoom(dirname(file), error) : error;
   } finally {
     await rm(workDir, { recursive: true, force: true });
   }
@@ -74,7 +85,7 @@ export async function withArchive<T>(
   source: Source,
   use: (archive: Inspected, fetched: Fetched) => Promise<T>,
 ): Promise<T> {
-  const dir = await mkdtemp(join(tmpdir(), "slct-restore-"));
+  const dir = await temporaryDirectory(join(tmpdir(), "slct-restore-"));
   try {
     const file = join(dir, "backup.slctarc");
     const fetched = await fetchArchive(source, file);
@@ -97,6 +108,19 @@ export function verify(out: Output, source: Source): Promise<number> {
     await out.done(summary, url, sentence);
     return damage.length === 0 ? 0 : exits.data;
   });
+}
+
+function temporaryDirectory(prefix: string): Promise<string> {
+  return mkdtemp(prefix).catch((error: unknown) => {
+    throw withoutRoom(dirname(prefix), error);
+  });
+}
+
+/** The advice of a StorageError is for a node. */
+function withoutRoom(dir: string, error: unknown): Stopped {
+  const cause = (error instanceof StorageError ? (error.cause ?? error) : error) as Error;
+  const advice = "It needs room for twice the records: beside the file of --to, or else in TMPDIR.";
+  return new Stopped(exits.failed, `the restore cannot write in ${dir}: ${cause.message}`, advice);
 }
 
 function readKeys(file: string | undefined): ReturnType<typeof readBackupKeys> {

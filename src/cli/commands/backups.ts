@@ -28,11 +28,12 @@ export function addBackup(program: Command): void {
     .addOption(index())
     .addOption(fromCluster())
     .addOption(keyFile())
-    .action(async (file, url, { stale, dataDir, ...moment }, command) => {
+    .option("--settings <file>", "with a URL: the slct.env of a node, with its cluster ID, credentials and keys")
+    .action(async (file, url, { stale, dataDir, settings, ...moment }, command) => {
       const { backUp, backUpDirectory, check } = await import("../backups.js");
       // `verify` is no subcommand, because `slct backup verify` saves a file of that name.
-      if (url !== undefined && file === "verify") return check(outputOf(command), url, moment);
-      if (url !== undefined || Object.keys(moment).length > 0)
+      if (url !== undefined && file === "verify") return check(outputOf(command), url, moment, settings);
+      if (url !== undefined || settings !== undefined || Object.keys(moment).length > 0)
         throw new UsageError("give one file to save to", "Or test a backup: slct backup verify URL");
       if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
       return act<[unknown]>((shell) => backUp(shell, file, stale))(command);

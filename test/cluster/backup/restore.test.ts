@@ -54,7 +54,9 @@ test("a restore stops at a time, and says when the backup does not have it", asy
   const last = await site.save(5);
   expect(await site.restore({ timeMs: wanted.timeMs })).toMatchObject({ ...markOf(wanted), isAtEnd: false });
   expect(await site.restore({ timeMs: last.timeMs + 60_000 })).toMatchObject({ isAtEnd: true });
-  await expect(site.restore({ timeMs: 1000 })).rejects.toThrow(/does not reach back so far. It begins at 20\d\d-/);
+  await expect(site.restore({ timeMs: 1000 })).rejects.toThrow(
+    /does not reach back so far: to 1970.* It begins at 20\d\d-/,
+  );
   await expect(site.restore({ index: last.index + 1000 })).rejects.toThrow(/ ends at 20\d\d-/);
 });
 
@@ -90,6 +92,21 @@ test("a damaged snapshot is replaced by an earlier one and more log", async () =
   expect(await site.restore()).toMatchObject({ ...markOf(last), damage });
   rmSync(first);
   await expect(site.restore()).rejects.toThrow(`${first} is missing, and the backup has no earlier snapshot`);
+});
+
+test("a restore begins again if the retention deletes what it was about to read", async () => {
+  const site = await Site.open();
+  const last = await site.save();
+  const expiring = [...site.files("snapshots"), ...site.files("parts")];
+  const beforeRead = async () => {
+    if (expiring.length === 0) return;
+    site.aheadMs += 86_400_000 + 1000;
+    await site.cluster.until(() => site.files("snapshots").length === 2);
+    for (const file of expiring.splice(0)) rmSync(file);
+  };
+  const restored = await site.restore({}, [], beforeRead);
+  expect(restored.damage).toEqual([]);
+  expect(restored.index).toBeGreaterThanOrEqual(last.index);
 });
 
 test("two copies of one directory that write at once are found by the hashes", async () => {

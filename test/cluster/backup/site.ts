@@ -99,8 +99,9 @@ export class Site {
     while (this.cluster.firstIndexOf("n1") <= index + 1) await this.cluster.write(200);
   }
 
-  async restore(until: Partial<Point> = {}, keys: readonly BackupKey[] = []) {
-    const store = openObjectStore(`file:${this.dir}`, {});
+  async restore(until: Partial<Point> = {}, keys: readonly BackupKey[] = [], beforeRead?: () => Promise<void>) {
+    const files = openObjectStore(`file:${this.dir}`, {});
+    const store: ObjectStore = { ...files, get: async (...given) => (await beforeRead?.(), files.get(...given)) };
     const folder = await findBackup({ store, keys, signal: new AbortController().signal });
     const workDir = mkdtempSync(join(this.cluster.root, "restore-"));
     const [file, damage] = [join(workDir, "archive"), [] as string[]];

@@ -105,6 +105,17 @@ test.for([
   expect(await site.restore()).toMatchObject(markOf(last));
 });
 
+test("a running node notices that its backup is gone, and uploads a new snapshot", async () => {
+  const site = await Site.open();
+  await site.save();
+  rmSync(site.dir, { recursive: true });
+  await site.save();
+  site.aheadMs += 10_000;
+  await site.cluster.until(() => site.files("snapshots").length > 0);
+  const last = await site.save();
+  expect(await site.restore()).toMatchObject(markOf(last));
+});
+
 test("a node does not touch the backup of another cluster of the same ID", async () => {
   const site = await Site.open();
   await site.save();
