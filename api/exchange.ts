@@ -34,6 +34,8 @@ import { SlctError } from "../protocol/errors.js";
 
 export interface Api {
   readonly node: Node;
+  /** Absent in a test cluster. */
+  readonly clusterId?: string | undefined;
   readonly rules: Rules;
   readonly pages: PageGuard;
   readonly access: Access;

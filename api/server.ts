@@ -33,6 +33,7 @@ import type { Sessions } from "./sessions/sessions.js";
 import { defaultTransferLimits, Transfers, type TransferLimits } from "./transfers.js";
 
 export interface ApiOptions {
+  readonly clusterId?: string | undefined;
   readonly limits: ApiLimits;
   readonly logger: Logger;
   readonly registry: Registry;
@@ -77,6 +78,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
   const api: Api = {
     ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
+    clusterId: options.clusterId,
     sessions: options.sessions,
     audits: options.audits,
     values: options.values,

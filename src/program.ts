@@ -100,7 +100,15 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const memberUrl = (id: string) => node.memberUrl(id);
   const owner = () => ({ clusterId: config.node.clusterId, mark: node.mark });
   const values = config.largeValues && openValueStore({ ...config.largeValues, owner, nowMs: () => node.nowMs() });
-  const options = { ...rules, logger, registry, memberUrl, values, audits: how.audits };
+  const options = {
+    ...rules,
+    logger,
+    registry,
+    memberUrl,
+    values,
+    audits: how.audits,
+    clusterId: config.node.clusterId,
+  };
   const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");

@@ -51,5 +51,6 @@ export function getToken({ api, caller }: Exchange): Promise<Reply> {
   const all = { read: [], write: [""], metrics: true, admin: true };
   const { read, write, metrics, admin } = caller === undefined || caller.rights.admin ? all : caller.rights;
   const rights = { Read: [...new Set([...read, ...write])], Write: write, Metrics: metrics, Admin: admin };
-  return Promise.resolve(json(200, { Name: caller?.name ?? null, ...rights }, api.node.appliedIndex));
+  const headers = api.clusterId === undefined ? {} : { "Slct-Cluster-Id": api.clusterId };
+  return Promise.resolve(json(200, { Name: caller?.name ?? null, ...rights }, api.node.appliedIndex, headers));
 }

@@ -138,6 +138,8 @@ describe("files", () => {
     expect(await failureOf(run({ namespace: "shop" }))).toMatch(
       /^64 .* of all runs, not of the runs of --namespace shop/,
     );
+    await run({ clusterId: "prod" });
+    expect(await failureOf(run({ clusterId: "staging" }))).toMatch(/^64 .* of the cluster prod, not of staging/);
     await store.put("runs/day=2999-01-01/00.jsonl.gz", bytesOf("no gzip"));
     expect(await failureOf(run())).toMatch(/^65 slct: runs\/day=2999-01-01\/00.jsonl.gz in .* is damaged/);
     await store.put("export.json", bytesOf('{"Format":2}'));

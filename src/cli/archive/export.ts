@@ -12,6 +12,7 @@ import { linesOf, type Line, type Source } from "./source.js";
 export interface Export {
   readonly source: Source;
   readonly store: ObjectStore;
+  readonly clusterId?: string | undefined;
   readonly namespace: string;
   /** Runs that end at this time or later are left for the next export. Infinity: none that has ended is. */
   readonly untilMs: number;
@@ -34,7 +35,8 @@ export interface Written {
 export async function* exportRuns(job: Export): AsyncGenerator<Written> {
   const { source, store, untilMs, signal } = job;
   const startedMs = job.clock();
-  let progress = await readProgress(store, { Namespace: job.namespace, Prefix: source.prefix }, signal);
+  const scope = { Cluster: job.clusterId, Namespace: job.namespace, Prefix: source.prefix };
+  let progress = await readProgress(store, scope, { signal, warn: source.warn });
   // A new archive begins with the oldest run that is left, while retention goes on deleting.
   const isNew = progress.CompleteUntil === undefined;
   for await (const lines of filesOf(linesOf(source, progress.LastRuns, untilMs), job)) {

@@ -13,6 +13,8 @@ import { archiveFormat, filesAfter, readEnds, type End } from "./files.js";
 export interface Scope {
   readonly Namespace: string;
   readonly Prefix: string;
+  /** The ID of the cluster. Nodes of 0.3.0 do not tell it. */
+  readonly Cluster?: string | undefined;
 }
 
 export interface Progress extends Scope {
@@ -32,18 +34,36 @@ const progressKey = "export.json";
  * Also counts the files that `export.json` lacks, because an export was killed between the two writes.
  * @throws UsageError if the archive has another scope
  */
-export async function readProgress(store: ObjectStore, scope: Scope, signal: AbortSignal): Promise<Progress> {
-  const stored = await store.get(progressKey, { signal });
-  let progress: Progress = stored ? parse(stored, store) : { Format: archiveFormat, ...scope, LastRuns: [] };
-  if (progress.Namespace !== scope.Namespace || progress.Prefix !== scope.Prefix) {
-    const message = `${store.url} is the archive of ${scopeText(progress)}, not of ${scopeText(scope)}`;
-    throw new UsageError(message, "Give each namespace and prefix its own folder.");
-  }
-  for (const file of await filesAfter(store, progress.LastFile, signal))
-    progress = withFile(progress, file, await readEnds(store, file, signal));
+export async function readProgress(
+  store: ObjectStore,
+  scope: Scope,
+  { signal, warn }: { readonly signal: AbortSignal; readonly warn: (message: string) => void },
+): Promise<Progress> {
+  const bytes = await store.get(progressKey, { signal });
+  const stored = bytes && parse(bytes, store);
+  const files = await filesAfter(store, stored?.LastFile, signal);
+  // An export that was refused has decided nothing.
+  const hasBegun = stored !== undefined && (stored.CompleteUntil !== undefined || files.length > 0);
+  if (hasBegun) checkScope(store, stored, scope);
+  if (stored === undefined && files.length > 0)
+    warn(`${progressKey} is missing in ${store.url}. This export takes it for the archive of ${scopeText(scope)}`);
+  let progress: Progress = hasBegun
+    ? { ...stored, Cluster: stored.Cluster ?? scope.Cluster }
+    : { Format: archiveFormat, ...scope, LastRuns: [] };
+  for (const file of files) progress = withFile(progress, file, await readEnds(store, file, signal));
   // A store that refuses writes must fail now, and the scope must be there before the first file.
-  if (stored === undefined) await writeProgress(store, progress, signal);
+  if (!hasBegun) await writeProgress(store, progress, signal);
   return progress;
+}
+
+function checkScope({ url }: ObjectStore, stored: Scope, asked: Scope): void {
+  if (stored.Cluster !== undefined && asked.Cluster !== undefined && stored.Cluster !== asked.Cluster) {
+    const message = `${url} is the archive of the cluster ${stored.Cluster}, not of ${asked.Cluster}`;
+    throw new UsageError(message, "Give each cluster its own folder, also a cluster that a restore has made.");
+  }
+  if (stored.Namespace === asked.Namespace && stored.Prefix === asked.Prefix) return;
+  const message = `${url} is the archive of ${scopeText(stored)}, not of ${scopeText(asked)}`;
+  throw new UsageError(message, "Give each namespace and prefix its own folder.");
 }
 
 export function writeProgress(store: ObjectStore, progress: Progress, signal: AbortSignal): Promise<void> {
@@ -69,7 +89,7 @@ function parse(bytes: Uint8Array, { url }: ObjectStore): Progress {
     throw new Stopped(exits.data, message, "Export with a newer release of slct.");
   }
   const advice =
-    "If this folder is an archive, delete that file: the next export reads all files, and writes it again.";
+    "If this folder is an archive, delete that file. Then export with the --namespace and --prefix of its earlier exports.";
   throw new Stopped(exits.data, `${progressKey} in ${url} is damaged, or belongs to another program`, advice);
 }
 

@@ -46,7 +46,8 @@ function namespaceOf(command: CommandUnknownOpts): string {
   return (command.optsWithGlobals()["namespace"] as string | undefined) ?? process.env["SLCT_NAMESPACE"] ?? "";
 }
 
-async function runExport({ client, out, signal, patient }: Shell, flags: Flags, namespace: string): Promise<void> {
+async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
+  const { client, requester, out, signal, patient } = shell;
   // To load these would slow down the start of every command.
   const { openObjectStore } = await import("../../../objects/open.js");
   const { exportRuns } = await import("../archive/export.js");
@@ -55,8 +56,11 @@ async function runExport({ client, out, signal, patient }: Shell, flags: Flags, 
   const store = openObjectStore(/^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`, process.env);
   const warn = (message: string) => void process.stderr.write(noteOf(message));
   const allowsEncoded = flags.allowEncoded ?? false;
+  const calls = await patient();
+  const { headers } = await requester.send("GET", "/token", calls);
   const job: Export = {
-    source: { client, calls: await patient(), prefix, allowsEncoded, timelineCharactersMax, warn },
+    clusterId: headers.get("slct-cluster-id") ?? undefined,
+    source: { client, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
     store,
     namespace,
     untilMs: until,

@@ -2,7 +2,7 @@
  * `slct run export` with real processes. test/cli/archive.test.ts has the rules.
  */
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { openObjectStore } from "../../../objects/open.js";
@@ -54,6 +54,7 @@ describe("with the default retention", () => {
     );
     expect(await printed(shell(command))).toMatch(/^0 runs exported[^]*or with --until now/);
     expect(await idsIn(join(dir(), "my archive"))).toEqual(["order/17"]);
+    expect(JSON.parse(readFileSync(join(dir(), "my archive", "export.json"), "utf8"))).toHaveProperty("Cluster");
     expect(await shell(`${command}2`)).toMatchObject({
       code: 64,
       err: expect.stringContaining("--namespace shop,") as string,
