@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientBase, Pool } from "pg";
-import { isSlctError, type Client, type Shape, type WorkflowRef } from "slct/client";
+import { isSlctError, SlctError, type Client, type Shape, type WorkflowRef } from "slct/client";
 import { inTransaction } from "./transaction.js";
 
 export const outboxTable = `
@@ -33,7 +33,8 @@ interface Row {
   readonly seq: string;
   readonly workflow: string;
   readonly key: string;
-  readonly input: unknown;
+  /** JSON. */
+  readonly input: string;
 }
 
 /** Starts the run `workflow/key` after `tx` has committed. A second start with the same key has no effect. */
@@ -44,7 +45,15 @@ export async function startOnCommit<Input>(
   key: string,
 ): Promise<void> {
   const insert = "INSERT INTO slct_outbox (workflow, key, input) VALUES ($1, $2, $3)";
-  await tx.query(insert, [workflow.name, key, JSON.stringify(input ?? null)]);
+  await tx.query(insert, [workflow.name, key, JSON.stringify(input ?? null, refuseLoss)]);
+}
+
+/** JSON would turn these into `{}` and `null`. */
+function refuseLoss(name: string, value: unknown): unknown {
+  const isCollection = value instanceof Map || value instanceof Set || ArrayBuffer.isView(value);
+  const isLost = isCollection || (typeof value === "number" && !Number.isFinite(value));
+  if (isLost) throw new TypeError(`JSON cannot hold the value of "${name}" in the input`);
+  return value;
 }
 
 export interface RelayOptions {
@@ -75,7 +84,7 @@ async function relayBatch({ pool, client, onError }: RelayOptions): Promise<numb
     await tx.query(`SET LOCAL idle_in_transaction_session_timeout = '${silenceMax}'`);
     // It reads by status and not from the last seq, because a row with a lower seq can commit later.
     const { rows } = await tx.query<Row>(`
-      SELECT seq, workflow, key, input FROM slct_outbox WHERE sent_at IS NULL AND error IS NULL
+      SELECT seq, workflow, key, input::text FROM slct_outbox WHERE sent_at IS NULL AND error IS NULL
       ORDER BY seq LIMIT ${batchRowsMax} FOR UPDATE SKIP LOCKED`);
     const outcomes = await Promise.all(rows.map((row) => start(client, row)));
 
@@ -95,11 +104,21 @@ async function relayBatch({ pool, client, onError }: RelayOptions): Promise<numb
 
 async function start(client: Client, { seq, workflow, key, input }: Row): Promise<{ seq: string; error?: Error }> {
   try {
-    await client.start(workflow, input, { id: key });
+    await client.start(workflow, parseExactly(input), { id: key });
     return { seq };
   } catch (error) {
     return { seq, error: error as Error };
   }
+}
+
+/** A `numeric` of PostgreSQL can have more digits than a number of JavaScript keeps. */
+function parseExactly(json: string): unknown {
+  const digitsOf = (number: string) => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
+  const withoutStrings = json.replace(/\\./g, "").replace(/"[^"]*"/g, "");
+  for (const number of withoutStrings.match(/\d[\d.e+-]*/gi) ?? [])
+    if (digitsOf(number) !== digitsOf(String(Number(number))))
+      throw new SlctError("unsafe_number", "the input has a number that would be rounded: write it as a string");
+  return JSON.parse(json);
 }
 
 /** Whether the row itself is the cause, so that it would fail for ever and hold up the others. */

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import pg from "pg";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { commitOnce } from "../../../examples/postgres/once.js";
-import { relay, sendAgain } from "../../../examples/postgres/outbox.js";
+import { relay, sendAgain, startOnCommit } from "../../../examples/postgres/outbox.js";
 import { billing, billingWith, placeOrder, tables } from "../../../examples/postgres/shop.js";
 import { inTransaction } from "../../../examples/postgres/transaction.js";
 import { createClient, worker, type Client, type Interceptor } from "../../../sdk/sdk.js";
@@ -69,6 +69,7 @@ describe.runIf(needs("initdb", "postgres"))("PostgreSQL", () => {
       ["billing", "x".repeat(200), "null"],
       ["billing", "line\nbreak", "null"],
       ["billing", "unsafe", "9007199254740993"],
+      ["billing", "rounded", '{"note": "a \\" 1", "amount": 12345678901.123456789}'],
       ["billing", "deep", "[".repeat(100) + "]".repeat(100)],
       ["billing", "large", JSON.stringify("x".repeat(5 * 2 ** 20))],
       ["forbidden", "1", "null"],
@@ -76,6 +77,8 @@ describe.runIf(needs("initdb", "postgres"))("PostgreSQL", () => {
     for (const row of invalid)
       await db.pool.query("INSERT INTO slct_outbox (workflow, key, input) VALUES ($1, $2, $3)", row);
     await db.order("valid");
+    const lossy = inTransaction(db.pool, (tx) => startOnCommit(tx, billing, { id: "nan", total: NaN }, "nan"));
+    await expect(lossy).rejects.toThrow('JSON cannot hold the value of "total"');
     const { errors, stop } = db.startRelay(client);
     await db.untilRelayed();
     await stop();
