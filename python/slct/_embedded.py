@@ -61,6 +61,8 @@ def embed(
     Raises SlctError: `bad_request` for a wrong option or folder, and `unreachable` if Node.js or the npm package is
     missing, or the node cannot start.
     """
+    for name in options.keys() & {"client", "namespace", "retry_for"}:
+        raise SlctError("bad_request", f"{name} is not an option of a node. Give a client's options to node.client()")
     named = {re.sub("_(.)", lambda found: found[1].upper(), name): value for name, value in options.items()}
     given = {name: value for name, value in named.items() if value is not None}
     return Embedded(command or _find_command(), json.dumps({**given, "dir": os.path.abspath(dir)}, default=_text_of))
@@ -70,6 +72,14 @@ def _text_of(value: object) -> str:
     if isinstance(value, os.PathLike):
         return os.fsdecode(value)
     raise SlctError("bad_request", f"An option of embed is a string, number, boolean, path or list, not {type(value)}")
+
+
+def _with_own_names(message: str) -> str:
+    """The command names options as TypeScript does."""
+    if not message.startswith("The options of embed"):
+        return message
+    message = message.replace("belong into `client`", "go to node.client()")
+    return re.sub("(?<=[a-z])[A-Z](?=[a-z])", lambda found: f"_{found[0].lower()}", message)
 
 
 def _find_command() -> list[str]:
@@ -182,7 +192,7 @@ class _Keeper:
                 said = " ".join(self._said) or f"no answer within {START_MAX} s"
                 raise SlctError("unreachable", f"`{shlex.join(command)}` has failed: {said}. {_HELP}")
             if "Error" in first:
-                raise SlctError(first["Code"], first["Error"])
+                raise SlctError(first["Code"], _with_own_names(first["Error"]))
         except BaseException:
             self.end()
             raise

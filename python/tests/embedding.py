@@ -109,7 +109,7 @@ def test_a_killed_command_is_started_again(project):
 
 
 def test_the_errors_of_the_command_are_raised(project):
-    with pytest.raises(slct.SlctError, match="Use retentionMs") as raised:
+    with pytest.raises(slct.SlctError, match="Use retention_ms") as raised:
         slct.embed(retention_sm=1)
     assert raised.value.code == "bad_request"
     with pytest.raises(slct.SlctError, match=r"has failed: .*unknown command.*Install Node\.js"):

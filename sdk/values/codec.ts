@@ -71,7 +71,8 @@ export async function decode(codecs: Codecs, value: Json | undefined): Promise<J
 export function codecNamed(codecs: Codecs, name: string): Codec {
   const codec = codecs.find((one) => one.name === name);
   if (codec !== undefined) return codec;
-  throw new SlctError("bad_answer", `nothing here reads what the codec ${name} wrote`, { details: { Codec: name } });
+  const message = `nothing here reads what the codec ${name} wrote. Each client and each worker needs it in its option \`codec\``;
+  throw new SlctError("bad_answer", message, { details: { Codec: name } });
 }
 
 /**

@@ -17,6 +17,8 @@ const print = (line: object) => process.stdout.write(`${JSON.stringify(line)}\n`
 
 export async function embedForProgram(): Promise<void> {
   let use: Use | undefined;
+  // The other program logs this line, and has no use for the advice that Node.js adds to a warning.
+  process.removeAllListeners("warning").on("warning", ({ message }) => process.stderr.write(`${message}\n`));
   try {
     for await (const line of createInterface({ input: process.stdin })) {
       if (use === undefined) use = await open(line);

@@ -9,7 +9,7 @@ import { openFolder } from "./folder.js";
 import { findInstallation } from "./installation.js";
 import type { Wanted } from "./launch.js";
 import { reach } from "./reach.js";
-import { fingerprintOf, type Settings } from "./settings.js";
+import { differences, fingerprintOf, hasBucket, withGuards, type Settings } from "./settings.js";
 
 /** One caller's share of an attachment. */
 export interface Use {
@@ -30,7 +30,12 @@ const attachments = (shared[Symbol.for("slct.embedded.1")] ??= new Map<string, A
 
 /** For a program. It replaces a node with other settings. @throws SlctError `bad_request`, `unreachable` */
 export async function attach(dir: string, settings: Settings): Promise<Use> {
-  const wanted = wantedOf(openFolder(dir), settings);
+  const real = openFolder(dir);
+  const last = readEndpoint(real);
+  const own = wantedOf(real, withGuards(settings, last?.settings ?? {}));
+  // A program that names no bucket may lack its credentials, so it keeps a node that differs only in these.
+  const isLike = last?.release === own.installation.release && differences(own.settings, last.settings).length === 0;
+  const wanted = isLike && !hasBucket(settings) ? { ...own, accepted: last.fingerprint } : own;
   const key = `${wanted.fingerprint} ${wanted.dir}`;
   const known = attachments.get(key);
   const attachment = known?.isCurrent() ? known : new Attachment(wanted, false);
@@ -101,6 +106,7 @@ class Attachment {
       this.#last = connection;
       this.#isBroken = false;
       if (hasMoved) for (const user of this.#users) user.onMove?.(urlOf(connection.endpoint));
+      if (!connection.isAsked && !this.#isGuest) this.#warnOfOthers(connection);
       const isNext = await connection.ended;
       this.#isBroken = true;
       this.#next = this.#restart(isNext ? 0 : deferMs);
@@ -128,6 +134,12 @@ class Attachment {
       await pause(waitMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
     return undefined;
+  }
+
+  #warnOfOthers({ endpoint }: Connection): void {
+    const { dir, settings } = this.#wanted;
+    const names = differences(settings, endpoint.settings).join(", ");
+    if (names !== "") warn(`Another program runs the node of ${dir} with other options, until it ends: ${names}.`);
   }
 
   /** A new folder at the same path has another token, which the clients of this program lack. */

@@ -21,6 +21,7 @@ export interface Endpoint {
   readonly token: string;
   /** With these the command starts the node, and `slct init --from` copies them. */
   readonly settings: Settings;
+  readonly fingerprint?: string;
   readonly control: Control;
 }
 

@@ -3,9 +3,9 @@
  * other folders.
  */
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
+import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
 import { hasAddress } from "../../cluster/members/start-check.js";
 import { SlctError } from "../../sdk/values/errors.js";
 
@@ -41,12 +41,21 @@ export function openFolder(dir: string): string {
   try {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const real = realpathSync(dir);
+    accessSync(real, constants.W_OK);
     problem = problemOf(real);
     if (problem === undefined) return real;
   } catch (error) {
-    problem = `${dir} cannot be the folder of an embedded node: ${(error as Error).message}`;
+    const { code, message } = error as NodeJS.ErrnoException;
+    const advice = code === "EACCES" ? ". The folder and its files must belong to the user of this program" : "";
+    problem = `${dir} cannot be the folder of an embedded node: ${withOwnAdvice(message)}${advice}`;
   }
   throw new SlctError("bad_request", problem);
+}
+
+/** The message about a damaged folder advises to use the other nodes of its cluster. An embedded node has none. */
+export function withOwnAdvice(message: string): string {
+  const own = "restore its backup into a new folder, with slct restore --from URL --embedded DIR";
+  return message.replace(/remove the node from the cluster and let it join .*? directory/, own);
 }
 
 /**
@@ -54,6 +63,7 @@ export function openFolder(dir: string): string {
  * @throws Error if the folder cannot be read, or its identity is damaged
  */
 export function problemOf(dir: string): string | undefined {
+  checkFinished(dir);
   const names = readdirSync(dir);
   const identity = names.includes(identityName) ? readIdentity(dir) : undefined;
   const connect = "Connect to it with createClient({ endpoints, token })";

@@ -17,6 +17,8 @@ export interface Wanted {
   readonly settings: Settings;
   readonly installation: Installation;
   readonly fingerprint: string;
+  /** The fingerprint of another node that will do if it runs. */
+  readonly accepted?: string | undefined;
 }
 
 /** `locked`: another node has the folder. */

@@ -81,6 +81,7 @@ async function takeFolder(users: Users): Promise<Endpoint> {
     port: await choosePort(settings["SLCT_PORT"], before?.port),
     token: before?.token ?? newToken("embedded", { admin: true }).Token,
     settings: settings as Settings,
+    fingerprint,
     control: await users.listen(),
   };
   writeEndpoint(dir, endpoint);

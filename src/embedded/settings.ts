@@ -2,6 +2,7 @@
  * The options that a program gives to its node: their check, and the environment in which they reach the node.
  */
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { nearest } from "../../protocol/near.js";
 import { SlctError } from "../../sdk/values/errors.js";
@@ -62,6 +63,10 @@ function problemOf(name: string, text: string | undefined): string | undefined {
     return `${name} is not an option of a node. ${right ? `Use ${right}` : "Options of the client belong into `client`"}`;
   }
   if (text === undefined) return `${name} must be a string, a number, a boolean or a list`;
+  const isUrl = /^(s3:\/\/|file:)./.test(text);
+  if (options[name as OptionName].unit === "URL" && text !== "" && !isUrl)
+    return `${name} must be s3://BUCKET/PREFIX or file:FOLDER`;
+  if (name.endsWith("File") && text !== "" && !existsSync(text)) return `${name} names a file that does not exist`;
   try {
     options[name as OptionName].read(text);
     return undefined;
@@ -70,14 +75,38 @@ function problemOf(name: string, text: string | undefined): string | undefined {
   }
 }
 
+const places = ["backupTo", "backupKeyFile", "valuesTo"] as const;
+const keepTimes = ["retentionMs", "backupKeep", "valuesKeep"] as const;
+
+/**
+ * The settings of a program, with those of the folder's last node that it omits and that guard the data: without them the
+ * node would delete something earlier, lose its large values, or stop its backup.
+ */
+export function withGuards(own: Settings, last: Settings): Settings {
+  const isLonger = (name: (typeof keepTimes)[number]) => {
+    const { read, default: usual } = options[name];
+    return read(last[variableOf(name)] ?? String(usual)) > read(String(usual));
+  };
+  const guards = [...places, ...keepTimes.filter(isLonger)].map(variableOf);
+  return { ...Object.fromEntries(Object.entries(last).filter(([variable]) => guards.includes(variable))), ...own };
+}
+
+/** The names of the options that differ. */
+export function differences(one: Settings, other: Settings): string[] {
+  return Object.keys(options).filter((name) => one[variableOf(name)] !== other[variableOf(name)]);
+}
+
 /** Equal for two programs that ask for the same node. With a bucket, new credentials need a new node too. */
 export function fingerprintOf(release: string, settings: Settings, env: Environment): string {
-  const hasBucket = Object.values(settings).some((value) => value.startsWith("s3:"));
-  const credentials = Object.entries(env).filter(([name]) => hasBucket && name.startsWith("AWS_"));
+  const credentials = Object.entries(env).filter(([name]) => hasBucket(settings) && name.startsWith("AWS_"));
   const sorted = [...Object.entries(settings), ...credentials].map((entry) => JSON.stringify(entry)).sort();
   return createHash("sha256")
     .update([release, ...sorted].join("\n"))
     .digest("hex");
+}
+
+export function hasBucket(settings: Settings): boolean {
+  return Object.values(settings).some((value) => value.startsWith("s3:"));
 }
 
 /** Variables for clients, and those with which debuggers, loaders, `node --watch` and `node:cluster` take over a process. */

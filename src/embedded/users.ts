@@ -17,6 +17,7 @@ export type Role = "owner" | "other" | "guest";
 /** A program that restarts within this time finds its node again. */
 export const idleMs = 10_000;
 const helloMsMax = 5000;
+const toldEvents: readonly unknown[] = ["alarm", "backup.unfinished", "backup.vanished"];
 
 export function isWanted(roles: readonly Role[]): boolean {
   return roles.includes("owner") || (roles.includes("guest") && !roles.includes("other"));
@@ -68,7 +69,7 @@ export class Users {
     if (event === "alarm") this.#alarms.set(alarm, text);
     if (event === "alarm over") this.#alarms.delete(alarm);
     // Programs that come before the node serves get the alarms with their admission.
-    if (this.#stop === undefined || (event !== "alarm" && event !== "backup.unfinished")) return;
+    if (this.#stop === undefined || !toldEvents.includes(event)) return;
     for (const socket of this.#connections) send(socket, { kind: "warning", text });
   }
 

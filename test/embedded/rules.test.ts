@@ -21,11 +21,11 @@ function folderWith(files: Readonly<Record<string, string>> = {}): string {
 
 describe("options", () => {
   test("become variables", () => {
-    const given = { waitsMax: 5, allowHost: ["a", "b"], callbackSecretsFile: "keys", port: 0, logLevel: undefined };
+    const given = { waitsMax: 5, allowHost: ["a", "b"], callbackSecretsFile: "LICENSE", port: 0, logLevel: undefined };
     expect(settingsOf(given)).toEqual({
       SLCT_WAITS_MAX: "5",
       SLCT_ALLOW_HOST: "a,b",
-      SLCT_CALLBACK_SECRETS_FILE: resolve("keys"),
+      SLCT_CALLBACK_SECRETS_FILE: resolve("LICENSE"),
     });
   });
 

@@ -116,6 +116,30 @@ test("other options replace the node once, and the first program gets its option
   expect([startsOf(dir), logged(dir, "stopped").length]).toEqual([4, 2]);
 });
 
+test("a program that omits the options that guard the data gets those of the folder", async () => {
+  const { project, dir } = newProject();
+  const warnings: string[] = [];
+  const listener = ({ message }: Error) => warnings.push(message);
+  process.on("warning", listener);
+  onTestFinished(() => void process.off("warning", listener));
+  const server = await embedded({ dir, retentionMs: 9e9, backupTo: `file:${project}/backup` });
+  const { settings } = endpointOf(dir);
+  const script = await embedded({ dir });
+  await expect(embed({ dir, backupTo: "/typo" })).rejects.toThrow("backupTo must be s3://BUCKET/PREFIX or file:");
+  await expect(embed({ dir, backupKeyFile: "none" })).rejects.toThrow("backupKeyFile names a file that does not");
+  expect(startsOf(dir)).toBe(1);
+  await script.close();
+
+  const other = await embedded({ dir, backupTo: "" });
+  expect(endpointOf(dir).settings).toEqual({ ...settings, SLCT_BACKUP_TO: "" });
+  await waitFor("the warning", () => warnings.some((text) => text.endsWith("until it ends: backupTo.")));
+  await other.close();
+  expect(await isServed(server)).toBe(true);
+  await server.close();
+  await embedded({ dir });
+  expect(endpointOf(dir).settings).toEqual(settings);
+});
+
 test("programs with different options that start together all get a node", async () => {
   const { dir } = newProject();
   const all = await Promise.all([1001, 1002, 1003].map((waitsMax) => embedded({ dir, waitsMax })));

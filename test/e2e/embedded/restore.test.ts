@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { readIdentity } from "../../../cluster/disk/identity.js";
+import { readIdentity, unfinishedName } from "../../../cluster/disk/identity.js";
 import { inspectArchive, restoreNode } from "../../../cluster/snapshots/restore.js";
 import { mainFile } from "../../../src/cli/local/node-process.js";
 import { newEmbeddedNode } from "../../../src/embedded/new-node.js";
@@ -26,10 +26,15 @@ test("a backup is restored into a new embedded folder, which keeps its own clust
   const second = await embedded({ dir: node.dataDir });
 
   expect(await second.client.recv("jobs")).toMatchObject({ value: "kept" });
-  expect(readIdentity(node.dataDir)?.clusterId).toBe(node.clusterId);
+  expect(readIdentity(node.dataDir)).toMatchObject({ clusterId: node.clusterId, members: [{ api: second.endpoint }] });
   expect(readIdentity(dir)?.clusterId).toMatch(/^embedded-[0-9a-f]{16}$/);
   expect(readIdentity(dir)?.clusterId).not.toBe(node.clusterId);
   expect(readFileSync(join(node.dataDir, ".gitignore"), "utf8")).toBe("*\n");
+
+  await second.close();
+  writeFileSync(join(node.dataDir, unfinishedName), "");
+  await expect(embedded({ dir: node.dataDir })).rejects.toThrow("has not finished. Delete all that is in it");
+  await expect(restoreNode(await inspectArchive(file), node)).rejects.toThrow("has not finished");
 });
 
 test("close uploads the end of the continuous backup", async () => {
