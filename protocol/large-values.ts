@@ -61,6 +61,12 @@ export function isEscaped(value: unknown): value is Escaped {
   return $slct === "escaped" && typeof json === "string";
 }
 
+/** Whether the value or a part of it has one of these forms. A program of 0.3.0 would take that for a plain object. */
+export function hasForm(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return isReference(value) || isBytes(value) || isEscaped(value) || Object.values(value).some(hasForm);
+}
+
 // ---------------------------------------------------------------------------------------------------------------- keys
 
 /** A node makes the key of each upload. Whoever has it, and a token for its namespace, can read the value. */

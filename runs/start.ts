@@ -3,7 +3,8 @@
  */
 import type { Json } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/fingerprint.js";
-import { withoutKey } from "../protocol/large-values.js";
+import { forNewWorkers } from "../protocol/format.js";
+import { hasForm, withoutKey } from "../protocol/large-values.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
@@ -85,7 +86,8 @@ function dataOf(
   const input =
     Activity === undefined ? plain : { input: { activity: Activity, ...(Input !== undefined && { input: Input }) } };
   const kind = Activity === undefined ? { version: CodeVersion } : { version: taskVersion, task: true as const };
-  const data = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
+  const first = firstData({ process: name, seed: service.newSeed(), ...kind }, input, "outside");
+  const data = hasForm(Input) ? forNewWorkers(first) : first;
   return { ...(Timeout === undefined ? data : withTimeLimit(data, Timeout)), ...headers };
 }
 

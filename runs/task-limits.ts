@@ -27,7 +27,7 @@ export async function readQueue(service: Service, name: string): Promise<Queue> 
   return { definitions: await knownDefinitions(service, name), offers };
 }
 
-/** This worker cannot apply the limits. `why` completes "The activity …", and has no comma, because it goes into a header. */
+/** This worker cannot serve the task. `why` completes "The activity …", and has no comma, because it goes into a header. */
 interface Left {
   readonly kind: "left";
   readonly why: string;
@@ -80,7 +80,7 @@ function definedFor(task: Task, { definitions, offers }: Queue): Pick<Arrival, "
 }
 
 /** Stores the reason as the problem of the task. */
-async function leave(service: Service, { state, input }: Task, why: string): Promise<Left> {
+export async function leave(service: Service, { state, input }: Task, why: string): Promise<Left> {
   const { ID, Lock, LastDetails, UpdatedAt } = state;
   const message = `the activity ${input.activity} ${why}.`;
   if (returnedIn(LastDetails)?.message !== message) {

@@ -5,6 +5,7 @@ import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../protocol/answers
 import { idempotencyKey } from "../protocol/attempts.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
 import { writeRun } from "../protocol/format.js";
+import { hasForm } from "../protocol/large-values.js";
 import { ownChannels, prefixOf, resultChannel } from "../protocol/names.js";
 import type { PatchBody } from "../protocol/requests.js";
 import { taskOp, type DoneData, type Holder } from "../protocol/run.js";
@@ -16,7 +17,7 @@ import * as rules from "../protocol/task.js";
 import type { Attempt, Change, Failed, Task } from "../protocol/task.js";
 import type { Service } from "./service.js";
 import { apart, get, getChannel, lockState, looksMax, openSelects, patchState, seeRun, unless } from "./states.js";
-import { admitTask, placesIn, readQueue, type Queue } from "./task-limits.js";
+import { admitTask, leave, placesIn, readQueue, type Queue } from "./task-limits.js";
 import { statePath } from "../protocol/paths.js";
 
 export interface Poll {
@@ -25,6 +26,8 @@ export interface Poll {
   /** Undefined: all activities of the queue. */
   readonly serves: readonly string[] | undefined;
   readonly worker: string;
+  /** The worker knows the forms of protocol/large-values.ts. */
+  readonly readsForms: boolean;
   readonly waitMs: number;
   readonly max: number;
   readonly leaseMs: number;
@@ -40,6 +43,9 @@ const givenBack = { part: 1 / 4, minMs: 20, maxMs: 5000 } as const;
 const roundsMax = 100;
 /** The service grants no shorter lease. */
 const leaseMinMs = 1000;
+/** It completes "The activity …", and has no comma, because it goes into a header. */
+const unreadable =
+  "has a large value or bytes in its input. Upgrade its worker: that must read them and poll with Slct-Values: true";
 
 // ---------------------------------------------------------------------------------------------------------------- poll
 
@@ -81,13 +87,16 @@ async function take(service: Service, state: HandOut, poll: Poll, queue: Queue):
     return void (await giveBack(service, state));
   // Only an attempt needs places. A task that ends or sleeps now does that without them.
   const isDue = "attempt" in rules.begin(task, poll.worker, nowMs);
-  const decision = await admitTask(service, { task, stored: run, isDue }, queue);
+  const isUnreadable = isDue && !poll.readsForms && hasForm(task.input.input);
+  const decision = isUnreadable
+    ? await leave(service, task, unreadable)
+    : await admitTask(service, { task, stored: run, isDue }, queue);
   if (decision.kind === "admitted") {
     const admitted = rules.taskIn(decision.state, decision.data, nowMs) ?? task;
     return begin(service, admitted, { poll, nowMs, places: placesIn(decision) });
   }
   if (decision.kind === "putBack") return undefined;
-  poll.warn(`limited: ${encodeURIComponent(task.input.activity)} ${decision.why}`);
+  poll.warn(`${isUnreadable ? "values" : "limited"}: ${encodeURIComponent(task.input.activity)} ${decision.why}`);
   return void (await giveBack(service, state));
 }
 

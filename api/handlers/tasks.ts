@@ -25,6 +25,7 @@ export const pollQueue: RunHandler = async (exchange, service) => {
     queue,
     serves,
     worker: workerOf(req),
+    readsForms: req.headers["slct-values"] === "true",
     ...limits,
     warn: (text) => warn(res, text),
   });

@@ -187,6 +187,11 @@ export const parameters = {
   IfNoneMatch: header("If-None-Match", text, "The version that the client has, in quotes."),
   SlctLock: header("Slct-Lock", text, "The lock, if it is not in the body."),
   SlctWorker: header("Slct-Worker", text, "The name of the worker in the history of a state; default its address."),
+  SlctValues: header(
+    "Slct-Values",
+    { enum: ["true"] },
+    "The worker reads references and bytes in the input of a task.",
+  ),
   SessionWorker: {
     ...header("Slct-Worker", text, "The name of the worker, unique to one start of its program."),
     required: true,

@@ -191,7 +191,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /queue/{queue}/poll": {
     summary: "Take tasks of activities from a queue; waits for one if there is none.",
-    parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctMinIndex"],
+    parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctValues", "SlctMinIndex"],
     answers: { 200: "Tasks" },
   },
   "POST /run/{id}/heartbeat": ofTask(
