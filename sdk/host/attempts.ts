@@ -12,6 +12,7 @@ import { failureOf, writtenErrorOf } from "./errors.js";
 import type { Link } from "./link.js";
 import type { AttemptMessage, Ended } from "./messages.js";
 import { wrong } from "./schemas.js";
+import { fromWire } from "./values.js";
 import { weightOf } from "./weight.js";
 
 /** Characters that one attempt has published and that wait for room in its stream. */
@@ -35,6 +36,12 @@ export interface Order {
   /** The names that the worker and the journal have for the step. */
   readonly op: string;
   readonly entry: string;
+}
+
+/** See sdk/worker/attempt.ts. */
+interface HostedStep extends StepContext {
+  /** The limits `timeout` and `heartbeat` no longer apply to this attempt. */
+  endLimits(): void;
 }
 
 interface Held {
@@ -67,6 +74,7 @@ export class Attempts {
       const take = (message: AttemptMessage) => {
         if (message.Is === "ended") resolve(message);
         else if (message.Is === "heartbeat") step.heartbeat(message.Value);
+        else if (message.Is === "returned") (step as HostedStep).endLimits();
         else stream.add(message, { onStored: () => this.#link.send({ Is: "stored", N: n }), onRefused: abort });
         return message.Is === "ended";
       };
@@ -162,7 +170,7 @@ class Publications {
       this.#onWeight(sign * weight);
     };
     const publish = async () => {
-      if (this.#refusal === undefined) await this.#step.publish(Stream, Value, { buffered: !Confirm });
+      if (this.#refusal === undefined) await this.#step.publish(Stream, fromWire(Value), { buffered: !Confirm });
     };
     weigh(1);
     this.done = this.done.then(async () => {

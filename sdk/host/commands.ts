@@ -16,6 +16,7 @@ import { drop, interrupt, refuse } from "./interruptions.js";
 import { beginItem, finishItem, finishMap, openMap } from "./maps.js";
 import type { Answer, Command, Ended, Event, NewOperation, OtherCommand, Outcome } from "./messages.js";
 import { startOf } from "./starts.js";
+import { fromWire } from "./values.js";
 
 /** The execution, as its commands see it. */
 export interface Outside {
@@ -157,7 +158,7 @@ export class Commands {
     const attempt = async (step: StepContext) => {
       const ended = await this.#outside.attempt({ op: Op, entry }, step);
       notes = ended.Notes;
-      return ended.Value ?? null;
+      return fromWire(ended.Value);
     };
     const options = Object.defineProperty({ ...Options }, "notes", { get: () => notes && (() => notes) });
     const running = p.step(Name, attempt, options);

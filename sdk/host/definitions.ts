@@ -7,6 +7,7 @@ import type { AnyProcess } from "../process/definition.js";
 import type { OwnContext } from "../process/instance.js";
 import type { Keyed } from "../process/limits.js";
 import { workflow } from "../process/workflow.js";
+import { hostReadBytesMax } from "../values/coding.js";
 import { Execution, type Surroundings } from "./execution.js";
 import type { DeclaredLimit, DeclaredWorkflow, Hello } from "./messages.js";
 import { targetOf, type HostedProcess } from "./starts.js";
@@ -16,14 +17,14 @@ export function definitionsOf(hello: Hello, surroundings: Surroundings): readonl
   const { Workflows, Batches = [], Debounces = [], Schedules = [] } = hello;
   const own: HostedProcess[] = [];
   for (const declared of Workflows) own.push(Object.assign(hosted(declared, surroundings), { siblings: own }));
-  return [
-    ...own,
+  const library = [
     ...Batches.map(({ Name, Workflow, Version, Options }) => batch(Name, targetOf(own, Workflow, Version), Options)),
     ...Debounces.map(({ Name, Workflow, Version, Options }) =>
       debounce(Name, targetOf(own, Workflow, Version), Options),
     ),
     ...(Schedules.length > 0 ? scheduler.workflows : []),
   ] as AnyProcess[];
+  return [...own, ...library.map((one) => ({ ...one, readBytesMax: hostReadBytesMax }))];
 }
 
 function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProcess {
@@ -35,7 +36,7 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
     ...(Rate && { rate: [Rate].flat().map(limitOf) }),
   };
   const run = (p: unknown, input: never) => new Execution(p as OwnContext, input, surroundings).result;
-  return Object.assign(workflow(Name, options, run), { isHosted: true as const });
+  return Object.assign(workflow(Name, options, run), { isHosted: true as const, readBytesMax: 0 });
 }
 
 function limitOf<Value>({ Limit, Key, Weight, Name, Full }: DeclaredLimit<Value>): Keyed<never, Value> {

@@ -15,6 +15,7 @@ import { wireErrorOf } from "./errors.js";
 import { guessedTurns, textOf } from "./events.js";
 import type { Link } from "./link.js";
 import type { Command, Event } from "./messages.js";
+import { toWire, withOwnValue } from "./values.js";
 import { weightOf } from "./weight.js";
 
 /** What the executions of a session share. */
@@ -64,7 +65,7 @@ export class Execution implements RemoteCode {
     instance.remote = this;
     attempts.opened(this.id);
     const Start = {
-      ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: input ?? null, Headers: run.headers },
+      ...{ ID: this.id, Workflow: p.info.name, Version: p.info.version, Input: toWire(input), Headers: run.headers },
       Seed: secret(run.data.seed, "code", ""),
       Older: run.older.map(({ version, at }) => ({ Version: version, In: iterationOf(at) })),
     };
@@ -100,7 +101,7 @@ export class Execution implements RemoteCode {
 
   /** Must be called in a turn. The worker gets all events of a turn together, when that is over. */
   #emit(event: Event, branch: Branch): void {
-    const text = textOf(event);
+    const text = textOf("Op" in event ? { ...event, Value: toWire(event.Value) } : event);
     this.#branches.weigh(weightOf(text) + messageWeight, branch);
     if (this.#events.push(text) > 1) return;
     this.#instance.turns
@@ -122,7 +123,7 @@ export class Execution implements RemoteCode {
     for (const command of commands) {
       if (isOver(this.#instance.run)) return;
       try {
-        const branch = withOrigin({ place: command.Place }, () => this.#commands.perform(command));
+        const branch = withOrigin({ place: command.Place }, () => this.#commands.perform(withOwnValue(command)));
         this.#branches.weigh(weightOf(JSON.stringify(command)) + messageWeight, branch);
         if (this.#weight > weightMax) throw tooLarge(this.id, weightMax);
       } catch (error) {

@@ -68,7 +68,10 @@ export type WorkerMessage =
   | { readonly Is: "stop"; readonly Grace?: number };
 
 export type AttemptMessage = { readonly N: number; readonly Value?: Json } & (
-  Ended | { readonly Is: "heartbeat" } | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
+  | Ended
+  | { readonly Is: "heartbeat" }
+  | { readonly Is: "returned" }
+  | { readonly Is: "publish"; readonly Stream: string; readonly Confirm?: boolean }
 );
 
 export interface Ended {

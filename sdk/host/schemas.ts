@@ -109,6 +109,7 @@ const messages: Record<WorkerMessage["Is"], SchemaObject> = {
   turns: object({ N: count, Turns: listOf(listOf(command), { minItems: 1 }) }),
   ended: object({ N: count }, { Notes: record, Error: error, Final: flag, RetryAfter: ms }),
   heartbeat: object({ N: count }),
+  returned: object({ N: count }),
   publish: object({ N: count, Stream: text }, { Confirm: flag }),
   evict: object({ Run: count }),
   stop: object({}, { Grace: ms }),

@@ -14,6 +14,7 @@ import { withoutMissing } from "./definitions.js";
 import type { Hello } from "./messages.js";
 import { targetOf } from "./starts.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
+import { fromWire } from "./values.js";
 
 export interface ServingOptions extends Connection {
   readonly worker: string;
@@ -38,7 +39,7 @@ export async function prepare(options: ServingOptions): Promise<() => Serving> {
   const leases = await leasesOf(client, { worker, names }, { signal, timeoutMs: openingMsMax });
   const due = hello.Resumed ? [] : (hello.Schedules ?? []);
   const set = due.map(({ Name, Workflow, Version, Input = null, Options }) =>
-    schedules(client).set(Name, targetOf(workflows, Workflow, Version), Input, { ...Options, wait: false }),
+    schedules(client).set(Name, targetOf(workflows, Workflow, Version), fromWire(Input), { ...Options, wait: false }),
   );
   await Promise.all(set);
   return () => new Serving(options, leases);

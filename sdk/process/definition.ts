@@ -40,6 +40,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly lacks?: (input: Json) => string | undefined;
   /** Its code runs in another program: see sdk/host/. */
   readonly isHosted?: true;
+  /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */
+  readonly readBytesMax?: number;
   /** Fails if the service refuses what it stores. Others are paused until somebody mends them. */
   readonly mustEnd?: true;
   /** Takes over processes that are between two iterations of their loop, also if the worker has their version. */

@@ -12,7 +12,7 @@ import { Failure, isSlctError, readError, SlctError } from "../values/errors.js"
 import { writeThrown } from "../values/frames.js";
 import { usualKeySeed } from "../../protocol/child-keys.js";
 import { fingerprint } from "../../protocol/fingerprint.js";
-import { restore, storedInput } from "../values/json.js";
+import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { cancelChannel, privateChannel, promiseChannel, resultChannel } from "../../protocol/names.js";
 import { processId, type ProcessRef } from "../values/reference.js";
@@ -62,8 +62,13 @@ function begin<Input, Output>(
     });
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
-  const given = `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
-  const notes = { given, ...(prefix && { keyed: true as const }), ...(retried && { round: retried.round }) };
+  // A replay can have another reference for the same input, or the input itself.
+  const given = !isKeptReference(own) && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
+  const notes = {
+    ...(given && { given }),
+    ...(prefix && { keyed: true as const }),
+    ...(retried && { round: retried.round }),
+  };
   const { op, isKeyed, round } = instance.effect(scope, { kind: "spawn", name: process.name }, make, notes);
   const id = idOf(op, isKeyed ? prefix : undefined, round);
   use(run, scope, op, id);

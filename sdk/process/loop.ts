@@ -35,7 +35,7 @@ export async function runLoop<C, R>(scope: Scope, instance: Instance, first: C, 
     const { n, carry, none, dates } = frame;
     let next: C | LoopDone<R>;
     try {
-      next = await body(structuredClone(restore(values.visible({ value: carry, none, dates }))) as C, iteration);
+      next = await body(restore(values.visible({ value: structuredClone(carry), none, dates })) as C, iteration);
     } catch (thrown) {
       endRequests(instance, iteration, { hasThrown: true });
       const error = writeLoopError(thrown);

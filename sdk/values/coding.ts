@@ -23,7 +23,12 @@ export interface Coding {
   /** Undefined without a client. Large values then stay where they are. */
   readonly store?: ValueStore | undefined;
   readonly options?: TransferOptions;
+  /** A larger value is not read, and its reference stays. Only a host sets it. */
+  readonly readBytesMax?: number | undefined;
 }
+
+/** What a host reads of a value where it needs the content. A value of this size reaches it without a store too. */
+export const hostReadBytesMax = 4 * 1024 * 1024;
 
 /** {@link replacedInRun} or {@link replacedInMessage}. */
 type Places = <T>(stored: T, replace: Replace) => T;
@@ -96,10 +101,10 @@ export async function withReferences<T>(
 }
 
 async function withValues<T>(coding: Coding, stored: T, places: Places): Promise<T> {
-  const { store, codecs } = coding;
+  const { store, codecs, readBytesMax = Infinity } = coding;
   const values = new Map<Json, Json>();
   for (const { value } of valuesIn(stored, places)) {
-    if (!isReference(value)) continue;
+    if (!isReference(value) || value.bytes > readBytesMax) continue;
     if (store === undefined)
       throw new SlctError(
         "unknown_process",

@@ -5,7 +5,8 @@
  * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where. In a
  * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
-import { isBytes, isEscaped, isReference, type Bytes, type Escaped } from "../../protocol/large-values.js";
+import { isBytes, isEscaped, isReference } from "../../protocol/large-values.js";
+import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
 import { SlctError } from "./errors.js";
 import { isUnsafe } from "./excerpt.js";
@@ -44,8 +45,21 @@ export function isStoredAsBytes(value: unknown): value is Uint8Array {
   return isUint8Array(value) && !("toJSON" in value);
 }
 
-function formOf(part: unknown): Bytes | Escaped | undefined {
+/** A reference that was not replaced by its value, as in a host. Unlike a plain object, it is stored as a reference again. */
+class KeptReference {
+  constructor(reference: Reference) {
+    // An assignment to `__proto__` would set the prototype.
+    Object.defineProperties(this, Object.getOwnPropertyDescriptors(reference));
+  }
+}
+
+export function isKeptReference(value: unknown): value is Reference {
+  return value instanceof KeptReference;
+}
+
+function formOf(part: unknown): Bytes | Escaped | Reference | undefined {
   if (typeof part !== "object" || part === null) return undefined;
+  if (isKeptReference(part)) return { ...part };
   if (isStoredAsBytes(part)) return { $slct: "bytes", base64: toBase64(part) };
   const isLookalike = "$slct" in part && (isReference(part) || isBytes(part) || isEscaped(part));
   return isLookalike ? { $slct: "escaped", json: JSON.stringify(part) } : undefined;
@@ -56,6 +70,7 @@ function revived(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (isBytes(value)) return fromBase64(value.base64);
   if (isEscaped(value)) return unescaped(value);
+  if (isReference(value)) return new KeptReference(value);
   let copy: object | undefined;
   const members = value as Readonly<Record<string | number, unknown>>;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {

@@ -8,7 +8,7 @@ import { instant } from "./cases.js";
 import { write, writeReadable, type Coding } from "./coding.js";
 import { durationMs, isLimit, type Duration } from "./duration.js";
 import { SlctError } from "./errors.js";
-import { copyOf, inputOf, storedInput } from "./json.js";
+import { copyOf, inputOf, isKeptReference, storedInput } from "./json.js";
 import type { ProcessHeaders, RunningData, TaskInput } from "../../protocol/run.js";
 import {
   firstData,
@@ -139,9 +139,11 @@ export function newSpawn(ref: MessageRef, id: string, data: RunningData, options
 function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data: RunningData): Spawn["limits"] {
   if (limits === undefined || (data.raw === "outside" && (accepts ?? options?.accepts))) return undefined;
   const needs = () => {
-    const input = copyOf(inputOf(data));
+    const whole = copyOf(inputOf(data));
+    const input = task ? (whole as TaskInput).input : whole;
+    if (isKeptReference(input)) return undefined;
     try {
-      return limits((task ? (input as TaskInput).input : input) as Json).map(({ need }) => need);
+      return limits(input as Json).map(({ need }) => need);
     } catch {
       // The worker meets the same error, and reports it.
       return undefined;

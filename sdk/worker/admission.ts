@@ -9,7 +9,7 @@ import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";
 import type { Demand } from "../process/limits.js";
 import { bugOf } from "../process/thrown.js";
-import { write } from "../values/coding.js";
+import { hostReadBytesMax, read, write } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
 import { inputOf } from "../values/json.js";
 import { carriedBy } from "../values/options.js";
@@ -38,7 +38,7 @@ export async function admission(
   const mayDiffer =
     runtime.declarations.limited.length > 0 || stored.defaults !== undefined || factsOf(stored).isUnpinned;
   const isDue = mayDiffer && wakeOf(state, stored) !== undefined;
-  const defined = isDue ? await definedFor(stored, runtime) : { data: stored, needs: [] };
+  const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
   const isSupported = hasTakes(state, holder);
   const decision = admit({ ...defined, state, options: isSupported ? defined.options : undefined });
   if (decision.kind === "admitted") return decision;
@@ -55,15 +55,22 @@ export async function admission(
   return undefined;
 }
 
-async function definedFor(stored: StoredData, runtime: Runtime): Promise<Omit<Arrival, "state">> {
+async function definedFor(stored: StoredData, holder: Holder, runtime: Runtime): Promise<Omit<Arrival, "state">> {
   const accepted = await runtime.registry.acceptForLimits(stored);
   // The code fails a run with a wrong input.
   if (accepted === undefined) return { data: stored, needs: [] };
   const found = runtime.registry.find({ journal: [], ...accepted });
   const { process } = found;
   const definition = process.task ? process.activityNamed?.(taskOf(accepted)?.activity ?? "") : process;
-  const needs = demandsOf(found, runtime).map(({ need }) => need);
+  const data = process.isHosted && process.limits ? await withInput(found.data, holder, runtime) : found.data;
+  const needs = demandsOf({ ...found, data }, runtime).map(({ need }) => need);
   return { data: accepted, needs, options: definition && optionsOf(definition) };
+}
+
+/** A host keeps the reference of a large input, but limits read its fields. */
+async function withInput(data: Found["data"], holder: Holder, runtime: Runtime): Promise<Found["data"]> {
+  const coding = { ...runtime.codingFor(holder), readBytesMax: hostReadBytesMax };
+  return { ...data, ...((await read(coding, { input: data.input })) as Pick<StoredData, "input">) };
 }
 
 /** @throws SlctError `bug` if the function for a key or a weight throws */

@@ -119,6 +119,8 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       holdQueue,
       publish,
       headers: { ...runner.run.headers },
+      // The worker of a host may still have to upload the result when its function has returned.
+      ...(runner.instance.remote && { endLimits: () => limits.end() }),
     };
     // Node.js makes the signal when it is first read, which is slow, and most steps do not read it.
     const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);

@@ -5,6 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { copyOfInput, inputOf, storedInput, restore, store } from "../values/json.js";
 import { factsOf, withFacts } from "../../protocol/format.js";
+import { typeOf } from "../../protocol/names.js";
 import type { StoredInput, Stored, RunningData, StoredData } from "../../protocol/run.js";
 import { isOlder, limited, upTo } from "../../protocol/serves.js";
 import type { Activity } from "../library/activity.js";
@@ -23,6 +24,12 @@ export interface Found {
   readonly migratedFrom?: string;
   /** It was started without a version, and has got this one now. */
   readonly isPinned?: true;
+}
+
+/** Gives `readBytesMax` of the process of a run, by the ID of that run. */
+export function readBytesMaxOf(processes: readonly Runnable[]): (id: string) => number | undefined {
+  const byName = new Map((processes as readonly AnyProcess[]).map((one) => [one.name, one.readBytesMax]));
+  return (id) => byName.get(typeOf(id));
 }
 
 export class Registry {

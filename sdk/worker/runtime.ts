@@ -16,7 +16,7 @@ import { Experience } from "../session/experience.js";
 import type { Holder } from "./holder.js";
 import type { Logger } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
-import { Registry, type Runnable } from "./registry.js";
+import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
 import { Declarations } from "./declarations.js";
 import { Unread } from "./unread.js";
@@ -76,6 +76,7 @@ export class Runtime {
   /** The oldest first. */
   readonly #kept = new Map<string, Kept>();
   readonly #keptMax: number;
+  readonly #readBytesMax: (id: string) => number | undefined;
 
   /** @param worker the name under which it holds runs */
   constructor(options: RuntimeOptions, worker?: string) {
@@ -84,6 +85,7 @@ export class Runtime {
     const { cached = defaults.cached, foreignMs = defaults.foreignMs } = options;
     this.registry = new Registry([...processes, ...queuesOf(activities)]);
     this.codecs = codecList(options.codec);
+    this.#readBytesMax = readBytesMaxOf(processes);
     const noun = options.workflows ? "run" : "process";
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
     this.unread = new Unread(clock, this.reports);
@@ -114,7 +116,8 @@ export class Runtime {
     const onRetry = ({ message }: SlctError) =>
       this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
     const { codecs } = this;
-    return withGetter({ codecs, store: valueStoreOf(holder.client) }, "options", () => ({
+    const readBytesMax = this.#readBytesMax(holder.subject.processId);
+    return withGetter({ codecs, store: valueStoreOf(holder.client), readBytesMax }, "options", () => ({
       signal: holder.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));

@@ -12,7 +12,7 @@ import { SlctError, unless } from "../../values/errors.js";
 import { atLeast, callable, isRecord, kind, listOf, problemsOf, record, required, text } from "../../values/options.js";
 import type { KindsOf } from "../../values/options.js";
 import type * as web from "../../values/web.js";
-import type { Runnable } from "../registry.js";
+import { readBytesMaxOf, type Runnable } from "../registry.js";
 import type { ReplayOptions } from "../replay.js";
 import { Reader } from "./reading.js";
 import { reportOf, type CheckCounts, type CheckReport } from "./report.js";
@@ -73,8 +73,8 @@ export async function check(options: CheckOptions): Promise<CheckReport> {
   const { client, types, ignore = [], interceptors = [], signal, onProgress } = options;
   const { samples = defaults.samples, foreignMs = defaults.foreignMs } = options;
   const codecs = codecList(options.codec);
-  const reader = new Reader(client, codecs, signal ? { signal } : {});
   const definitions = definitionsOf(options);
+  const reader = new Reader(client, codecs, signal ? { signal } : {}, readBytesMaxOf(definitions));
   // A misspelt name would pass every check.
   const unknown = types?.find((type) => definitions.every(({ name }) => name !== type));
   if (unknown !== undefined && (await reader.countOpen({ type: unknown })) === 0)

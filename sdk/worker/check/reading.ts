@@ -26,12 +26,12 @@ function isOpen({ Status }: StateOut): boolean {
 
 export class Reader {
   readonly #client: Client;
-  readonly #coding: Coding;
+  readonly #codingOf: (id: string) => Coding;
   readonly #call: CallOptions;
 
-  constructor(client: Client, codecs: Codecs, call: CallOptions) {
+  constructor(client: Client, codecs: Codecs, call: CallOptions, readBytesMax: (id: string) => number | undefined) {
     this.#client = client;
-    this.#coding = { codecs, store: valueStoreOf(client), options: call };
+    this.#codingOf = (id) => ({ codecs, store: valueStoreOf(client), options: call, readBytesMax: readBytesMax(id) });
     this.#call = call;
   }
 
@@ -74,8 +74,8 @@ export class Reader {
   }
 
   /** Undefined if the state is no run. @throws SlctError if it cannot be read */
-  async dataOf({ Data }: StateOut): Promise<ProcessData | undefined> {
-    const data: unknown = await read(this.#coding, Data);
+  async dataOf({ ID, Data }: StateOut): Promise<ProcessData | undefined> {
+    const data: unknown = await read(this.#codingOf(ID), Data);
     if (isProcessData(data)) return data;
     const isLikeRun = isRecord(data) && ["process", "version", "seed", "turn"].every((member) => member in data);
     if (!isLikeRun) return undefined;
@@ -83,14 +83,16 @@ export class Reader {
   }
 
   /** What the run has kept, with its journal. @throws SlctError if it cannot be read */
-  async runOf({ Journal = [] }: WholeState, data: ProcessData): Promise<RunningData | undefined> {
+  async runOf({ ID, Journal = [] }: WholeState, data: ProcessData): Promise<RunningData | undefined> {
     const kept = runOf(data);
-    return kept && !isEnvelope(kept) ? withJournal(kept, this.#coding, () => Promise.resolve(Journal)) : undefined;
+    return kept && !isEnvelope(kept)
+      ? withJournal(kept, this.#codingOf(ID), () => Promise.resolve(Journal))
+      : undefined;
   }
 
   /** @throws SlctError if a result cannot be read */
   async withDecodedResults(state: StateOut): Promise<StateOut> {
-    return { ...state, Results: await readResults(this.#coding, state.Results) };
+    return { ...state, Results: await readResults(this.#codingOf(state.ID), state.Results) };
   }
 
   /** The state as the next worker would get it. A deployment may end its holder, so a lease counts as a lost delivery. */
