@@ -9,6 +9,10 @@ if TYPE_CHECKING:
     from slct.testing import Cluster, Server
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "slct_large_values: slct_cluster has a store for large values")
+
+
 @pytest.fixture(scope="session")
 def slct_server(pytestconfig: pytest.Config) -> "Iterator[Server]":
     """The process `slct dev --test`. With pytest-xdist, each process of pytest has its own."""
@@ -23,7 +27,8 @@ def slct_server(pytestconfig: pytest.Config) -> "Iterator[Server]":
 
 
 @pytest.fixture
-def slct_cluster(slct_server: "Server") -> "Iterator[Cluster]":
-    """An empty slct cluster in memory, with virtual time."""
-    with slct_server.cluster() as cluster:
+def slct_cluster(slct_server: "Server", request: pytest.FixtureRequest) -> "Iterator[Cluster]":
+    """An empty slct cluster in memory, with virtual time. The mark `slct_large_values` gives it a store."""
+    large_values = request.node.get_closest_marker("slct_large_values") is not None
+    with slct_server.cluster(large_values=large_values) as cluster:
         yield cluster

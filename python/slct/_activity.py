@@ -15,6 +15,7 @@ from typing import Any
 from ._decode import check_readable, decode
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error, trace_of
+from ._large import pack
 from ._request import given
 from ._task import Task
 from ._threads import Threads
@@ -225,7 +226,7 @@ class Runner:
 
 
 def _returned(output: object) -> Outcome:
-    return Outcome("complete", {"Output": _or_failure(encode, output, "result")})
+    return Outcome("complete", {"Output": _or_failure(pack, output, "result", "The result")})
 
 
 def _raised(error: BaseException, task: Task) -> Outcome:

@@ -7,6 +7,7 @@ from typing import Any, Literal
 from ._answers import ChangedRuns, RetryPlan, StatusFilter, read
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
+from ._large import Sending, pack
 from ._request import Call, Namespace, Request, given, once
 
 # Runs that one request changes. Each takes a write of its own.
@@ -52,9 +53,13 @@ def settle(
     """Lets a running, retrying or failed step return `value`, or throw `error`. `step` is its name or its `op`."""
     if (value is ...) == (error is None):
         raise TypeError("settle takes either value or error")
-    outcome = {"Value": encode(value, "value")} if error is None else {"Error": _error_body(error)}
+    sending = Sending(namespace)
+    if error is None:
+        outcome = {"Value": (yield from sending.write(pack(value, "value", f"The value of step {step}")))}
+    else:
+        outcome = {"Error": _error_body(error)}
     body = outcome | given(Step=step, Reason=reason, DryRun=dry_run)
-    return (yield from _repair(namespace, id, "settle", body, request_id))
+    return (yield from _repair(namespace, id, "settle", body, request_id, sending))
 
 
 def _error_body(error: str | Exception) -> object:
@@ -87,9 +92,15 @@ def reset(
 
 
 def _repair(
-    namespace: Namespace, id: str, verb: str, body: Mapping[str, Any], request_id: str | None
+    namespace: Namespace,
+    id: str,
+    verb: str,
+    body: Mapping[str, Any],
+    request_id: str | None,
+    sending: Sending | None = None,
 ) -> Call[RetryPlan]:
-    answer = yield Request("POST", namespace.path("run", id, verb), body=body, headers=once(request_id))
+    request = Request("POST", namespace.path("run", id, verb), body=body, headers=once(request_id))
+    answer = yield from (sending or Sending(namespace)).send(request)
     return read(RetryPlan, answer.body, namespace)
 
 
@@ -120,6 +131,7 @@ def change_runs(
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")
     if labels is not None and not labels:
         raise SlctError("bad_request", "labels is empty, so it would match every run. Leave it out if you mean that")
+    sending = Sending(namespace)
     body = given(
         Type=None if type is None else namespace.whole(type),
         Prefix=None if prefix is None else namespace.whole(prefix),
@@ -127,7 +139,7 @@ def change_runs(
         Labels=encode(labels, "labels"),
         CodeVersion=None if version is None else str(version),
         Inbox=inbox,
-        Data=encode(data, "data"),
+        Data=(yield from sending.write(pack(data, "data", f"The signal {inbox}"))),
         Headers=encode(headers, "headers"),
         From=from_,
         Now=now or None,
@@ -140,7 +152,9 @@ def change_runs(
     refused: dict[str, SlctError] = {}
     cursor = None
     while True:
-        answer = yield Request("POST", f"/run/{verb}", body=body | given(Cursor=cursor), headers=same_id)
+        answer = yield from sending.send(
+            Request("POST", f"/run/{verb}", body=body | given(Cursor=cursor), headers=same_id)
+        )
         changed += map(namespace.local, answer.body["Changed"])
         for one in answer.body["Refused"]:
             refused[namespace.local(one["ID"])] = SlctError(one["Error"]["Code"], one["Error"]["Message"])

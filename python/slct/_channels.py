@@ -8,6 +8,7 @@ from ._answers import ChannelInfo, read
 from ._cases import Case, Received, Selected, read_result, write_case
 from ._encode import encode
 from ._errors import Failure, SlctError, describe, main_error
+from ._large import Sending, pack
 from ._request import Call, Duration, Namespace, Request, given, once, seconds
 from ._takes import select_as_holder
 
@@ -67,7 +68,9 @@ def delete_channel(namespace: Namespace, chan: str) -> Call[None]:
 
 def resolve(namespace: Namespace, promise: str, value: object = None) -> Call[None]:
     """Resolves the promise of a workflow that has this `id`. Raises `closed` if it is settled already."""
-    yield from _settle(namespace, promise, {"value": encode(value, "value")})
+    sending = Sending(namespace)
+    written = yield from sending.write(pack(value, "value", "The value of a promise"))
+    yield from sending.send(_settling(namespace, promise, {"value": written}))
 
 
 def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Call[None]:
@@ -76,8 +79,8 @@ def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Ca
     code, message = describe(error)
     main = main_error(error)
     details = encode(main.details, "details") if isinstance(main, Failure) else None
-    yield from _settle(namespace, promise, {"error": given(message=message, code=code, details=details)})
+    yield _settling(namespace, promise, {"error": given(message=message, code=code, details=details)})
 
 
-def _settle(namespace: Namespace, promise: str, outcome: dict[str, Any]) -> Call[None]:
-    yield Request("POST", namespace.path("channel", promise, "close"), body={"Value": outcome})
+def _settling(namespace: Namespace, promise: str, outcome: dict[str, Any]) -> Request:
+    return Request("POST", namespace.path("channel", promise, "close"), body={"Value": outcome})

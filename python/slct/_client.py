@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec,
 
 from . import _background, _changes, _channels, _runs, _takes
 from ._errors import SlctError
-from ._request import Answer, Call, Duration, Namespace, Request, seconds
+from ._request import Answer, Call, Duration, Namespace, resume, seconds
 from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
@@ -102,12 +102,6 @@ def _like(call: Callable[..., Any], bound: int, returns: str | None = None) -> C
     return decorate
 
 
-def _resume(call: Call[T], answer: Answer | SlctError | None) -> Request:
-    if isinstance(answer, SlctError):
-        return call.throw(answer)
-    return next(call) if answer is None else call.send(answer)
-
-
 def _blocking(call: OfClient[P, T]) -> Callable[Concatenate["Client", P], T]:
     @_like(call, 1)
     def method(client: "Client", /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -175,6 +169,18 @@ class Client(BaseClient):
     put_limit = _blocking(_takes.put_limit)
     free = _blocking(_takes.free)
 
+    @overload
+    def get_value(self, shown: object, returns: type[T]) -> T: ...
+    @overload
+    def get_value(self, shown: object, returns: Any = Any) -> Any: ...
+    def get_value(self, shown: object, returns: Any = Any) -> Any:
+        """Reads a value that `run.get()` or `run.timeline()` shows as a reference, as the type `returns`.
+
+        It takes any other value of these too, and restores its bytes. Raises `bad_answer` if the store lacks the
+        value or has damaged it.
+        """
+        return self._drive(_runs.read_value(shown, returns, "value"))
+
     def run(self, id: str) -> "Run":
         """The handle of the run with this ID, such as `order/17`. It makes no request."""
         return Run(self, id)
@@ -194,7 +200,7 @@ class Client(BaseClient):
         answer: Answer | SlctError | None = None
         while True:
             try:
-                request = _resume(call, answer)
+                request = resume(call, answer)
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
             try:
@@ -386,6 +392,14 @@ class AsyncClient(BaseClient):
     put_limit = _async(_takes.put_limit)
     free = _async(_takes.free)
 
+    @overload
+    async def get_value(self, shown: object, returns: type[T]) -> T: ...
+    @overload
+    async def get_value(self, shown: object, returns: Any = Any) -> Any: ...
+    async def get_value(self, shown: object, returns: Any = Any) -> Any:
+        """As `Client.get_value`."""
+        return await self._drive(_runs.read_value(shown, returns, "value"))
+
     def run(self, id: str) -> "AsyncRun":
         """The handle of the run with this ID, such as `order/17`. It makes no request."""
         return AsyncRun(self, id)
@@ -405,7 +419,7 @@ class AsyncClient(BaseClient):
         answer: Answer | SlctError | None = None
         while True:
             try:
-                request = _resume(call, answer)
+                request = resume(call, answer)
             except StopIteration as end:
                 return end.value  # type: ignore[no-any-return]
             try:

@@ -41,7 +41,7 @@ def decode(value: Any, hint: Any, path: str) -> Any:
 
 
 def check_readable(hint: Any) -> None:
-    """Raises `TypeError` if no input can fit the hint. `list[bytes]` passes, because the empty list fits."""
+    """Raises `TypeError` if no input can fit the hint. `list[set]` passes, because the empty list fits."""
     if problem := _obstacle(hint, "input", ()):
         raise TypeError(problem.message)
 
@@ -76,7 +76,7 @@ def _reader(hint: Any) -> _Reader:
         return _by_pydantic
     own = _own_reader(form.kind)
     is_custom = _pydantic.knows(form.kind) and own not in (_record, _choice)
-    needs_help = own is _refuse and any(_pydantic.knows(one) for one in form.metadata)
+    needs_help = own in (_refuse, _bytes) and any(_pydantic.knows(one) for one in form.metadata)
     if is_custom or needs_help or _pydantic.needs_json(hint):
         try:
             _pydantic.adapter(hint)
@@ -98,6 +98,8 @@ def _own_reader(kind: Any) -> _Reader:
         return _record
     if is_subclass(kind, tuple(_SCALARS)):
         return _scalar
+    if kind in (bytes, bytearray, memoryview):
+        return _bytes
     if kind in _LISTS or is_subclass(kind, list | tuple):
         return _list
     if kind in _DICTS or (is_subclass(kind, abc.Mapping) and not inspect.isabstract(kind)):
@@ -115,6 +117,12 @@ def _by_pydantic(value: Any, hint: Any, path: str) -> Any:
     if _pydantic.is_record(type(read)) and isinstance(given, dict):
         _restore(read, given, type(read), path)
     return read
+
+
+def _bytes(value: Any, hint: Any, path: str) -> Any:
+    if not isinstance(value, bytes):
+        raise _mismatch(value, "bytes", path)
+    return form_of(hint).kind(value)
 
 
 def _integer(value: int | float) -> int:
@@ -273,7 +281,7 @@ def _expect(value: Any, kind: type, path: str) -> Any:
 
 
 def _mismatch(value: Any, expected: str, path: str) -> SlctError:
-    text = json.dumps(value)
+    text = json.dumps(value, default=lambda content: f"<{len(content)} bytes>")
     shown = text if len(text) <= _SHOWN_LENGTH_MAX else text[:_SHOWN_LENGTH_MAX] + "…"
     return invalid(path, f"must be {expected}, and is {shown}")
 

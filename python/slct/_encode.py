@@ -14,6 +14,7 @@ from typing import Any
 from uuid import UUID
 
 from ._errors import SlctError
+from ._forms import is_form, write_bytes, write_escaped
 from ._pydantic import adapter, is_model
 
 INTEGER_MAX = 2**53 - 1
@@ -21,8 +22,9 @@ INTEGER_MAX = 2**53 - 1
 DEPTH_MAX = 56
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
+_BYTES = bytes | bytearray | memoryview
 _ADVICE = (
-    (bytes | bytearray | memoryview, "send base64 text, or a reference to the data"),
+    (_BYTES, "send base64 text. Only inputs, results, signals, requests and promises can have bytes"),
     (set | frozenset, "send a list"),
     (object, "send a dict, a dataclass or text"),
 )
@@ -30,7 +32,12 @@ _ADVICE = (
 
 def encode(value: object, path: str) -> Any:
     """A copy of `value` that has only the types of JSON. Raises `invalid_value`, with `path` as the value's name."""
-    return _encode(value, path, ())
+    return _encode(value, path, (), False)
+
+
+def encode_with_forms(value: object, path: str) -> Any:
+    """As `encode`, for a value of a run. That can have bytes, and so a dict that looks like a form is escaped."""
+    return _encode(value, path, (), True)
 
 
 def invalid(path: str, problem: str) -> SlctError:
@@ -41,11 +48,11 @@ def member_path(path: str, key: str) -> str:
     return f"{path}.{key}" if key.isidentifier() else f"{path}[{json.dumps(key)}]"
 
 
-def _encode(value: Any, path: str, parents: tuple[int, ...]) -> Any:
+def _encode(value: Any, path: str, parents: tuple[int, ...], has_forms: bool) -> Any:
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, Enum):
-        return _encode(value.value, path, parents)
+        return _encode(value.value, path, parents, has_forms)
     if isinstance(value, str):
         return _text(value, path)
     if isinstance(value, numbers.Integral | float | Decimal):
@@ -56,7 +63,9 @@ def _encode(value: Any, path: str, parents: tuple[int, ...]) -> Any:
         return value.isoformat()
     if isinstance(value, UUID):
         return str(value)
-    return _container(value, path, parents)
+    if has_forms and isinstance(value, _BYTES):
+        return write_bytes(value)
+    return _container(value, path, parents, has_forms)
 
 
 def _text(value: str, path: str) -> str:
@@ -88,21 +97,22 @@ def _number(value: numbers.Integral | float | Decimal, path: str) -> int | float
     return str(value) if isinstance(value, Decimal) else float(value)
 
 
-def _container(value: Any, path: str, parents: tuple[int, ...]) -> Any:
+def _container(value: Any, path: str, parents: tuple[int, ...], has_forms: bool) -> Any:
     if id(value) in parents:
         raise invalid(path, "contains itself")
     if len(parents) == DEPTH_MAX:
         raise invalid(path, f"is nested deeper than {DEPTH_MAX} levels")
     if is_model(type(value)):
-        return _encode(_dump(value, path), path, parents)
+        return _encode(_dump(value, path), path, parents, has_forms)
     parents = (*parents, id(value))
     if isinstance(value, list | tuple):
-        return [_encode(item, f"{path}[{at}]", parents) for at, item in enumerate(value)]
+        return [_encode(item, f"{path}[{at}]", parents, has_forms) for at, item in enumerate(value)]
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, Mapping):
         members = ((_key(key, path), member) for key, member in value.items())
-        return {key: _encode(member, member_path(path, key), parents) for key, member in members}
+        written = {key: _encode(member, member_path(path, key), parents, has_forms) for key, member in members}
+        return write_escaped(encode(value, path)) if has_forms and is_form(written) else written
     advice = next(advice for kinds, advice in _ADVICE if isinstance(value, kinds))
     raise invalid(path, f"is of type {type(value).__name__}, which JSON cannot hold: {advice}")
 
@@ -117,15 +127,33 @@ def _key(key: object, path: str) -> str:
 def _dump(model: Any, path: str) -> Any:
     """The JSON of a model, under the same checks as other values."""
     try:
-        times = {}
-        for leaf, where in _leaves(model.model_dump(by_alias=True), path):
+        times, has_bytes = {}, False
+        fields = model.model_dump(by_alias=True)
+        for leaf, where in _leaves(fields, path):
             _refuse_loss(leaf, where)
+            has_bytes = has_bytes or isinstance(leaf, _BYTES)
             if isinstance(leaf, datetime) and not _has_plain_offset(leaf):
                 times[leaf.isoformat()] = times[adapter(datetime).dump_python(leaf, mode="json")] = leaf
-        written = model.model_dump(mode="json", by_alias=True)
+        try:
+            written = model.model_dump(mode="json", by_alias=True)
+        except ValueError:
+            # Pydantic writes bytes as text, and programs rely on that. It fails for those that are no UTF-8.
+            if not has_bytes:
+                raise
+            written = _around_bytes(fields)
     except (ValueError, TypeError) as error:
         raise invalid(path, f"cannot be written as JSON: {error}") from error
     return _with_times(written, times, path) if times else written
+
+
+def _around_bytes(value: Any) -> Any:
+    """What pydantic writes as JSON, except that bytes stay."""
+    if isinstance(value, Mapping):
+        keys = adapter(Any).dump_python(dict.fromkeys(value), mode="json")
+        return dict(zip(keys, map(_around_bytes, value.values()), strict=True))
+    if isinstance(value, list | tuple | set | frozenset | deque):
+        return [_around_bytes(item) for item in value]
+    return value if isinstance(value, _BYTES) else adapter(Any).dump_python(value, mode="json")
 
 
 def _leaves(value: Any, path: str) -> Iterator[tuple[Any, str]]:
@@ -161,4 +189,4 @@ def _with_times(value: Any, times: dict[str, datetime], path: str) -> Any:
         }
     if isinstance(value, list):
         return [_with_times(item, times, f"{path}[{at}]") for at, item in enumerate(value)]
-    return _time(times[value], path) if value in times else value
+    return _time(times[value], path) if isinstance(value, str) and value in times else value

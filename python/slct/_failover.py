@@ -96,7 +96,7 @@ class Failover:
 
     def attempt(self, now: float) -> Attempt:
         wait = max(0, self._leg_end - now) if self._request.waits_again or not self._is_repeated else 0
-        limit = min(wait + ATTEMPT_MAX, self._deadline - now)
+        limit = min(wait + ATTEMPT_MAX, self._deadline - now) + self._request.transfer
         return Attempt(self._endpoint, wait, limit, now - self._began)
 
     def judge(self, outcome: Response | Failed, now: float) -> Answer | Pause:
@@ -107,7 +107,7 @@ class Failover:
         if _is_too_old(outcome):
             self._nodes.leave(self._endpoint)
             raise _too_old_error(self._endpoint)
-        read = read_response(self._endpoint, outcome)
+        read = read_response(self._endpoint, outcome, is_download=self._request.is_download)
         if isinstance(read, Failed):
             # The order stays: during an election all healthy nodes refuse, and the frozen leader would be left over.
             return self._pause(read, now)
@@ -171,9 +171,11 @@ def _too_old_error(endpoint: str) -> SlctError:
     )
 
 
-def read_response(endpoint: str, response: Response) -> Any:
+def read_response(endpoint: str, response: Response, *, is_download: bool = False) -> Any:
     """The body of a success, the SlctError of a final refusal, or Failed."""
     status, headers = response.status, response.headers
+    if is_download and status == 200:
+        return response.content
     error = SlctError("bad_answer", f"{endpoint} gave an answer of status {status} that is not the service's", status)
     try:
         body = json.loads(response.content)

@@ -1,17 +1,24 @@
-"""Holds one task while its function runs: renews the lease, applies the time limits, and reports the outcome."""
+"""Holds one task while its function runs: renews the lease, applies the time limits, and reports the outcome.
+
+A large input and a large result are transferred under the same lease.
+"""
 
 import asyncio
 import logging
 import math
 import threading
 import time
+from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
 from ._activity import RELEASED, Activity, Execution, Outcome, Runner, failed
 from ._errors import SlctError
+from ._forms import forms_in
+from ._large import Large, without_store
 from ._queues import Requests
 from ._task import Task
+from ._transfers import Transfers
 from ._transport import Transport
 
 log = logging.getLogger("slct.worker")
@@ -22,17 +29,23 @@ RENEW_EVERY = 1.0
 REPORT_MIN = 5.0
 # At the end of the grace, a function has so long to notice its cancellation before another worker gets the task.
 CLEANUP_MAX = 1.0
+# A task whose input cannot be read is kept so long, or the next poll would bring it again at once.
+UNREADABLE_PAUSE = 2.0
+# A download gets this share of the time of an attempt. A release after that time would count as a timeout.
+DOWNLOAD_SHARE = 0.8
 
+_NOT_BEGUN = Outcome("release", {"Begun": False})
 _LOST = frozenset({"lock_error", "not_found", "ended"})
 
 
 class Lease:
     """Only `_beat` is called from other threads than that of `_background`."""
 
-    def __init__(self, wire: dict[str, Any], requests: Requests, transport: Transport) -> None:
+    def __init__(self, wire: dict[str, Any], requests: Requests, transport: Transport, transfers: Transfers) -> None:
         self._wire = wire
         self._requests = requests
         self._transport = transport
+        self._transfers = transfers
         self._cancelled = threading.Event()
         self._task = Task(
             id=requests.namespace.local(wire["ID"]),
@@ -57,12 +70,15 @@ class Lease:
         # Replaces the outcome of the function.
         self._verdict: Outcome | None = None
         self._evicted: asyncio.Future[None] = self._loop.create_future()
+        self._execution: Execution | None = None
+        self._transfer: asyncio.Task[Any] | None = None
+        # The result, if it is large.
+        self._large: Large | None = None
 
     def start(self, runner: Runner, activity: Activity) -> "asyncio.Future[Outcome]":
         """The future is done when the function has returned, which may be long after `hold`."""
         log.debug("Attempt %d of %s (%s) begins", self._task.attempt, self._task.activity, self._task.id)
-        self._execution: Execution = runner.start(activity, self._wire.get("Input"), self._task)
-        self._ended = asyncio.wrap_future(self._execution.ended)
+        self._ended = asyncio.create_task(self._perform(runner, activity))
         return self._ended
 
     async def hold(self) -> bool:
@@ -80,6 +96,54 @@ class Lease:
         """Gives the task to another worker, unless its function has returned."""
         self._evicted.set_result(None)
 
+    async def _perform(self, runner: Runner, activity: Activity) -> Outcome:
+        input = self._wire.get("Input")
+        if any(forms_in(input)):
+            try:
+                input = await self._transferring(self._download(input))
+            except (SlctError, asyncio.TimeoutError, asyncio.CancelledError):
+                return _NOT_BEGUN
+        if self._task.cancelled:
+            return _NOT_BEGUN
+        self._execution = runner.start(activity, input, self._task)
+        outcome = await asyncio.wrap_future(self._execution.ended)
+        large = outcome.body.get("Output")
+        return await self._upload(large) if isinstance(large, Large) else outcome
+
+    async def _download(self, input: Any) -> Any:
+        left = (self._timeout_end - time.monotonic()) * DOWNLOAD_SHARE
+        try:
+            return await asyncio.wait_for(self._transfers.get(input), None if left == math.inf else left)
+        except asyncio.TimeoutError:
+            log.warning("Task %s is released: its input has not arrived within its timeout", self._task.id)
+            raise
+        except SlctError as error:
+            log.error("Task %s is released: %s", self._task.id, error)
+            await asyncio.sleep(min(UNREADABLE_PAUSE, (self._timeout_end - time.monotonic()) * DOWNLOAD_SHARE))
+            raise
+
+    async def _upload(self, large: Large) -> Outcome:
+        if self._task.cancelled:
+            return RELEASED
+        self._large = large
+        try:
+            return Outcome("complete", {"Output": await self._transferring(self._transfers.put(large))})
+        except SlctError as error:
+            log.error("The store refuses the result of %s: %s", self._task.id, error)
+            return failed(error.code, f"The result cannot be stored: {error.message}", is_final=True)
+        except asyncio.CancelledError:
+            return RELEASED
+
+    async def _transferring(self, transfer: Coroutine[Any, Any, Any]) -> Any:
+        """Its time does not count as silence of the function. `_cancel` cancels it."""
+        self._transfer = asyncio.create_task(transfer)
+        self._beat(None)
+        try:
+            return await self._transfer
+        finally:
+            self._transfer = None
+            self._beat(None)
+
     def _beat(self, details: Any) -> None:
         is_first_unsent = self._last_beat is self._sent_beat
         self._last_beat = time.monotonic(), self._last_beat[1] if details is None else details
@@ -89,7 +153,10 @@ class Lease:
     def _cancel(self) -> None:
         if not self._cancelled.is_set():
             self._cancelled.set()
-            self._execution.interrupt()
+            if self._transfer is not None:
+                self._transfer.cancel()
+            elif self._execution is not None:
+                self._execution.interrupt()
 
     async def _outcome(self, renewing: "asyncio.Task[str]") -> Outcome | None:
         events: list[asyncio.Future[Any]] = [self._ended, self._evicted, renewing]
@@ -104,7 +171,7 @@ class Lease:
             if self._evicted.done():
                 self._cancel()
                 await asyncio.wait([self._ended], timeout=CLEANUP_MAX)
-                return self._verdict or RELEASED
+                return self._verdict or (_NOT_BEGUN if self._execution is None else RELEASED)
             left = min(self._timeout_end, silence_end, now + self._requests.lease) - now
             await asyncio.wait(events, timeout=left, return_when=asyncio.FIRST_COMPLETED)
         return self._verdict or self._ended.result()
@@ -122,6 +189,8 @@ class Lease:
         every = min(RENEW_EVERY, self._requests.lease / 4, self._silence_max / 4)
         while True:
             await asyncio.sleep(every / 2)
+            if self._transfer is not None:
+                self._beat(None)
             if self._last_beat is self._sent_beat:
                 # The lease ends with the limit for heartbeats, so one that comes late must not wait for the next turn.
                 self._has_beaten.clear()
@@ -163,8 +232,9 @@ class Lease:
             except SlctError as error:
                 if error.status not in (400, 413) or outcome.action == "release":
                     raise
-                log.error("The service refuses the outcome of %s: %s", self._task.id, error)
-                await self._send(_in_place_of(outcome, error))
+                refusal = without_store(self._large, error) if self._large and error.status == 413 else error
+                log.error("The service refuses the outcome of %s: %s", self._task.id, refusal)
+                await self._send(_in_place_of(outcome, refusal))
         except SlctError as error:
             log.warning("The outcome of %s is not stored: %s", self._task.id, error)
             return False

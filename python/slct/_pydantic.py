@@ -75,12 +75,17 @@ def knows(thing: Any) -> bool:
 
 def read(value: Any, hint: Any) -> Any:
     form = form_of(hint)
-    if is_model(form.kind) and not rules(hint):
-        return form.kind.model_validate_json(json.dumps(value))
     if is_record(form.kind) and not is_model(form.kind) and rewrites_input(form.kind) and isinstance(value, dict):
         # Such a validator of a dataclass expects the arguments of a call.
         return check(form.kind(**value), hint)
-    return adapter(hint).validate_json(json.dumps(value))
+    try:
+        text = json.dumps(value)
+    except TypeError:
+        # It has bytes. Its other parts are still JSON, such as text for a date, which a strict type would refuse.
+        return adapter(hint).validate_python(value, strict=False)
+    if is_model(form.kind) and not rules(hint):
+        return form.kind.model_validate_json(text)
+    return adapter(hint).validate_json(text)
 
 
 def check(value: Any, hint: Any) -> Any:

@@ -36,6 +36,12 @@ class Request:
     limit: float = math.inf
     # It does not queue for a connection, because a lease depends on it.
     is_urgent: bool = False
+    # The bytes of an upload, in place of `body`.
+    content: bytes | None = field(default=None, repr=False)
+    # The body of its answer is bytes, and not JSON.
+    is_download: bool = False
+    # The seconds that each attempt gets on top, for the size of an upload or a download.
+    transfer: float = 0
 
 
 @dataclass(frozen=True)
@@ -51,6 +57,13 @@ class Answer:
 
 Call: TypeAlias = Generator[Request, Answer, T]
 """A call without its I/O. It yields requests, and is sent their answers. A refusal is raised at the yield."""
+
+
+def resume(call: Call[T], answer: Answer | SlctError | None) -> Request:
+    """The next request of a call, or with None its first one. Raises StopIteration with its result."""
+    if isinstance(answer, SlctError):
+        return call.throw(answer)
+    return next(call) if answer is None else call.send(answer)
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from ._answers import Record, RunInfo, StatusFilter, read
 from ._decode import decode
 from ._encode import encode
 from ._errors import Failure, SlctError
+from ._large import Sending, pack, receive
 from ._request import Call, Duration, Namespace, Request, check_type, given, instant, milliseconds, once, seconds
 from ._workflows.definitions import Workflow
 
@@ -53,8 +54,10 @@ def start(
     """
     workflow, version, returns = _target(workflow, version)
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
-    body = _start_body(input, version, start_at, timeout, labels, priority, headers) | given(Activity=activity)
-    answer = yield Request("PUT", namespace.path("run", run_id), body=body)
+    path, sending = namespace.path("run", run_id), Sending(namespace)
+    body = _start_options(version, start_at, timeout, labels, priority, headers) | given(Activity=activity)
+    body["Input"] = yield from sending.write(pack(input, "input", f"The input of {run_id}"))
+    answer = yield from sending.send(Request("PUT", path, body=body))
     return Started(run_id, answer.status == 201 or id is None, returns)
 
 
@@ -84,9 +87,12 @@ def start_and_tell(
     if id is None:
         raise TypeError("start_and_tell needs the key of the run as id")
     run_id = f"{workflow}/{id}"
-    first = _start_body(input, version, start_at, timeout, labels, priority, headers)
-    body = _tell_body(inbox, data, headers) | given(Start=first, IfEnded=if_ended)
-    answer = yield Request("POST", namespace.path("run", run_id, "tell"), body=body, headers=once(request_id))
+    path, sending = namespace.path("run", run_id, "tell"), Sending(namespace)
+    first = _start_options(version, start_at, timeout, labels, priority, headers)
+    packed = pack(input, "input", f"The input of {run_id}")
+    body = (yield from _tell_body(sending, inbox, data, headers)) | given(Start=first, IfEnded=if_ended)
+    first["Input"] = yield from sending.write(packed)
+    answer = yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
     return Started(run_id, answer.body["Created"], returns)
 
 
@@ -112,8 +118,7 @@ def _target(workflow: str | Workflow[Any, Any], version: str | int | None) -> tu
     return workflow, version, Any
 
 
-def _start_body(
-    input: object,
+def _start_options(
     version: str | int | None,
     start_at: datetime | None,
     timeout: Duration | None,
@@ -121,7 +126,7 @@ def _start_body(
     priority: int | None,
     headers: Mapping[str, str] | None,
 ) -> dict[str, Any]:
-    options = given(
+    return given(
         CodeVersion=None if version is None else str(version),
         StartAt=instant(start_at),
         Timeout=milliseconds(timeout),
@@ -129,11 +134,15 @@ def _start_body(
         Priority=priority,
         Headers=encode(headers, "headers"),
     )
-    return {"Input": encode(input, "input"), **options}
 
 
-def _tell_body(inbox: str, data: object, headers: Mapping[str, str] | None) -> dict[str, Any]:
-    return {"Inbox": inbox, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
+def _tell_body(sending: Sending, inbox: str, data: object, headers: Mapping[str, str] | None) -> Call[dict[str, Any]]:
+    body = {"Inbox": inbox, **given(Headers=encode(headers, "headers"))}
+    return body | {"Data": (yield from sending.write(pack(data, "data", f"The signal {inbox}")))}
+
+
+def read_value(wire: Any, returns: Any, path: str) -> Call[Any]:
+    return decode((yield from receive(wire)), returns, path)
 
 
 def get(namespace: Namespace, id: str) -> Call[RunInfo]:
@@ -152,7 +161,7 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
         run = read(RunInfo, answer.body, namespace)
         left -= answer.elapsed
         if run.status in _ENDED:
-            return _output(run, returns)
+            return (yield from read_value(_output(run), returns, "result"))
         if left <= 0 or (run.status == "paused" and run.problem):
             reason = run.problem.message if run.problem else run.paused_reason
             message = f"Run {id} is {run.status}" + (f": {reason}" if reason else "")
@@ -161,12 +170,12 @@ def result(namespace: Namespace, id: str, returns: Any, timeout: Duration | None
         query = {"after": run.version} if run.status == "paused" else {"until": "ended"}
 
 
-def _output(run: RunInfo, returns: Any) -> Any:
+def _output(run: RunInfo) -> Any:
     if run.codec is not None:
         raise SlctError("encoded", f"Run {run.id} is {run.status}, but the codec {run.codec} hides its result")
     if run.status != "completed":
         raise run.error or Failure(f"Run {run.id} is {run.status}", run.status)
-    return decode(run.output, returns, "result")
+    return run.output
 
 
 def tell(
@@ -179,8 +188,9 @@ def tell(
     request_id: str | None = None,
 ) -> Call[None]:
     """Stores a signal for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
-    body = _tell_body(inbox, data, headers)
-    yield Request("POST", namespace.path("run", id, "tell"), body=body, headers=once(request_id))
+    path, sending = namespace.path("run", id, "tell"), Sending(namespace)
+    body = yield from _tell_body(sending, inbox, data, headers)
+    yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
 
 
 def ask(
@@ -196,16 +206,19 @@ def ask(
 ) -> Call[Any]:
     if isinstance(returns, int | float):
         raise TypeError(f"ask takes the type of the answer after the value. For a time limit, write timeout={returns}")
-    path = namespace.path("run", id, "ask")
-    body = {"Name": name, "Data": encode(data, "data"), **given(Headers=encode(headers, "headers"))}
+    path, sending = namespace.path("run", id, "ask"), Sending(namespace)
+    body = {"Name": name, **given(Headers=encode(headers, "headers"))}
+    body["Data"] = yield from sending.write(pack(data, "data", f"The request {name}"))
     try:
         # An attempt that has no time left must say so, because this route waits by default.
-        answer = yield Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
+        answer = yield from sending.send(
+            Request("POST", path, {"wait": 0}, body, once(request_id), wait=seconds(timeout))
+        )
     except SlctError as error:
         if error.code == "refused":
             raise Failure(error.message, error.details.get("reason") or error.code) from None
         raise
-    return decode(answer.body["Data"], returns, "answer")
+    return (yield from read_value(answer.body["Data"], returns, "answer"))
 
 
 def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout: Duration | None) -> Call[Any]:

@@ -16,6 +16,7 @@ from ._activity import Activity, Runner
 from ._errors import SlctError
 from ._lease import CLEANUP_MAX, Lease
 from ._queues import POLL_TASKS_MAX, Requests, write_serves
+from ._transfers import Transfers
 from ._transport import Transport
 
 log = logging.getLogger("slct.worker")
@@ -39,12 +40,14 @@ class Session:
         queues: Mapping[str, Mapping[str, Activity]],
         requests: Requests,
         transport: Transport,
+        transfers: Transfers,
         runner: Runner,
         concurrency: int,
     ) -> None:
         self._queues = queues
         self._requests = requests
         self._transport = transport
+        self._transfers = transfers
         self._runner = runner
         self._free = concurrency
         self._freed = asyncio.Event()
@@ -133,7 +136,7 @@ class Session:
         if self._free == 0 or self._stopping.is_set():
             return False
         self._free -= 1
-        lease = Lease(task, self._requests, self._transport)
+        lease = Lease(task, self._requests, self._transport, self._transfers)
         ended = lease.start(self._runner, self._queues[queue][task["Activity"]])
         self._held[task["Lock"]] = lease, asyncio.create_task(self._hold(task["Lock"], lease, ended))
         return True

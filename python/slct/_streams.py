@@ -7,6 +7,7 @@ from urllib.parse import quote
 
 from ._decode import decode
 from ._errors import SlctError
+from ._forms import revive
 from ._request import Call, Namespace, Request, given
 
 T = TypeVar("T")
@@ -57,7 +58,7 @@ class Reader:
         return [
             Published(
                 offset=one["Offset"],
-                value=decode(one["Value"], returns, f"value {one['Offset']}"),
+                value=decode(revive(one["Value"]), returns, f"value {one['Offset']}"),
                 step=one["Step"],
                 step_name=one["StepName"],
                 attempt=one["Attempt"],

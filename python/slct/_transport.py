@@ -10,6 +10,7 @@ import os
 import time
 import uuid
 from collections import defaultdict
+from collections.abc import AsyncIterator
 from dataclasses import replace
 from random import SystemRandom
 from urllib.parse import quote, urlencode
@@ -35,6 +36,7 @@ IDLE_MAX = 60.0
 IDLE_CONNECTIONS_MAX = 64
 # Requests that wait at a node do not count: they could hold up the request that they wait for.
 REQUESTS_MAX = 64
+CHUNK_BYTES = 256 * 1024
 
 
 class Transport:
@@ -152,13 +154,23 @@ class Transport:
         return isinstance(outcome, Response) and outcome.headers.get("slct-ready") != "false"
 
 
+async def _chunks(content: bytes) -> AsyncIterator[bytes]:
+    """Each layer below would copy the whole of an upload."""
+    for at in range(0, len(content), CHUNK_BYTES):
+        yield content[at : at + CHUNK_BYTES]
+
+
 def _to_httpx(url: str, request: Request, attempt: Attempt, headers: dict[str, str]) -> httpx.Request:
     wait = {"wait": f"{attempt.wait:.3f}"} if attempt.wait else {}
     query = urlencode({**request.query, **wait}, doseq=True, quote_via=quote)
+    target = f"{url}{request.path}{query and '?'}{query}"
+    if request.content is not None:
+        about = {"content-type": "application/octet-stream", "content-length": str(len(request.content))}
+        return httpx.Request(request.method, target, headers=headers | about, content=_chunks(request.content))
     body = request.body(attempt.elapsed) if callable(request.body) else request.body
     return httpx.Request(
         request.method,
-        f"{url}{request.path}{query and '?'}{query}",
+        target,
         headers={**headers, **request.headers, **({} if body is None else {"content-type": "application/json"})},
         content=None if body is None else to_bytes(body),
     )

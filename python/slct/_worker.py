@@ -25,6 +25,7 @@ from ._request import Duration, check_type, given, milliseconds, seconds
 from ._session import Session
 from ._settings import read_hosts
 from ._threads import DaemonExecutor
+from ._transfers import Transfers
 from ._workflows.definitions import Batch, Debounce, Definitions, Schedule, Workflow
 from ._workflows.service import Service, Setup
 from ._workflows.step_runner import read_fakes
@@ -152,9 +153,12 @@ class Worker:
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
         requests = Requests(self._client._namespace, name, self._lease or LEASE)
-        parts: list[Session | Service] = [] if self._setup is None else [Service(self._setup, name, self._grace)]
+        transfers = Transfers(transport, self._client._namespace)
+        parts: list[Session | Service] = (
+            [] if self._setup is None else [Service(self._setup, name, self._grace, transfers)]
+        )
         if self._queues:
-            parts.append(Session(self._queues, requests, transport, runner, self._concurrency))
+            parts.append(Session(self._queues, requests, transport, transfers, runner, self._concurrency))
         self._parts = parts
         if self._is_stopped:
             return

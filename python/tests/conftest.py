@@ -9,7 +9,7 @@ import pytest
 
 import slct
 from programs import ROOT, Cluster, running
-from pytest_slct import slct_cluster  # noqa: F401
+from pytest_slct import pytest_configure, slct_cluster  # noqa: F401
 from slct.testing import Server
 
 # Workflows need Python 3.11.
@@ -30,6 +30,15 @@ def cluster(tmp_path_factory):
         Cluster(tmp_path_factory.mktemp("cluster")) as cluster,
         running("node", ROOT / "dist/test/e2e/clients/python-callers.js", *cluster.endpoints),
     ):
+        yield cluster
+
+
+@pytest.fixture(scope="session")
+def node_with_store(tmp_path_factory):
+    """One real node. Its `folder` has the large values."""
+    folder = tmp_path_factory.mktemp("values")
+    with Cluster(tmp_path_factory.mktemp("node"), "--values-to", folder.as_uri(), nodes=1) as cluster:
+        cluster.folder = folder
         yield cluster
 
 

@@ -52,13 +52,13 @@ def free_ports(count):
 
 
 class Cluster(ExitStack):
-    """Three nodes, started by the script of `npm start`."""
+    """Nodes, started by the script of `npm start`."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, *flags, nodes=3):
         super().__init__()
         self._directory = directory
         self._nodes = {}
-        self._start("--nodes", "3", "--port", str(free_ports(3)))
+        self._start("--nodes", str(nodes), "--port", str(free_ports(nodes)), *flags)
         self.endpoints = [node["api"] for node in self._nodes.values()]
 
     def leader(self):

@@ -27,12 +27,13 @@ _EPOCH = datetime.fromtimestamp(0, timezone.utc)
 class Cluster:
     """The service in memory. Its time stands still until the test moves it, or waits for something."""
 
-    def __init__(self, server: Control, seed: int) -> None:
-        self.url: str = server.call("clusters", Seed=seed)["URL"]
+    def __init__(self, server: Control, seed: int, large_values: bool = False) -> None:
+        self.url: str = server.call("clusters", Seed=seed, LargeValues=large_values)["URL"]
         """For clients of your application."""
         self.patience: float = 60
         """The real seconds for which the test waits for one step. Time in a debugger does not count."""
         self._server = server
+        self._large_values = large_values
         self._workers: list[TestWorker] = []
         self._patience = Patience()
         self._control = Control(self.url, self._watch)
@@ -128,7 +129,7 @@ class Cluster:
         new = [deploy] if isinstance(deploy, Workflow) else list(deploy)
         after = [*new, *(one for one in before if one.name not in {other.name for other in new})]
         options = given(Runs=runs, Seed=seed, Plan=plan, FailSteps=step_names(fail_steps), Cancel=cancel)
-        with Cluster(self._server, seed) as stage:
+        with Cluster(self._server, seed, self._large_values) as stage:
             stage.patience = self.patience
             start = functools.partial(stage.worker, steps=steps, batches=batches, guard=guard)
             options["Worker"] = start(before, activities=activities).name

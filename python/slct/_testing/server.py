@@ -53,9 +53,14 @@ class Server:
                 raise ServerError(f"`{shlex.join(command)}` has not started. Is it too old? {_HELP}\n{said}")
         self._control = Control(url)
 
-    def cluster(self, *, seed: int = 1) -> Cluster:
-        """Makes an empty cluster. `seed` decides which of several ready cases fires."""
-        return Cluster(self._control, seed)
+    def cluster(self, *, seed: int = 1, large_values: bool = False) -> Cluster:
+        """Makes an empty cluster.
+
+        Args:
+            seed: Decides which of several ready cases fires.
+            large_values: It has a store in memory, as nodes with `--values-to` have one.
+        """
+        return Cluster(self._control, seed, large_values)
 
     def close(self) -> None:
         self._control.close_now()

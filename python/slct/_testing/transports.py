@@ -42,7 +42,7 @@ class Plain(Transport):
             response = await self._once(_with_id(request), min(request.wait, 45), 0)
         finally:
             self._open.discard(task)
-        if isinstance(body := self._read(response), SlctError):
+        if isinstance(body := self._read(request, response), SlctError):
             raise body
         if request.path.endswith("/poll"):
             self.on_poll(request.path)
@@ -62,8 +62,8 @@ class Plain(Transport):
             raise outcome.error
         return outcome
 
-    def _read(self, response: Response) -> Any:
-        body = read_response(self._url, response)
+    def _read(self, request: Request, response: Response) -> Any:
+        body = read_response(self._url, response, is_download=request.is_download)
         return body.error if isinstance(body, Failed) else body
 
 
@@ -91,7 +91,7 @@ class Control(Plain):
             headers = {**request.headers, "slct-test-wait": "forever" if left is None else str(left)}
             response = await self._watched(self._once(replace(request, headers=headers), 0, waited))
             waited += int(response.headers.get("slct-test-waited", 0)) / 1000
-            if not isinstance(body := self._read(response), SlctError):
+            if not isinstance(body := self._read(request, response), SlctError):
                 return Answer(response.status, body, response.headers.get("slct-warning"), waited, False)
             is_early = "slct-test-waited" in response.headers and milliseconds(wait - waited) != 0
             if not (is_early and _is_end_of_wait(body)):

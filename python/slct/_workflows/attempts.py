@@ -13,8 +13,11 @@ from contextlib import suppress
 from typing import Any
 
 from .._errors import SlctError
+from .._forms import to_json
+from .._large import Large, size_text, without_store
+from .._transfers import Transfers, is_lasting
 from .branches import Wire
-from .executions import ENVELOPE_BYTES, to_json
+from .executions import ENVELOPE_BYTES
 from .mailbox import Mailbox
 from .session import Session
 from .step_context import StepContext
@@ -57,6 +60,7 @@ class Attempt:
         self._unconfirmed_bytes = 0
         self._details = b""
         self._has_beaten = False
+        self._has_returned = False
 
     def heartbeat(self, details: Any) -> None:
         if details is not None:
@@ -75,6 +79,19 @@ class Attempt:
                 stored.set_running_or_notify_cancel()
             self._io.post(self._publish, fields, stored)
         return stored
+
+    async def upload(self, outcome: Wire, transfers: Transfers) -> Wire:
+        """The outcome with JSON for its large value. The limits of the step do not count this time."""
+        large: Large = outcome["Value"]
+        self._has_returned = True
+        self._send(b"returned", b"")
+        try:
+            written = {**outcome, "Value": await transfers.put(large, lambda: self.step.cancelled)}
+        except SlctError as error:
+            return _final(error) if is_lasting(error) else CANCELLED
+        if len(to_json(written)) <= self._bytes_max:
+            return written
+        return _final(without_store(large, SlctError("too_large", f"the limit is {size_text(self._bytes_max)}")))
 
     def end(self, outcome: Wire) -> None:
         if self.outcome is None:
@@ -99,6 +116,8 @@ class Attempt:
             self._send(b"heartbeat", self._details)
         if self.outcome is not None:
             self._send_outcome(self.outcome)
+        elif self._has_returned:
+            self._send(b"returned", b"")
         return self._published is not None
 
     def on_stored(self) -> None:
@@ -146,8 +165,14 @@ class Attempt:
         self._send(b"ended", fields and b"," + fields)
 
 
+def _final(error: SlctError) -> Wire:
+    return {"Error": {"Message": error.message, "Code": error.code}, "Final": True}
+
+
 class Attempts:
-    def __init__(self, runner: StepRunner, io: Mailbox) -> None:
+    def __init__(self, runner: StepRunner, io: Mailbox, transfers: Transfers) -> None:
+        self._transfers = transfers
+        self._uploads: set[asyncio.Task[None]] = set()
         self._runner = runner
         self._io = io
         # Those of this session by `N`, and those of earlier ones by `ID`.
@@ -213,6 +238,17 @@ class Attempts:
                 await asyncio.wait_for(self._is_idle.wait(), timeout)
 
     def _on_end(self, attempt: Attempt, outcome: Wire) -> None:
+        if isinstance(outcome.get("Value"), Large):
+            upload = asyncio.create_task(self._upload(attempt, outcome))
+            self._uploads.add(upload)
+            upload.add_done_callback(self._uploads.discard)
+        else:
+            self._end(attempt, outcome)
+
+    async def _upload(self, attempt: Attempt, outcome: Wire) -> None:
+        self._end(attempt, await attempt.upload(outcome, self._transfers))
+
+    def _end(self, attempt: Attempt, outcome: Wire) -> None:
         attempt.end(outcome)
         self._running -= 1
         if not self._running:

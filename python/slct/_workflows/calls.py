@@ -9,6 +9,7 @@ from .._cases import Case
 from .._decode import decode
 from .._encode import encode
 from .._errors import Failure
+from .._large import pack
 from .._request import Duration, given, instant, milliseconds
 from .branches import Wire, branch_for
 from .definitions import Workflow
@@ -141,7 +142,7 @@ def _write_start(target: object, input: object, options: CallOptions) -> Wire:
     )
     return given(
         Name=target,
-        Value=encode(input, "input"),
+        Value=pack(input, "input", f"The input of {target}"),
         Version=None if version is None else str(version),
         Queue=options.get("queue"),
         Options=encode(written, "options") or None,
@@ -159,7 +160,9 @@ def result(id: str, returns: Any = Any) -> Case[Any]:
 
 def tell(id: str, inbox: str, data: object = None) -> Awaitable[None]:
     """Sends a signal to the run with this ID."""
-    return Issued("tell", {"ID": id, "Name": inbox, "Value": encode(data, "data")}, _nothing, numbers=2)
+    return Issued(
+        "tell", {"ID": id, "Name": inbox, "Value": pack(data, "data", f"The signal {inbox}")}, _nothing, numbers=2
+    )
 
 
 @overload
@@ -170,7 +173,7 @@ def ask(
 ) -> Awaitable[Any]: ...
 def ask(id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None) -> Any:
     """Sends a request to the run with this ID. That has the time `wait` to take it, and then any time to answer."""
-    members = given(ID=id, Name=name, Value=encode(data, "data"), Wait=milliseconds(wait))
+    members = given(ID=id, Name=name, Value=pack(data, "data", f"The request {name}"), Wait=milliseconds(wait))
     return Issued("ask", members, lambda _, answer: decode(answer, returns, "answer"), numbers=3)
 
 
@@ -190,7 +193,7 @@ def promise(returns: Any = Any) -> Any:
 
 def resolve(promise: str, value: object = None) -> Awaitable[None]:
     """Resolves the promise that has this `id`."""
-    return Issued("resolve", {"ID": promise, "Value": encode(value, "value")}, _nothing)
+    return Issued("resolve", {"ID": promise, "Value": pack(value, "value", "The value of a promise")}, _nothing)
 
 
 def reject(promise: str, error: BaseException | str) -> Awaitable[None]:

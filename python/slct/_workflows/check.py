@@ -4,7 +4,7 @@ import asyncio
 import os
 import re
 import secrets
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from queue import SimpleQueue
 from typing import Any, Literal
@@ -12,10 +12,13 @@ from typing import Any, Literal
 from .. import _background
 from .._client import AsyncClient, Client
 from .._errors import SlctError
+from .._large import Large
 from .._request import given
 from .._settings import Settings, read_hosts
+from .._transfers import Transfers
 from .branches import Wire
 from .definitions import Batch, Debounce, Definitions, Workflow
+from .exchange import Exchange
 from .executions import Executions
 from .service import is_refusal
 from .session import Session
@@ -79,8 +82,9 @@ def check(
     settings = read_hosts(hosts, client._transport.settings, client._verify, os.environ)
     options = given(Types=_names(types), Ignore=_names(ignore), Samples=samples)
     declaration = definitions.declare() | given(Namespace=settings.namespace or None, Check=options)
+    transfers = _Downloads(client._transport, client._namespace)
     for endpoint in settings.endpoints:
-        outcome = _replay(endpoint, settings, definitions, declaration)
+        outcome = _replay(endpoint, settings, definitions, declaration, transfers)
         if not isinstance(outcome, SlctError):
             return _read(outcome)
         if is_refusal(error := outcome):
@@ -88,14 +92,28 @@ def check(
     raise error
 
 
+class _Downloads(Transfers):
+    """A check may only read. The host stores nothing of it, so a reference needs no object."""
+
+    async def put(self, large: Large, gives_up: Callable[[], bool] = lambda: False) -> Any:
+        return large.reference(f"slctv1~check~~0~{'0' * 24}~{large.sha256}")
+
+
 def _names(names: Sequence[str]) -> list[str] | None:
     return ([names] if isinstance(names, str) else list(names)) or None
 
 
-def _replay(endpoint: str, settings: Settings, definitions: Definitions, declaration: Wire) -> Wire | SlctError:
+def _replay(
+    endpoint: str, settings: Settings, definitions: Definitions, declaration: Wire, transfers: Transfers
+) -> Wire | SlctError:
     session = Session(endpoint, settings, f"check#{secrets.token_hex(4)}")
     messages: SimpleQueue[Wire | None] = SimpleQueue()
-    running = _background.submit(session.run(declaration, messages.put))
+    exchange = Exchange(transfers, messages.put, session.send)
+
+    def take(message: Wire) -> None:
+        (exchange.take if message["Is"] in ("turns", "forget") else messages.put)(message)
+
+    running = _background.submit(session.run(declaration, take))
     running.add_done_callback(lambda _: messages.put(None))
     executions = None
     try:
@@ -109,10 +127,11 @@ def _replay(endpoint: str, settings: Settings, definitions: Definitions, declara
                 return report
             elif message["Is"] in ("turns", "forget") and executions is not None:
                 for answer in executions.take(message):
-                    _background.loop().call_soon_threadsafe(session.send, answer)
+                    _background.loop().call_soon_threadsafe(exchange.answer, answer)
         return running.result()
     finally:
         running.cancel()
+        _background.loop().call_soon_threadsafe(exchange.close)
         if executions is not None:
             executions.forget_all()
 

@@ -9,7 +9,7 @@ from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar, overload
 
 from .._activity import resolve_hint, signature_of
 from .._decode import check_readable
-from .._encode import encode
+from .._encode import encode, encode_with_forms
 from .._errors import Failure, SlctError
 from .._request import Duration, check_type, given, milliseconds
 from .branches import Wire
@@ -197,7 +197,7 @@ class Schedule:
             labels=encode(self.labels, "labels"),
             headers=encode(self.headers, "headers"),
         )
-        return {**_declare(self.name, self.workflow, options), "Input": encode(self.input, "input")}
+        return {**_declare(self.name, self.workflow, options), "Input": encode_with_forms(self.input, "input")}
 
 
 @dataclass(frozen=True)

@@ -8,8 +8,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from .._encode import encode
 from .._errors import frames_of
+from .._large import pack
 from . import places
 from .blocking import invoke
 from .branches import Branch, Operation, Scope, Wire
@@ -167,7 +167,7 @@ class Execution:
 
     async def _run(self, start: Wire) -> Any:
         arguments = self._workflow.arguments(start.get("Input"))
-        return encode(await invoke(self._workflow.function, *arguments), "result")
+        return pack(await invoke(self._workflow.function, *arguments), "result", "The result of the run")
 
     def _begin(self, branch: Branch, code: Callable[[], Awaitable[Any]], ending: Wire) -> "asyncio.Task[Any]":
         scope = branch.scope

@@ -1,9 +1,11 @@
 """The executions of one session: answers `turns`, and keeps each answer within the size of a request."""
 
-import json
 import logging
-from typing import Any
+from dataclasses import dataclass
 
+from .._errors import SlctError
+from .._forms import is_reference, to_json
+from .._large import Large, size_text, without_store
 from .branches import Wire
 from .definitions import Definitions
 from .execution import Execution
@@ -22,11 +24,59 @@ _LAST = frozenset(
     {"spawn", "promise", "resolve", "tell", "ask", "cancel", "make", "close", "loop", "map", "next"}
     | {"interrupt", "refuse", "end", "bug"}
 )
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
 
 
-def to_json(value: Any) -> bytes:
-    return _encode(value).encode(errors="backslashreplace")
+def write_turns(n: int, turns: list[bytes]) -> bytes:
+    return b'{"Is":"turns","N":%d,"Turns":[%b]}' % (n, b",".join(turns))
+
+
+@dataclass(frozen=True)
+class Draft:
+    """An answer whose last turn has a `Large` as the value of a command."""
+
+    n: int
+    earlier: list[bytes]
+    commands: list[Wire]
+    # What the last turn may have.
+    bytes_max: int
+
+    def write(self, commands: list[Wire]) -> bytes:
+        """Takes the commands of the last turn with JSON for their values."""
+        written = _write(commands, self.bytes_max)
+        if isinstance(written, dict):
+            written = to_json([self._without_store(commands) or written])
+        return write_turns(self.n, [*self.earlier, written])
+
+    def _without_store(self, commands: list[Wire]) -> Wire | None:
+        """The `bug` for large values that have not become references."""
+        pairs = zip(self.commands, commands, strict=True)
+        inline = [one for one, sent in pairs if _is_large(one) and not is_reference(sent["Value"])]
+        if sum(len(one["Value"].content) for one in inline) < self.bytes_max // 2:
+            return None
+        largest = max(inline, key=lambda one: one["Value"].size)
+        refusal = SlctError("too_large", f"the code can send {size_text(self.bytes_max)} at once")
+        return write_bug(without_store(largest["Value"], refusal), largest.get("Place"))
+
+
+def _is_large(command: Wire) -> bool:
+    return isinstance(command.get("Value"), Large)
+
+
+def _write(commands: list[Wire], bytes_max: int) -> bytes | Wire:
+    """The JSON of a turn, or the `bug` that replaces it."""
+    try:
+        written = to_json(commands)
+    except (TypeError, ValueError) as error:
+        return write_bug(TypeError(f"A name or an option is no JSON: {error}"), commands[-1].get("Place"))
+    if len(written) <= bytes_max:
+        return written
+    largest = max(commands, key=lambda one: len(to_json(one)))
+    what = "its result" if largest["Do"] == "end" else f"a `{largest['Do']}`"
+    problem = (
+        f"The code sends {len(written)} bytes at once, and the limit is {bytes_max}. The largest part is "
+        f"{what}. Pass references to large values, and start many calls with slct.map"
+    )
+    return write_bug(ValueError(problem), largest.get("Place"))
 
 
 class Executions:
@@ -39,18 +89,18 @@ class Executions:
         # Those with a thread that the host may keep. The one that has waited longest comes first.
         self._threaded: dict[int, None] = {}
 
-    def take(self, message: Wire) -> list[bytes]:
+    def take(self, message: Wire) -> list[bytes | Draft]:
         """Takes `turns` or `forget`, and returns the messages for the host."""
         run = message["Run"]
         if message["Is"] == "forget":
             self._forget(run)
             return []
         try:
-            turns = self._run(message)
+            answer = self._run(message)
         except Exception as error:
             log.exception("A turn has failed outside of the workflow's code")
-            turns = [to_json([write_bug(error)])]
-        return [b'{"Is":"turns","N":%d,"Turns":[%b]}' % (message["N"], b",".join(turns)), *self._evict()]
+            answer = write_turns(message["N"], [to_json([write_bug(error)])])
+        return [answer, *self._evict()]
 
     def step(self, run: int, op: str) -> tuple[str, StepCall] | None:
         """The ID of the run, and what the step calls."""
@@ -67,23 +117,25 @@ class Executions:
         if (execution := self._all.pop(run, None)) is not None:
             execution.forget()
 
-    def _run(self, message: Wire) -> list[bytes]:
+    def _run(self, message: Wire) -> bytes | Draft:
         execution = self._execution(message)
         execution.is_replay, execution.moved = bool(message.get("Replay")), message.get("Moved")
         turns: list[bytes] = []
         size = 0
         for events in message["Turns"]:
             commands = execution.turn(events)
-            written = self._write(commands, self._bytes_max - size)
+            if any(map(_is_large, commands)):
+                return Draft(message["N"], turns, commands, self._bytes_max - size)
+            written = _write(commands, self._bytes_max - size)
             if isinstance(written, dict):
                 execution.forget()
-                return [*turns, to_json([written])]
+                return write_turns(message["N"], [*turns, to_json([written])])
             turns.append(written)
             size += len(written) + 1
             # An early stop leaves most of a request for the next turn, whose size is not known yet.
             if size > self._bytes_max // 8 or any(command["Do"] in _LAST for command in commands):
                 break
-        return turns
+        return write_turns(message["N"], turns)
 
     def _execution(self, message: Wire) -> Execution:
         run = message["Run"]
@@ -95,22 +147,6 @@ class Executions:
         elif run in self._threaded:
             self._threaded[run] = self._threaded.pop(run)
         return self._all[run]
-
-    def _write(self, commands: list[Wire], bytes_max: int) -> bytes | Wire:
-        """The JSON of a turn, or the `bug` that replaces it."""
-        try:
-            written = to_json(commands)
-        except (TypeError, ValueError) as error:
-            return write_bug(TypeError(f"A name or an option is no JSON: {error}"), commands[-1].get("Place"))
-        if len(written) <= bytes_max:
-            return written
-        largest = max(commands, key=lambda one: len(to_json(one)))
-        what = "its result" if largest["Do"] == "end" else f"a `{largest['Do']}`"
-        problem = (
-            f"The code sends {len(written)} bytes at once, and the limit is {self._bytes_max}. The largest part is "
-            f"{what}. Pass references to large values, and start many calls with slct.map"
-        )
-        return write_bug(ValueError(problem), largest.get("Place"))
 
     def _evict(self) -> list[bytes]:
         if len(self._threaded) <= THREADS_KEPT_MAX:

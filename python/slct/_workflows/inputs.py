@@ -4,7 +4,7 @@ from contextlib import suppress
 from typing import Any
 
 from .._decode import decode
-from .._encode import encode, invalid
+from .._encode import encode_with_forms, invalid
 from .._errors import SlctError
 from .._hints import form_of
 from .._shapes import fields, is_record
@@ -25,7 +25,7 @@ def decode_repeatably(value: Any, hint: Any, path: str) -> Any:
 
 def _json_of(value: Any) -> Any:
     with suppress(SlctError):
-        return encode(value, "")
+        return encode_with_forms(value, "")
     return None
 
 

@@ -10,8 +10,8 @@ from typing import Any, Generic, TypeVar, overload
 
 from .._activity import signature_of
 from .._decode import decode
-from .._encode import encode
 from .._hints import form_of
+from .._large import INLINE_STATE_BYTES_MAX, pack
 from .blocking import invoke
 from .branches import Branch, Operation, Scope, Wire, branch_for
 from .definitions import hint_of
@@ -44,7 +44,7 @@ def loop(body: Callable[[Any], Any], state: object) -> Pending[Any]:
     the body must not change variables outside of it.
     """
     place = branch_for("slct.loop").here()
-    return named(_Loop(body, place).run(encode(state, "state")), "slct.loop", place)
+    return named(_Loop(body, place).run(_pack_state(state)), "slct.loop", place)
 
 
 class _Loop:
@@ -112,8 +112,12 @@ class _Loop:
     async def _call(self, state: Any) -> Wire:
         result = await invoke(self._body, decode(state, self._state_hint, "state"))
         if isinstance(result, Done):
-            return {"Done": True, "Value": encode(result.value, "the result of the loop")}
-        return {"Value": encode(result, "state")}
+            return {"Done": True, "Value": pack(result.value, "the result of the loop", "The result of the loop")}
+        return {"Value": _pack_state(result)}
+
+
+def _pack_state(state: object) -> Any:
+    return pack(state, "state", "The state of the loop", INLINE_STATE_BYTES_MAX)
 
 
 def _result_hint(returns: Any) -> Any:

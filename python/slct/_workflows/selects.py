@@ -9,6 +9,7 @@ from .._cases import Case, Place, Selected, write_need
 from .._decode import decode
 from .._encode import encode
 from .._errors import Failure, SlctError, describe
+from .._large import pack
 from .._request import Namespace, milliseconds
 from .branches import Branch, Operation, Wire, branch_for
 from .failures import read_failure
@@ -30,7 +31,7 @@ class Request(Generic[T]):
     _op: str = field(default="", repr=False)
 
     def reply(self, value: object = None) -> None:
-        self._answer({"Value": encode(value, "the answer")})
+        self._answer({"Value": pack(value, "the answer", "The answer")})
 
     def refuse(self, message: str, code: str = "refused") -> None:
         """The caller gets a Failure with this message and code."""

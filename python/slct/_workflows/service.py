@@ -4,6 +4,7 @@ Workflow code and the coroutines of steps run in the event loop of the program. 
 """
 
 import asyncio
+import functools
 import logging
 import random
 import time
@@ -15,11 +16,14 @@ from typing import Any
 
 from .. import _background
 from .._errors import SlctError
+from .._forms import to_json
 from .._settings import Settings
+from .._transfers import Transfers
 from .attempts import Attempts
 from .branches import Wire
 from .definitions import Definitions
-from .executions import Executions, to_json
+from .exchange import Exchange
+from .executions import Executions
 from .mailbox import Mailbox
 from .session import Session
 from .step_runner import StepRunner
@@ -56,15 +60,16 @@ class Setup:
 class Service:
     """Make it in the event loop of the program."""
 
-    def __init__(self, setup: Setup, worker: str, grace: float) -> None:
+    def __init__(self, setup: Setup, worker: str, grace: float, transfers: Transfers) -> None:
         self._setup = setup
+        self._transfers = transfers
         self._declaration = setup.definitions.declare() | setup.options
         self._worker = worker
         self._grace = min(grace, GRACE_MAX)
         self._program = Mailbox(asyncio.get_running_loop())
         self._io = Mailbox(_background.loop())
         self._runner = StepRunner(self._program, self._io, setup.fakes)
-        self._attempts = Attempts(self._runner, self._io)
+        self._attempts = Attempts(self._runner, self._io, transfers)
         self._session: Session | None = None
         self._executions: Executions | None = None
         self._has_opened = False
@@ -125,31 +130,37 @@ class Service:
     async def _hold(self, session: Session) -> SlctError:
         resumed = {"Resumed": True, "Attempts": self._attempts.ids} if self._has_opened else {}
         self._session = session
+
+        def deliver(message: Wire) -> None:
+            self._program.post_soon(self._in_program, exchange, self._executions, message)
+
+        exchange = Exchange(self._transfers, deliver, session.send)
         try:
-            return await session.run(self._declaration | resumed, lambda message: self._take(session, message))
+            return await session.run(self._declaration | resumed, functools.partial(self._take, session, exchange))
         finally:
+            exchange.close()
             self._attempts.detach_all()
             if self._executions is not None:
                 self._program.post(self._executions.forget_all)
             self._session = self._executions = None
 
-    def _take(self, session: Session, message: Wire) -> None:
+    def _take(self, session: Session, exchange: Exchange, message: Wire) -> None:
         kind, executions = message["Is"], self._executions
         if kind == "session":
             self._on_open(session)
         elif executions is None:
             return
         elif kind in ("turns", "forget"):
-            self._program.post_soon(self._in_program, session, executions, message)
+            exchange.take(message)
         elif kind == "attempt":
             self._attempts.begin(message, session, executions.step)
         elif kind in ("abort", "stored", "saved"):
             self._attempts.take(message)
 
-    def _in_program(self, session: Session, executions: Executions, message: Wire) -> None:
+    def _in_program(self, exchange: Exchange, executions: Executions, message: Wire) -> None:
         if executions is self._executions:
             for answer in executions.take(message):
-                self._io.post_soon(session.send, answer)
+                self._io.post_soon(exchange.answer, answer)
 
     def _on_open(self, session: Session) -> None:
         self._executions = Executions(self._setup.definitions, session.bytes_max)

@@ -12,10 +12,10 @@ from urllib.parse import quote
 
 from .._errors import SlctError
 from .._failover import Failed, Response, read_response
+from .._forms import to_json
 from .._settings import Settings
 from .branches import Wire
 from .connection import Connection
-from .executions import to_json
 
 log = logging.getLogger("slct.worker")
 

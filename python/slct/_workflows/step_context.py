@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from contextvars import ContextVar
 from typing import Any, Protocol
 
-from .._encode import encode
+from .._encode import encode, encode_with_forms
 from .._request import Duration, milliseconds
 from .branches import Wire, current
 
@@ -76,7 +76,7 @@ class StepContext:
 
         While many values are not stored yet, it blocks a thread. A coroutine can await its result to wait as well.
         """
-        written = encode(value, "value")
+        written = encode_with_forms(value, "value")
         stored = None if self._outlet is None else self._outlet.publish(stream, written)
         if stored is not None and asyncio._get_running_loop() is None:
             stored.result()

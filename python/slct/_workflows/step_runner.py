@@ -8,8 +8,8 @@ import logging
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Any
 
-from .._encode import encode
 from .._errors import Failure, SlctError, describe, main_error
+from .._large import pack
 from .._request import given
 from .._threads import Threads
 from .branches import Wire
@@ -109,7 +109,8 @@ class StepRunner:
 
 def _returned(value: object, definition: Definition, step: StepContext) -> Wire:
     try:
-        return given(Value=encode(value, f"the result of {definition.name}"), Notes=step._notes)
+        packed = pack(value, f"the result of {definition.name}", f"The result of step {definition.name}")
+        return given(Value=packed, Notes=step._notes)
     except SlctError as error:
         # Another attempt would repeat the effect, and return the same kind of value.
         raise Failure(error.message, error.code, error.details) from None

@@ -1,6 +1,7 @@
 /**
  * The TypeScript side of the tests in python/tests: a worker in the namespace `test`. Its arguments are the endpoints.
  */
+import { appendFile } from "node:fs/promises";
 import { activityTool, runAgent } from "slct/ai";
 import { activity, Failure, process as durable, worker, workflow, type ActivityOptions, type Json } from "slct/sdk";
 import { z } from "zod";
@@ -32,6 +33,8 @@ const counter = workflow(
       return total + Math.max(0, asked.value);
     }),
 );
+
+const measure = durable("measure", { version: 1 }, (p, scan: Uint8Array) => p.step("measure", () => scan.length));
 
 const processes = [
   counter,
@@ -83,6 +86,18 @@ const processes = [
       { retry: { first: 1 } },
     ),
   ),
+  measure,
+  // test_workflow_large.py has the same workflow in Python.
+  durable("report", { version: 1 }, async (p, { text, log, queue }: { text: string; log: string; queue: string }) => {
+    const scan = await p.step("render", async () => {
+      await appendFile(log, "render\n");
+      return new Uint8Array(8 * 2 ** 20).fill(7);
+    });
+    const size = await p.call(measure, scan);
+    await p.inbox("go");
+    const { inverted } = await p.call(activity<Uint8Array, { inverted: Uint8Array }>(queue, "invert"), scan);
+    return { text: text.length, size, isBytes: inverted instanceof Uint8Array, inverted };
+  }),
   durable("bug", { version: 1 }, () => Promise.reject(new TypeError("a bug"))),
 ];
 

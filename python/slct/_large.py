@@ -1,0 +1,193 @@
+"""Large values: their size and its limit, and the calls that upload and download them, without their I/O."""
+
+import hashlib
+import json
+import math
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._encode import encode_with_forms
+from ._errors import SlctError
+from ._forms import MARK, forms_in, hash_in, is_bytes, references_in, revive, to_json, write_bytes
+from ._request import Answer, Call, Namespace, Request, given
+
+MEBIBYTE = 1024 * 1024
+# A value of more bytes goes to the store, if the nodes have one.
+INLINE_BYTES_MAX = 256 * 1024
+# The journal stores only the changes of a shorter state of a loop, so that stays out of the store.
+INLINE_STATE_BYTES_MAX = 3 * MEBIBYTE
+# Bytes and a single string count as they are, and not as JSON has them.
+VALUE_BYTES_MAX = 100 * MEBIBYTE
+OBJECT_BYTES_MAX = 136 * MEBIBYTE
+BEGINNING_LENGTH = 200
+# An attempt gets a second more for so many bytes: a transfer may be as slow as 4 Mbit/s.
+BYTES_PER_SECOND = 500_000
+
+STORE_ADVICE = (
+    "start the nodes with --values-to URL, so that large inputs, results and signals go to a folder or a bucket"
+)
+_BY_PROXY = "a proxy refuses its upload with 413. Raise its limit for /value, such as client_max_body_size of nginx"
+
+
+@dataclass(frozen=True)
+class Large:
+    """A value that belongs in the store. `content` is its JSON text, or the value itself if that is bytes."""
+
+    what: str
+    size: int
+    content: bytes = field(repr=False)
+    is_binary: bool
+    sha256: str
+
+    @property
+    def subject(self) -> str:
+        return f"{self.what} has {size_text(self.size)}"
+
+    def inline(self) -> Any:
+        """Its JSON, for nodes without a store."""
+        return write_bytes(self.content) if self.is_binary else json.loads(self.content)
+
+    def reference(self, key: str) -> dict[str, Any]:
+        if self.is_binary:
+            return {MARK: key, "bytes": len(self.content), "binary": True}
+        # A character has at most 4 bytes.
+        begins = self.content[: 4 * BEGINNING_LENGTH].decode(errors="ignore")[:BEGINNING_LENGTH]
+        return {MARK: key, "bytes": len(self.content), "begins": begins}
+
+
+def pack(value: object, path: str, what: str | None = None, inline_bytes_max: int = INLINE_BYTES_MAX) -> Any:
+    """The JSON of a value, or a `Large`. Raises `invalid_value` and `too_large`. `what` names it in a sentence."""
+    what = what or path
+    if isinstance(value, bytes | bytearray | memoryview):
+        size = _checked(memoryview(value).nbytes, what)
+        # Base64 has 4 characters for 3 bytes.
+        return write_bytes(value) if size * 4 <= inline_bytes_max * 3 else _large(what, size, bytes(value), True)
+    wire = encode_with_forms(value, path)
+    content = to_json(wire)
+    if len(content) <= inline_bytes_max:
+        return wire
+    # Escapes can make the JSON of a string much longer than the string.
+    size = len(content) if len(content) > OBJECT_BYTES_MAX else _size_of(wire, content)
+    return _large(what, _checked(size, what), content, False)
+
+
+def _large(what: str, size: int, content: bytes, is_binary: bool) -> Large:
+    return Large(what, size, content, is_binary, hashlib.sha256(content).hexdigest())
+
+
+def _size_of(wire: Any, content: bytes) -> int:
+    if isinstance(wire, str):
+        return len(wire) if wire.isascii() else len(wire.encode())
+    forms = forms_in(wire) if _has_mark(content) else ()
+    return len(content) - sum(len(form["base64"]) // 4 for form in forms if is_bytes(form))
+
+
+def _has_mark(content: bytes) -> bool:
+    """It saves a walk through the whole value."""
+    return MARK.encode() in content
+
+
+def _checked(size: int, what: str) -> int:
+    if size <= VALUE_BYTES_MAX:
+        return size
+    limit = f"a value has at most {size_text(VALUE_BYTES_MAX)}: split it, or store it elsewhere and keep only its name"
+    raise _refusal(f"{what} has {size_text(size)}; {limit}")
+
+
+def _refusal(message: str) -> SlctError:
+    return SlctError("too_large", message, 413, {"reason": "value_store"})
+
+
+def size_text(size: int) -> str:
+    if size < MEBIBYTE:
+        return f"{math.ceil(size / 1024)} KiB"
+    rounded = round(size / MEBIBYTE, 1)
+    # A value just above the limit must not seem to fit.
+    return f"{size} bytes" if size > VALUE_BYTES_MAX == rounded * MEBIBYTE else f"{rounded:g} MiB"
+
+
+def upload(namespace: Namespace, large: Large) -> Call[dict[str, Any] | None]:
+    """Returns the reference, or None if the nodes have no store."""
+    if not (yield from _has_store()):
+        return None
+    query = given(namespace=namespace.prefix.removesuffix(":") or None)
+    transfer = len(large.content) / BYTES_PER_SECOND
+    try:
+        answer = yield Request("PUT", f"/value/{large.sha256}", query, content=large.content, transfer=transfer)
+    except SlctError as error:
+        if error.status != 413:
+            raise
+        raise _refusal(f"{large.subject}; {error.message if error.code == 'too_large' else _BY_PROXY}") from None
+    return large.reference(answer.body["Key"])
+
+
+def _has_store() -> Call[bool]:
+    try:
+        return bool((yield Request("GET", "/value")).body["HasStore"])
+    except SlctError as error:
+        # Nodes of 0.3.0 lack the route, and keep unknown routes for admins.
+        if error.status not in (403, 404):
+            raise
+        return False
+
+
+def download(reference: dict[str, Any]) -> Call[Any]:
+    """Raises `encoded`, and `bad_answer` if the store lacks the value or has damaged it."""
+    key = reference[MARK]
+    if "codec" in reference:
+        raise SlctError("encoded", f"The codec {reference['codec']} hides the large value {key}")
+    transfer = min(max(0, reference["bytes"]), OBJECT_BYTES_MAX) / BYTES_PER_SECOND
+    try:
+        content = (yield Request("GET", f"/value/{key}", is_download=True, transfer=transfer)).body
+    except SlctError as error:
+        if error.status != 404:
+            raise
+        # Callers take `not_found` for a run that is gone.
+        raise SlctError("bad_answer", f"A large value is missing. {error.message}") from None
+    if hashlib.sha256(content).hexdigest() != hash_in(reference):
+        raise SlctError("bad_answer", f"The large value {key} is damaged in the store: its hash is wrong")
+    if reference.get("binary"):
+        return content
+    try:
+        return revive(json.loads(content)) if _has_mark(content) else json.loads(content)
+    except (ValueError, RecursionError) as error:
+        raise SlctError("bad_answer", f"The large value {key} cannot be read: {error}") from None
+
+
+def receive(wire: Any) -> Call[Any]:
+    """The value that this JSON of the service stands for."""
+    downloaded = {}
+    for reference in references_in(wire):
+        downloaded[reference[MARK]] = yield from download(reference)
+    return revive(wire, downloaded)
+
+
+class Sending:
+    """The values of one request of a client."""
+
+    def __init__(self, namespace: Namespace) -> None:
+        self._namespace = namespace
+        self._inline: list[Large] = []
+
+    def write(self, packed: Any) -> Call[Any]:
+        """The JSON for the request. `packed` is a result of `pack`."""
+        if not isinstance(packed, Large):
+            return packed
+        if (reference := (yield from upload(self._namespace, packed))) is not None:
+            return reference
+        self._inline.append(packed)
+        return packed.inline()
+
+    def send(self, request: Request) -> Call[Answer]:
+        """A refusal for its size names the value, its size, and what to do."""
+        try:
+            return (yield request)
+        except SlctError as error:
+            if error.status != 413 or not self._inline:
+                raise
+            raise without_store(max(self._inline, key=lambda one: one.size), error) from None
+
+
+def without_store(large: Large, refusal: SlctError) -> SlctError:
+    message = f"{large.subject}; {refusal.message.removesuffix('.')}. To send it, {STORE_ADVICE}"
+    return SlctError(refusal.code, message, refusal.status, refusal.details)

@@ -1,0 +1,105 @@
+"""The uploads and downloads of a worker. Unlike those of a client, they outlast an outage. It runs in `_background`."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from ._errors import SlctError
+from ._forms import MARK, hash_in, references_in, revive
+from ._large import Large, download, upload
+from ._request import Answer, Call, Namespace, resume
+from ._transport import Transport
+
+T = TypeVar("T")
+
+log = logging.getLogger("slct.worker")
+
+# Others wait for their turn, which limits the copies in memory.
+TRANSFERS_MAX = 8
+# In seconds: how long one try goes round the nodes, and the pauses between tries.
+TRY_MAX = 5.0
+PAUSE_FIRST = 0.1
+PAUSE_MAX = 2.0
+# A reference is used again for so many seconds. A sweep keeps a value for much longer after it has last seen it.
+RECENT_AGE_MAX = 600
+RECENT_MAX = 1000
+
+
+def is_lasting(error: SlctError) -> bool:
+    """Whether another try would fail in the same way."""
+    return error.status in (400, 403, 404, 413) or (error.status is None and error.code in ("bad_answer", "encoded"))
+
+
+class Transfers:
+    """Each method tries until it succeeds or is cancelled, and raises only an error that lasts."""
+
+    def __init__(self, transport: Transport, namespace: Namespace) -> None:
+        self._transport = transport
+        self._namespace = namespace
+        self._turns = asyncio.Semaphore(TRANSFERS_MAX)
+        # By hash and form, the oldest first: a result often goes on to a child, an activity, and the end of its run.
+        self._recent: dict[tuple[str, bool], tuple[float, dict[str, Any]]] = {}
+        self._has_warned = False
+
+    async def put(self, large: Large, gives_up: Callable[[], bool] = lambda: False) -> Any:
+        """Returns the reference, or the JSON of the value if the nodes have no store.
+
+        `gives_up` is asked after each failure. If it returns true, that failure is raised.
+        """
+        at, reference = self._recent.get((large.sha256, large.is_binary), (0, None))
+        if reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
+            return reference
+        reference = await self._patiently(lambda: upload(self._namespace, large), gives_up)
+        if reference is None:
+            return large.inline()
+        self._remember(reference)
+        return reference
+
+    async def get(self, wire: Any) -> Any:
+        """The value that this JSON of the service stands for."""
+        return revive(wire, {one[MARK]: await self._download(one) for one in references_in(wire)})
+
+    async def _download(self, reference: dict[str, Any]) -> Any:
+        value = await self._patiently(lambda: download(reference), lambda: False)
+        self._remember(reference)
+        return value
+
+    def _remember(self, reference: dict[str, Any]) -> None:
+        name = hash_in(reference), bool(reference.get("binary"))
+        self._recent.pop(name, None)
+        self._recent[name] = time.monotonic(), reference
+        if len(self._recent) > RECENT_MAX:
+            del self._recent[next(iter(self._recent))]
+
+    async def _patiently(self, begin: Callable[[], Call[T]], gives_up: Callable[[], bool]) -> T:
+        pause = PAUSE_FIRST
+        while True:
+            try:
+                async with self._turns:
+                    result = await self._drive(begin())
+            except SlctError as error:
+                if is_lasting(error) or gives_up():
+                    raise
+                level = logging.DEBUG if self._has_warned else logging.WARNING
+                log.log(level, "The worker waits for the store of large values: %s", error)
+                self._has_warned = True
+            else:
+                self._has_warned = False
+                return result
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, PAUSE_MAX)
+
+    async def _drive(self, call: Call[T]) -> T:
+        answer: Answer | SlctError | None = None
+        while True:
+            try:
+                request = resume(call, answer)
+            except StopIteration as end:
+                return end.value  # type: ignore[no-any-return]
+            try:
+                answer = await self._transport.send(replace(request, retry_for=TRY_MAX, is_urgent=True))
+            except SlctError as error:
+                answer = error

@@ -1,0 +1,91 @@
+"""Brings the turns of one session to its executions, and their commands back. It runs in `_background`.
+
+The host passes references on untouched, so large values are downloaded before a turn, and uploaded after it.
+"""
+
+import asyncio
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from .._errors import SlctError
+from .._forms import forms_in, references_in, to_json
+from .._large import Large
+from .._transfers import Transfers
+from .branches import Wire
+from .executions import Draft, write_turns
+from .failures import write_bug
+
+
+class Exchange:
+    def __init__(self, transfers: Transfers, deliver: Callable[[Wire], object], send: Callable[[bytes], object]):
+        """`deliver` gets `turns` and `forget` for the executions, and `send` gets messages for the host."""
+        self._transfers = transfers
+        self._deliver = deliver
+        self._send = send
+        # By execution: the `forget` that waits behind its download, or None.
+        self._downloading: dict[int, Wire | None] = {}
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._is_closed = False
+
+    def take(self, message: Wire) -> None:
+        """Takes `turns` or `forget`."""
+        run = message["Run"]
+        if message["Is"] == "forget" and run in self._downloading:
+            self._downloading[run] = message
+        elif message["Is"] == "turns" and any(forms_in(_values_of(message["Turns"]))):
+            self._downloading[run] = None
+            self._start(self._download(message))
+        else:
+            self._deliver(message)
+
+    def answer(self, answer: bytes | Draft) -> None:
+        if isinstance(answer, Draft):
+            self._start(self._upload(answer))
+        else:
+            self._send(answer)
+
+    def close(self) -> None:
+        self._is_closed = True
+        for task in self._tasks:
+            task.cancel()
+
+    def _start(self, work: Coroutine[Any, Any, None]) -> None:
+        if self._is_closed:
+            work.close()
+            return
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _download(self, message: Wire) -> None:
+        """A replay can have many large values. It gets those of one turn, and the host sends the rest again."""
+        turns = message["Turns"]
+        count = next((at for at in range(1, len(turns)) if references_in(_values_of([turns[at]]))), len(turns))
+        try:
+            for holder, name in _places_in(turns[:count]):
+                holder[name] = await self._transfers.get(holder[name])
+            self._deliver({**message, "Turns": turns[:count]})
+        except SlctError as error:
+            self._send(write_turns(message["N"], [to_json([write_bug(error)])]))
+        if (forget := self._downloading.pop(message["Run"], None)) is not None:
+            self._deliver(forget)
+
+    async def _upload(self, draft: Draft) -> None:
+        try:
+            self._send(draft.write([await self._written(command) for command in draft.commands]))
+        except SlctError as error:
+            self._send(draft.write([write_bug(error)]))
+
+    async def _written(self, command: Wire) -> Wire:
+        value = command.get("Value")
+        return {**command, "Value": await self._transfers.put(value)} if isinstance(value, Large) else command
+
+
+def _places_in(turns: list[list[Wire]]) -> list[tuple[Wire, str]]:
+    """Where the events have values. Their other fields, such as the details of an error, are plain JSON."""
+    places = ((event["Start"], "Input") if "Start" in event else (event, "Value") for turn in turns for event in turn)
+    return [(holder, name) for holder, name in places if name in holder]
+
+
+def _values_of(turns: list[list[Wire]]) -> list[Any]:
+    return [holder[name] for holder, name in _places_in(turns)]
