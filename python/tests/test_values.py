@@ -380,7 +380,7 @@ def test_a_hint_reads_what_typescript_sends(wire, hint, value):
         ("ab", list[str], "must be a list"),
         (None, int | str, "fits none of its types"),
         ({}, Model, "input is no valid Model"),
-        ("eA==", bytes, "input cannot be read as bytes"),
+        ("eA==", bytes, "input must be bytes"),
         ({"count": -5}, Stock, "input.count is no valid int"),
         ("b", pydantic.constr(pattern="a"), "should match pattern"),
         ({}, Refund | PartRefund, "fits none of its types"),
@@ -399,9 +399,9 @@ def test_a_value_that_does_not_fit_its_hint_is_refused(wire, hint, message):
 @pytest.mark.parametrize(
     ("hint", "message"),
     [
-        (bytes, "input cannot be read as bytes"),
+        (set, "input cannot be read as set"),
         (set[int] | Callable[[], int], "input cannot be read as set"),
-        (Box[tuple[int, bytes]], "input.first[1] cannot be read as bytes"),
+        (Box[tuple[int, set]], "input.first[1] cannot be read as set"),
         (Unresolved, "name 'Unknown' is not defined"),
         (Annotated[slct.Client, Field(gt=0)], "input cannot be read as Client"),
     ],
@@ -413,7 +413,7 @@ def test_a_hint_that_no_value_fits_is_refused(hint, message):
 
 
 @pytest.mark.parametrize(
-    ("wire", "hint"), [(None, bytes | None), ([], list[bytes]), ({}, dict[int, str]), (1, Unresolved | int), (1, T)]
+    ("wire", "hint"), [(None, set | None), ([], list[set]), ({}, dict[int, str]), (1, Unresolved | int), (1, T)]
 )
 def test_a_hint_that_some_value_fits_is_accepted(wire, hint):
     check_readable(hint)
