@@ -142,6 +142,25 @@ async def holding(tag: str) -> str:
     return "paid"
 
 
+@slct.step
+async def scan(tail: bytes) -> bytes:
+    write("steps-large-value", "scan")
+    return tail.rjust(5 * 2**20, b"\0")
+
+
+@workflow()
+async def measuring(scanned: bytes) -> int:
+    return len(scanned)
+
+
+@workflow()
+async def scanning(tail: bytes) -> dict:
+    scanned = await scan(tail)
+    size = await slct.call(measuring, scanned)
+    await slct.inbox("go")
+    return {"size": size, "tail": scanned[-len(tail) :]}
+
+
 @slct.step(retry=QUICK)
 async def copy() -> dict:
     step = slct.current_step()

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer, request, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 
 interface Question {
   readonly Is: string;
@@ -45,9 +45,9 @@ export class Cutter {
   }
 
   async #serve(req: IncomingMessage, res: ServerResponse): Promise<void> {
-    const body = await text(req);
+    const body = await buffer(req);
     const session = this.#sessions.get(req.url?.replace("/session/", "") ?? "");
-    const isCut = session !== undefined && this.#hasNews(session, body);
+    const isCut = session !== undefined && this.#hasNews(session, body.toString());
     if (isCut && ++this.cuts % 2 === 0) return (session.cut(), void res.destroy());
     const sent = request(this.#api + req.url, { method: req.method, headers: req.headers });
     res.once("close", () => res.writableFinished || sent.destroy());

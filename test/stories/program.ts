@@ -80,6 +80,20 @@ const holding = workflow("holding", v1, async (p, tag: string) => {
   return "paid";
 });
 
+const measuring = workflow("measuring", v1, (_, scan: Uint8Array) => Promise.resolve(scan.length));
+
+const scanning = workflow("scanning", v1, async (p, tail: Uint8Array) => {
+  const scan = await p.step("scan", () => {
+    write("steps-large-value", "scan");
+    const bytes = new Uint8Array(5 * 2 ** 20);
+    bytes.set(tail, bytes.length - tail.length);
+    return bytes;
+  });
+  const size = await p.call(measuring, scan);
+  await p.inbox("go");
+  return { size, tail: scan.slice(-tail.length) };
+});
+
 const beating = workflow("beating", v1, (p) => {
   const run = (step: StepContext) => {
     if (step.attempt > 1) return step.lastDetails;
@@ -350,7 +364,7 @@ const insert = workflow("insert", v1, (p, rows: number[]) => note(p, "flow-batch
 
 const workflows = [
   ...[flaky, declined, catching, slow, once, holding, beating, writing, sleeping, cases, closing, racing, typed, asked],
-  ...[fan, partly, double, calling, child, parent, summing, promising, mapping, labelled],
+  ...[fan, partly, double, calling, child, parent, summing, promising, mapping, labelled, scanning, measuring],
   ...[
     cleaning,
     working,

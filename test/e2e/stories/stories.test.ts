@@ -1,6 +1,10 @@
 /**
  * The stories of test/stories, with each SDK and in each way.
  */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { needs } from "../../needs.js";
 import { Cutter } from "../../stories/cutter.js";
@@ -24,8 +28,12 @@ const sdks = given
     ];
 
 let cluster: TestCluster;
-beforeAll(async () => void (cluster = await TestCluster.open(1)));
-afterAll(() => cluster.close());
+const values = mkdtempSync(join(tmpdir(), "slct-values-"));
+beforeAll(async () => void (cluster = await TestCluster.open(1, ["--values-to", pathToFileURL(values).href])));
+afterAll(async () => {
+  await cluster.close();
+  rmSync(values, { recursive: true });
+});
 
 for (const { name, command, ways: own } of sdks)
   describe.runIf(needs(command[0] ?? "")).each(own)(`${name}, %s`, (way) => {
