@@ -22,5 +22,5 @@ export function toWire(value: unknown): Json {
 
 export function withOwnValue(command: Command): Command {
   const { Do, Value } = command;
-  return Value !== undefined && withStoredValue.has(Do) ? ({ ...command, Value: fromWire(Value) } as Command) : command;
+  return Value !== undefined && withStoredValue.has(Do) ? { ...command, Value: fromWire(Value) } : command;
 }
