@@ -36,9 +36,10 @@ def is_lasting(error: SlctError) -> bool:
 class Transfers:
     """Each method tries until it succeeds or is cancelled, and raises only an error that lasts."""
 
-    def __init__(self, transport: Transport, namespace: Namespace) -> None:
+    def __init__(self, transport: Transport, namespace: Namespace, *, reuses_references: bool = True) -> None:
         self._transport = transport
         self._namespace = namespace
+        self._reuses_references = reuses_references
         self._turns = asyncio.Semaphore(TRANSFERS_MAX)
         # By hash and form, the oldest first: a result often goes on to a child, an activity, and the end of its run.
         self._recent: dict[tuple[str, bool], tuple[float, dict[str, Any]]] = {}
@@ -50,7 +51,7 @@ class Transfers:
         `gives_up` is asked after each failure. If it returns true, that failure is raised.
         """
         at, reference = self._recent.get((large.sha256, large.is_binary), (0, None))
-        if reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
+        if self._reuses_references and reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
             return reference
         reference = await self._patiently(lambda: upload(self._namespace, large), gives_up)
         if reference is None:

@@ -79,6 +79,11 @@ def test_a_value_passes_each_operation_and_its_replay(slct_cluster, value):
 
 
 @with_store
+def test_each_play_of_an_exploration_has_its_values(slct_cluster):
+    assert slct_cluster.explore(echo, BINARY, expect=BINARY, runs=1) > 1
+
+
+@with_store
 def test_channels_and_details_stay_plain_json(slct_cluster):
     @slct.workflow(version=1)
     async def fail():
