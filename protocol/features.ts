@@ -162,6 +162,12 @@ export const features = {
     refusal: "A select can take places at limits",
     without: "Only workers of 0.2.0 and 0.3.0 begin runs that have limits, and the cluster stores no definitions.",
   },
+  endedOwners: {
+    since: 3,
+    before: "off",
+    without:
+      "A channel refuses its 101st owner, also if others have ended. Each turn of a chat stores its whole history.",
+  },
   ownWaitFirst: {
     since: 3,
     before: "off",

@@ -107,6 +107,24 @@ export function chanSeen(chan: Chan, get: (key: string) => unknown): Chan | unde
   return { id, explicit: false, buffer: 0, first, count: 0, sendq, recvq };
 }
 
+/** A page ends with the value that reaches this size. */
+const pageBytes = 1024 * 1024;
+
+/** Values in the buffer. The one that is received next has the position 0. */
+export function bufferedIn(
+  { id, first, count }: Chan,
+  { from, max }: { readonly from: number; readonly max: number },
+  get: (key: string) => unknown,
+): readonly (Raw | undefined)[] {
+  const values: (Raw | undefined)[] = [];
+  for (let at = from, bytes = 0; at < Math.min(count, from + max) && bytes < pageBytes; at++) {
+    const { data } = get(keys.value(id, first + at)) as Buffered;
+    values.push(data);
+    bytes += data?.length ?? 0;
+  }
+  return values;
+}
+
 /** Values at `count` positions of a channel, from `first` on. */
 interface ValueRange {
   readonly chan: ChanId;

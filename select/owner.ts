@@ -29,13 +29,21 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   const known = chan.owners.filter(
     (one) => !isSame(one, owner) && !(one.state === draft.id && isInherited(txn, id, one)),
   );
-  const others = known.length < ownersMax ? known : known.filter((one) => isOwner(txn, id, one));
+  const others = known.length < ownersMax ? known : withRoom(txn, id, known);
   if (others.length >= ownersMax)
     return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
   chan.owners = [...others, owner];
   chan.ownedKey ??= armCheck(txn, id, checkMs.min);
   chan.changed = true;
   return undefined;
+}
+
+/** An owner that has ended is forgotten before the new one, so the channel outlives it in any case. */
+function withRoom(txn: Txn, id: ChanId, known: readonly Owner[]): readonly Owner[] {
+  const owners = known.filter((one) => isOwner(txn, id, one));
+  if (owners.length < ownersMax || !txn.has("endedOwners")) return owners;
+  const ended = owners.find(({ state }) => peekState(txn, state)?.selects.length === 0);
+  return owners.filter((one) => one !== ended);
 }
 
 /** Others may still use the channel, so it stays for the retention time, like a state that is done. */

@@ -3,8 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { removedMax } from "../../select/chan.js";
-import { dueOf } from "../../select/keys.js";
+import { dueOf, keys } from "../../select/keys.js";
 import type { Deadline } from "../../select/timer.js";
+import type { Chan } from "../../select/types.js";
 import { put, recv, send, settings, TestEngine } from "./engine-fixture.js";
 
 const dayMs = 86_400_000;
@@ -62,6 +63,13 @@ test("a channel has at most 100 owners; those that are gone do not count", () =>
   expect(engine.refusal(own(100)).code).toBe("too_many");
   engine.answer({ kind: "delete", id: "s0", force: true });
   engine.answer(own(100));
+});
+
+test("the first owner that has ended makes room for a further one", () => {
+  const engine = open(3);
+  for (let n = 0; n < 150; n++) engine.answer(put(`s${n}`, n === 0 ? [recv("other")] : [], { own: ["c"] }));
+  const owners = (engine.view.get(keys.chan("c")) as Chan).owners?.map(({ state }) => state);
+  expect(owners).toEqual(["s0", ...Array.from({ length: 99 }, (_, n) => `s${n + 51}`)]);
 });
 
 test("W54 a shorter retention time counts for states that have ended, and for their channels", () => {
