@@ -30,6 +30,7 @@ export interface Answers {
   readonly HandOuts: readonly HandOut[];
   readonly States: answers.StatesOut;
   readonly JournalOut: answers.JournalOut;
+  readonly BufferOut: answers.BufferOut;
   readonly PutAnswer: answers.PutAnswerOut;
   /** With `wait`, the state as by poll if it became pending in that time. */
   readonly PutOrHandOut: HandOut | answers.PutAnswerOut;

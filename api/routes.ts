@@ -5,7 +5,7 @@ import { actions } from "../runs/bulk.js";
 import { readBackup } from "./handlers/backup.js";
 import { runLines } from "./handlers/batch-lines.js";
 import { runBatch } from "./handlers/batch.js";
-import { closeChan, dropChan, dropChans, getChan, listChans, makeChan } from "./handlers/channel.js";
+import { closeChan, dropChan, dropChans, getBuffer, getChan, listChans, makeChan } from "./handlers/channel.js";
 import { deleteDefinition, getDefinitions, putDefinition } from "./handlers/definitions.js";
 import { readEvents } from "./handlers/events.js";
 import type { Right } from "./access/access.js";
@@ -73,6 +73,7 @@ export const routes: readonly Route[] = [
   { path: "/state/:id/resume", right: "names", methods: { PUT: resumeState } },
   { path: "/channel", right: "names", methods: { GET: listChans, DELETE: dropChans } },
   { path: "/channel/:chan", right: "names", methods: { GET: getChan, PUT: makeChan, DELETE: dropChan } },
+  { path: "/channel/:chan/buffer", right: "names", methods: { GET: getBuffer } },
   { path: "/channel/:chan/close", right: "names", methods: { POST: closeChan } },
   { path: "/batch", right: "token", methods: { POST: (exchange) => runBatch(exchange, changes) } },
   { path: "/batch/lines", right: "token", methods: { POST: (exchange) => runLines(exchange, inLines) } },

@@ -46,7 +46,8 @@ export interface Node {
   state(id: string, freshness: Freshness): Promise<Reading<StateRecord>>;
   /** The state with a page of its journal. */
   journal(id: string, page: JournalRange, freshness: Freshness): Promise<Reading<JournalRecord>>;
-  chan(id: string, freshness: Freshness): Promise<Reading<ChanRecord>>;
+  /** With `page`, also these values of its buffer. */
+  chan(id: string, freshness: Freshness, page?: JournalRange): Promise<Reading<ChanRecord>>;
   /** Without a record if there is no such state. @throws SlctError as {@link fresh}, `overloaded` */
   inspect(question: Question, freshness: Freshness): Promise<Reading<Inspection>>;
   /**
@@ -211,6 +212,7 @@ export interface JournalRecord {
 export interface ChanRecord {
   readonly chan: Chan;
   readonly oldestWaiterMs?: number;
+  readonly buffered?: readonly (Raw | undefined)[];
 }
 
 /** One of the reads of docs/api/inspection.md. */

@@ -97,9 +97,9 @@ export class RestartingNode implements Node {
     return readingOf(this.appliedIndex, readJournal(this.#serving().store, id, page));
   }
 
-  async chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
+  async chan(id: string, freshness: Freshness, page?: JournalRange): ReturnType<Node["chan"]> {
     await this.fresh(freshness);
-    return readingOf(this.appliedIndex, readChan(this.#serving().store, id));
+    return readingOf(this.appliedIndex, readChan(this.#serving().store, id, page));
   }
 
   async inspect(question: Question, freshness: Freshness): ReturnType<Node["inspect"]> {

@@ -165,6 +165,13 @@ export interface JournalOut {
   readonly Version: number;
 }
 
+/** A page of the values in the buffer of a channel. */
+export interface BufferOut {
+  readonly Entries: readonly Json[];
+  /** How many values the buffer has. */
+  readonly Values: number;
+}
+
 /** How many states pass a filter. */
 export interface CountsOut {
   readonly Counts: { readonly [S in Status]: number };

@@ -3,6 +3,7 @@
  * and applies codecs to the data.
  */
 import type { Json } from "./answers.js";
+import { isHistoryLink } from "./history.js";
 import { formatFor, withFacts } from "./format.js";
 import { replacedReason } from "./limits.js";
 import { cancelChannel, endChannel, namespaceOf, ownChannels } from "./names.js";
@@ -73,11 +74,12 @@ export function headersOf(headers: ProcessHeaders): Pick<RunningData, "headers">
  */
 export function firstState(run: NewRun, Data: object, Callback?: CallbackBody | null, first = startOf(run)): SpawnBody {
   const { id, labels, priority } = run;
+  const { input } = run.data;
   return {
     ID: id,
     Data,
     Selects: [first, interruption(run)],
-    Own: ownChannels(id),
+    Own: [...ownChannels(id), ...(isHistoryLink(input) ? [namespaceOf(id) + input.chan] : [])],
     ...(labels && { Labels: labels }),
     ...(priority && { Priority: priority }),
     ...(Callback && { Callback }),

@@ -7,6 +7,7 @@ import { terminatingReason } from "../protocol/pauses.js";
 import type { RunOut, RunStatus, RunSummaryOut } from "../protocol/runs.js";
 import { isEnd, summaryOf, valuesOf, type Seen } from "../protocol/summary.js";
 import { nowOf, type Page } from "../protocol/timeline.js";
+import { withHistory } from "./history.js";
 import { readLimit } from "./place.js";
 import type { Service } from "./service.js";
 import { seeRun, withInput, workersOf } from "./states.js";
@@ -18,17 +19,22 @@ export interface Wait {
   readonly after?: number | undefined;
 }
 
+/** `none` leaves out the input and the output. */
+export type RunValues = "full" | "none";
+
 /** @throws `not_found` */
-export async function readRun(service: Service, id: string): Promise<RunOut> {
-  return runOut(service, await seeRun(service, id));
+export async function readRun(service: Service, id: string, values?: RunValues): Promise<RunOut> {
+  return runOut(service, await seeRun(service, id), values);
 }
 
-export async function runOut(service: Service, found: Seen): Promise<RunOut> {
-  const seen = await withInput(service, found);
+export async function runOut(service: Service, found: Seen, values: RunValues = "full"): Promise<RunOut> {
+  const seen = values === "none" ? found : await withHistory(service, await withInput(service, found));
+  const { Input, Output, ...others } = valuesOf(seen);
+  const own = values === "full" && { ...(Input !== undefined && { Input }), ...(Output !== undefined && { Output }) };
   const { summary, holder, limit } = await surveyOf(service, seen);
   const Now = isEnd(seen.status) ? [] : nowOf(seen, { holder, limit, problem: summary.Problem });
   const worker = holder?.worker !== undefined && { Worker: holder.worker };
-  return { ...summary, ...valuesOf(seen), ...(await streamsOf(service, seen)), ...worker, Now };
+  return { ...summary, ...own, ...others, ...(await streamsOf(service, seen)), ...worker, Now };
 }
 
 async function streamsOf(service: Service, { state, run }: Seen): Promise<Pick<RunOut, "Streams">> {

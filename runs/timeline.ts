@@ -10,6 +10,7 @@ import { timelineOf, type Page, type Unread } from "../protocol/timeline.js";
 import { indexFor } from "./journal-index.js";
 import { surveyOf } from "./read.js";
 import { readRepairs } from "./repair.js";
+import { withHistory } from "./history.js";
 import type { Service } from "./service.js";
 import { checkReadable, decode, get, seeRun, withInput } from "./states.js";
 import { entriesOf, type PageQuery } from "./timeline-pages.js";
@@ -33,7 +34,7 @@ export async function readTimeline(service: Service, id: string, query: Timeline
   const [isFirst, isLast] = [from === 0, to >= length];
   const { summary, ...known } = await surveyOf(service, seen);
   const unread = isLast ? await unreadOf(service, id) : [];
-  const timeline = timelineOf(isFirst ? await withInput(service, seen) : seen, {
+  const timeline = timelineOf(isFirst ? await withHistory(service, await withInput(service, seen)) : seen, {
     entries,
     isFirst,
     isLast,

@@ -1,7 +1,9 @@
 /**
  * `slct/client`: a typed client of the service. It needs nothing but `fetch`.
  */
-import { tokenNameOf } from "./client/access.js";
+import { Histories } from "./values/histories.js";
+import { pageReader } from "./client/histories.js";
+import { tokenNameOf, withAccess, type Access } from "./client/access.js";
 import { channelCalls, type ChannelCalls } from "./client/channels.js";
 import { checked, codecKind, transportKinds, warnerOf } from "./client/checks.js";
 import { codecList, type Codec, type Codecs } from "./values/codec.js";
@@ -12,7 +14,7 @@ import { operationCalls, type OperationCalls } from "./client/operations.js";
 import { callable, listOf, record, type KindsOf } from "./values/options.js";
 import { processCalls, type ProcessCalls } from "./client/processes.js";
 import { randomHex, Requester } from "./client/request.js";
-import { largeValueCalls, valueStoreOver, withValueStore, type LargeValueCalls } from "./client/large-values.js";
+import { largeValueCalls, valueStoreOver, type LargeValueCalls } from "./client/large-values.js";
 import { limitCalls, type LimitCalls } from "./client/limits.js";
 import { runCalls, type RunCalls } from "./client/runs.js";
 import { stateCalls, type StateCalls } from "./client/states.js";
@@ -238,13 +240,18 @@ export function createClient(options: ClientOptions | string): Client {
   const { newSeed = () => randomHex(16), interceptors = [] } = given;
   const calls = { ...stateCalls(requester), ...channelCalls(requester) };
   const tokenName = tokenNameOf(requester, Boolean(given.token));
-  const access = {
+  const store = valueStoreOver(transport, given.namespace);
+  const access: Access = {
     tokenName,
     calls,
     requester,
     clock: transport.clock,
     codecs: codecList(given.codec),
-    store: valueStoreOver(transport, given.namespace),
+    store,
+    histories: new Histories(
+      pageReader(() => access),
+      store,
+    ),
     newSeed,
     interceptors,
   };
@@ -270,5 +277,5 @@ export function createClient(options: ClientOptions | string): Client {
     ...own,
     ...handleCalls(own),
   });
-  return withValueStore(access.store, client);
+  return withAccess(access, client);
 }

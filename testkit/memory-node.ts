@@ -120,7 +120,7 @@ export class MemoryNode implements Node {
   state: Node["state"] = (id, freshness) => this.#read(freshness, () => queries.readState(this.#store, id));
   journal: Node["journal"] = (id, page, freshness) =>
     this.#read(freshness, () => queries.readJournal(this.#store, id, page));
-  chan: Node["chan"] = (id, freshness) => this.#read(freshness, () => queries.readChan(this.#store, id));
+  chan: Node["chan"] = (id, freshness, page) => this.#read(freshness, () => queries.readChan(this.#store, id, page));
   inspect: Node["inspect"] = (question, freshness) =>
     this.fresh(freshness).then(() => this.#inspector.inspect(question, freshness, this.#index));
   states: Node["states"] = (query) => queries.listStates(this.#store, query, this.#time.wallMs());

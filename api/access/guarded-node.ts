@@ -93,8 +93,8 @@ export class GuardedNode implements Node {
     return this.#read([id], () => this.#node.journal(id, page, freshness));
   }
 
-  async chan(id: string, freshness: Freshness): ReturnType<Node["chan"]> {
-    const { index, record } = await this.#read([id], () => this.#node.chan(id, freshness));
+  async chan(id: string, freshness: Freshness, page?: JournalRange): ReturnType<Node["chan"]> {
+    const { index, record } = await this.#read([id], () => this.#node.chan(id, freshness, page));
     return record ? { index, record: withVisibleOwners(this.#token, record) } : { index };
   }
 

@@ -5,9 +5,20 @@ import { SlctError } from "../../protocol/errors.js";
 import type { Node } from "../../cluster/node.js";
 import type { Command } from "../../select/command.js";
 import type { Chan } from "../../select/types.js";
-import { accepted, bodyOf, chanOf, chunks, freshen, freshnessOf, json, reachMinIndex, submit } from "../exchange.js";
+import {
+  accepted,
+  bodyOf,
+  chanOf,
+  chunks,
+  freshen,
+  freshnessOf,
+  json,
+  local,
+  reachMinIndex,
+  submit,
+} from "../exchange.js";
 import type { Exchange, Reply } from "../exchange.js";
-import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf } from "../wire/query.js";
+import { instantOf, cursorOf, cursorText, limitOf, preconditionsOf, wholeOf } from "../wire/query.js";
 import { mutation } from "../wire/commands.js";
 import { closeValue, parseBuffer } from "../wire/parts.js";
 import { chanBytesMax, namePrefix, refuse } from "../wire/values.js";
@@ -67,6 +78,21 @@ export async function getChan(exchange: Exchange): Promise<Reply> {
   const value = exchange.query.get("value") === "true" ? record.chan.closed?.value : undefined;
   if (value === undefined) return json(200, out, index);
   return chunks(200, [`${JSON.stringify(out).slice(0, -1)},"Value":`, value, "}"], index);
+}
+
+/** Reads values without receiving them. */
+export async function getBuffer(exchange: Exchange): Promise<Reply> {
+  const { api, query } = exchange;
+  const name = chanOf(exchange);
+  const from = wholeOf(query, "from", { min: 0, max: Number.MAX_SAFE_INTEGER, default: 0 });
+  const page = { from, max: limitOf(query) };
+  await freshen(exchange);
+  return api.memory.records.run(async () => {
+    const { index, record } = await api.node.chan(name, local, page);
+    if (!record) throw new SlctError("not_found", `There is no channel ${JSON.stringify(name)}.`);
+    const entries = (record.buffered ?? []).flatMap((value, at) => [at > 0 ? "," : "", value ?? "null"]);
+    return chunks(200, ['{"Entries":[', ...entries, `],"Values":${record.chan.count}}`], index);
+  });
 }
 
 export async function listChans(exchange: Exchange): Promise<Reply> {

@@ -4,7 +4,7 @@
  */
 import { runStatuses } from "../../protocol/runs.js";
 import { isEnd } from "../../protocol/summary.js";
-import { isReached, runOut, type Wait } from "../../runs/read.js";
+import { isReached, runOut, type RunValues, type Wait } from "../../runs/read.js";
 import type { Service } from "../../runs/service.js";
 import { apart, seeRun } from "../../runs/states.js";
 import { freshen, idOf, json, signalOf, waitMsOf, withBuffer, type Exchange, type Reply } from "../exchange.js";
@@ -21,14 +21,15 @@ export async function getRun(exchange: Exchange, service: Service): Promise<Repl
   const { node, memory } = api;
   const id = idOf(exchange);
   const [until, after = -1] = [oneOf(untils, query.get("until"), "until"), afterOf(query)];
+  const values = oneOf(["full", "none"] as const, query.get("values"), "values");
   const isForEnd = until !== undefined && (until === "ended" || until === "paused" || isEnd(until));
   const endMs = node.nowMs() + waitMsOf(exchange);
   const signal = signalOf(exchange);
   await freshen(exchange);
   for (let before = -1; ;) {
     const wait = node.nowMs() < endMs ? { until, after } : {};
-    const read = () => apart(service, (own) => lookAt(exchange, own, { ...wait, before }));
-    const look = await memory.shared(node, ["run", id, wait, before, query.get("consistency")], read);
+    const read = () => apart(service, (own) => lookAt(exchange, own, { ...wait, before, values }));
+    const look = await memory.shared(node, ["run", id, wait, before, values, query.get("consistency")], read);
     if ("body" in look) return look;
     before = look.version;
     const next = { ...(isForEnd && !look.isPaused && { status: "stopped" as const }), after: Math.max(after, before) };
@@ -36,12 +37,17 @@ export async function getRun(exchange: Exchange, service: Service): Promise<Repl
   }
 }
 
-/** @param wait `before` is the version of the last look */
-async function lookAt(exchange: Exchange, service: Service, wait: Wait & { readonly before: number }): Promise<Look> {
+interface Question extends Wait {
+  /** The version of the last look. */
+  readonly before: number;
+  readonly values: RunValues | undefined;
+}
+
+async function lookAt(exchange: Exchange, service: Service, wait: Question): Promise<Look> {
   const seen = await seeRun(service, idOf(exchange), { consistency: "stale" });
   const { Version, Status, PausedReason } = seen.state;
   const run = { Version, Status: seen.status, ...(PausedReason !== undefined && { PausedReason }) };
   // A wait that brings no change was cut short: its client has left, or the node stops.
   if (!isReached(run, wait) && Version !== wait.before) return { version: Version, isPaused: Status === "paused" };
-  return withBuffer(json(200, await runOut(service, seen), exchange.api.node.appliedIndex));
+  return withBuffer(json(200, await runOut(service, seen, wait.values), exchange.api.node.appliedIndex));
 }

@@ -338,6 +338,15 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     },
     required: ["ID", "From", "Entries", "JournalLength", "JournalID", "Version"],
   },
+  BufferOut: {
+    description: "A page of the values in the buffer of a channel.",
+    type: "object",
+    properties: {
+      Entries: { type: "array", items: { description: "Any JSON." } },
+      Values: { description: "How many values the buffer has.", type: "integer" },
+    },
+    required: ["Entries", "Values"],
+  },
   PutAnswer: {
     description: "The answer to a PUT or PATCH of a state.",
     type: "object",

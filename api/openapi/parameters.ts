@@ -136,6 +136,7 @@ export const parameters = {
     "By ID, or by the last change. Default id; with a time, oldest.",
   ),
   holder: query("holder", { type: "boolean" }, "true adds Holder while somebody has the lock."),
+  runValues: query("values", { enum: ["full", "none"] }, "none leaves out Input and Output."),
   closedValue: query("value", { type: "boolean" }, "true adds the Value with which the channel was closed."),
   counts: query("counts", { type: "boolean" }, "Also count the states that pass the other filters, by status."),
   data: query("data", { type: "boolean", default: true }, "false leaves out the Data of the states."),

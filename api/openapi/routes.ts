@@ -66,7 +66,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   },
   "GET /run/{id}": {
     summary: "Read a run, or wait for its end, a status or a newer version.",
-    parameters: ["runId", "wait", "untilRun", "after", ...read],
+    parameters: ["runId", "wait", "untilRun", "after", "runValues", ...read],
     answers: { 200: "Run" },
     errors: ["not_found"],
   },
@@ -311,6 +311,12 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     summary: "Look at a channel.",
     parameters: ["chan", "closedValue", ...read],
     answers: { 200: "Channel" },
+    errors: ["not_found"],
+  },
+  "GET /channel/{chan}/buffer": {
+    summary: "Read a page of the values in the buffer, without receiving them: it ends after 1 MiB, too.",
+    parameters: ["chan", "from", "limit", ...read],
+    answers: { 200: "BufferOut" },
     errors: ["not_found"],
   },
   "PUT /channel/{chan}": {

@@ -1,7 +1,7 @@
 /**
  * Reads states and channels from this node's own records, one or a page of them. reads.ts has made sure that they are fresh enough.
  */
-import { chanSeen, waitersIn } from "../../select/chan.js";
+import { bufferedIn, chanSeen, waitersIn } from "../../select/chan.js";
 import { dataOf } from "../../select/data.js";
 import { entriesOf } from "../../select/journal.js";
 import { keys } from "../../select/keys.js";
@@ -27,10 +27,12 @@ export function readJournal(store: Readable, id: string, page: JournalRange): Jo
   return { state, entries: entriesOf(unpacked(store), state, page) };
 }
 
-export function readChan(store: Readable, id: string): ChanRecord | undefined {
-  const chan = store.get(keys.chan(id)) as Chan | undefined;
-  const seen = chan && chanSeen(chan, (key) => store.get(key));
-  return seen && isUsed(seen) ? withOldest(store, seen) : undefined;
+export function readChan(store: Readable, id: string, page?: JournalRange): ChanRecord | undefined {
+  const get = (key: string) => store.get(key);
+  const chan = get(keys.chan(id)) as Chan | undefined;
+  const seen = chan && chanSeen(chan, get);
+  if (seen === undefined || !isUsed(seen)) return undefined;
+  return { ...withOldest(store, seen), ...(page && { buffered: bufferedIn(seen, page, get) }) };
 }
 
 export function readingOf<T>(index: number, record: T | undefined): Reading<T> {

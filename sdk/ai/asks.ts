@@ -2,7 +2,8 @@
  * Checks what a page has posted. Of a message it keeps only what a user can say: texts, and files with their content.
  */
 import type { UIMessage } from "ai";
-import type { Decision, Post } from "./posts.js";
+import { inlineBytesMax } from "../../protocol/large-values.js";
+import { seenMax, type Decision, type Post } from "./posts.js";
 
 /** A request that changes nothing. Its message is for the user. */
 export class Refusal extends Error {
@@ -14,17 +15,24 @@ export class Refusal extends Error {
   }
 }
 
-const bodyBytesMax = 256 * 1024;
+/** With a store for large values. A file takes a third more than its size. */
+const bodyBytesMax = 32 * 1024 * 1024;
+/** Twice the turns of a chat. */
+const removedMax = 2000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export async function readPost(request: Request): Promise<Post> {
+/** @param hasStore whether the nodes have a store for large values */
+export async function readPost(request: Request, hasStore: () => Promise<boolean>): Promise<Post> {
   // A page of another site cannot send this type without the server's consent.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get("content-type") ?? ""))
     throw new Refusal(415, "The body must have the type application/json.");
-  const { action, turn: name, message, decisions } = fieldsOf(await readJson(request));
+  const { action, turn: name, message, seen, removed, decisions } = fieldsOf(await readJson(request, hasStore));
   const turn = checkedName(name, "The name of a turn");
-  if (action === "ask") return { action, turn, message: messageOf(fieldsOf(message)) };
+  if (action === "ask") {
+    const lists = { seen: namesOf(seen, "seen", seenMax), removed: namesOf(removed, "removed", removedMax) };
+    return { action, turn, message: messageOf(fieldsOf(message)), ...lists };
+  }
   if (action === "decide") return { action, turn, decisions: listOf(decisions, "decisions").map(decisionOf) };
   if (action === "stop") return { action, turn };
   throw new Refusal(400, 'The action must be "ask", "decide" or "stop".');
@@ -35,13 +43,23 @@ export function checkedName(name: unknown, what: string): string {
   throw new Refusal(400, `${what} must be 1 to 100 letters, digits, "_", "-" or ".", and not begin with ".".`);
 }
 
-async function readJson({ body }: Request): Promise<unknown> {
+function namesOf(list: unknown, name: string, countMax: number): string[] | undefined {
+  const isName = (one: unknown) => typeof one === "string" && one.length <= 200;
+  if (list === undefined || (Array.isArray(list) && list.length <= countMax && list.every(isName))) return list;
+  throw new Refusal(400, `The member ${name} must be a list of at most ${countMax} names.`);
+}
+
+async function readJson({ body }: Request, hasStore: () => Promise<boolean>): Promise<unknown> {
   const reader = (body as ReadableStream<Uint8Array> | null)?.getReader();
   const decoder = new TextDecoder();
-  let [text, bytes] = ["", 0];
+  let [text, bytes, bytesMax] = ["", 0, inlineBytesMax];
   for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
     bytes += read.value.length;
-    if (bytes > bodyBytesMax) throw new Refusal(413, `A message can have at most ${bodyBytesMax} bytes.`);
+    if (bytes > bytesMax && (await hasStore())) bytesMax = bodyBytesMax;
+    if (bytes > bytesMax) {
+      const why = bytesMax < bodyBytesMax ? ", because the service has no store for large values (--values-to)" : "";
+      throw new Refusal(413, `A message can have at most ${bytesMax} bytes${why}.`);
+    }
     text += decoder.decode(read.value, { stream: true });
   }
   try {

@@ -3,6 +3,8 @@
  *
  * - `GET` gives a {@link ChatOut}.
  * - `GET ?turn=…&from=…` gives the chunks of an answer as server-sent events. `[DONE]` tells its end from a lost connection.
+ *   With `&ids=chat`, the ID of an approval is unique in the chat. Pages of 0.3.0 know only those that are unique in a turn.
+ * - `GET ?answer=…` gives the answer of a turn as one message, as later turns have it.
  * - `POST` takes a {@link Post}. Each can be repeated.
  *
  * The page names each turn, so it needs no response to know what it has started.
@@ -22,9 +24,26 @@ export interface Decision {
   readonly reason?: string | undefined;
 }
 
+/** Begins a turn. */
+export interface Ask {
+  readonly action: "ask";
+  readonly turn: string;
+  readonly message: UIMessage;
+  /**
+   * One of these must be the last turn of the chat. There are several if the page got no response to its last posts: the
+   * newest comes first. Absent: the page knows nothing of the chat, and any turn may be the last.
+   */
+  readonly seen?: readonly string[] | undefined;
+  /** The IDs of the messages that the page has removed. */
+  readonly removed?: readonly string[] | undefined;
+}
+
+/** The most turns in {@link Ask.seen}. */
+export const seenMax = 16;
+
 /** The response has `from`: the offset in the answer at which the page reads on. */
 export type Post =
-  | { readonly action: "ask"; readonly turn: string; readonly message: UIMessage }
+  | Ask
   | { readonly action: "decide"; readonly turn: string; readonly decisions: readonly Decision[] }
   | { readonly action: "stop"; readonly turn: string };
 
@@ -35,4 +54,5 @@ export const keepAliveMs = 10_000;
 const answerPrefix = "answer-";
 /** The ID of the assistant's message in a turn. */
 export const answerId = (turn: string) => answerPrefix + turn;
+export const isAnswerId = (id: string) => id.startsWith(answerPrefix);
 export const turnOfAnswer = (id: string) => id.slice(answerPrefix.length);

@@ -3,13 +3,16 @@
  */
 import type { UIMessage } from "ai";
 import type { Client } from "../client.js";
+import { accessOf } from "../client/access.js";
 import { isSlctError } from "../values/errors.js";
 import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
-import { follow, type Turn } from "./answer.js";
+import { follow } from "./answer.js";
+import type { Turn } from "./chunks.js";
 import { checkedName, readPost, Refusal } from "./asks.js";
 import { keepAliveMs, lastEvent, type Post } from "./posts.js";
-import { ask, decide, findTurn, readChat, stop, type Chat, type TurnOptions } from "./turns.js";
+import { ask } from "./next-turn.js";
+import { decide, findTurn, readChat, readShown, stop, type Chat, type TurnOptions } from "./turns.js";
 
 const headers = { "cache-control": "no-store, no-transform", "x-content-type-options": "nosniff" };
 
@@ -26,12 +29,12 @@ export function chatHandler(
   client: Client,
   workflow: ProcessRef<UIMessage[], unknown> | string,
 ): (request: web.Request, chat: string, options?: TurnOptions) => Promise<web.Response> {
-  return async (request, key, options = {}) => {
+  return async (request, given, options = {}) => {
+    const access = accessOf(client);
+    if (access === undefined) throw new TypeError("chatHandler: the client must be one that createClient has made");
     try {
-      return await respond(
-        { client, workflow, options, key: checkedName(key, "The key of a chat"), signal: request.signal },
-        request,
-      );
+      const key = checkedName(given, "The key of a chat");
+      return await respond({ client, access, workflow, options, key, signal: request.signal }, request);
     } catch (error) {
       if (error instanceof Refusal) return new Response(error.message, { status: error.status, headers });
       if (!request.signal.aborted && !isOutage(error)) throw error;
@@ -41,14 +44,18 @@ export function chatHandler(
 }
 
 async function respond(chat: Chat, request: Request): Promise<Response> {
-  if (request.method === "POST") return Response.json({ from: await act(chat, await readPost(request)) }, { headers });
+  const hasStore = () => chat.access.store.exists({ signal: chat.signal });
+  if (request.method === "POST")
+    return Response.json({ from: await act(chat, await readPost(request, hasStore)) }, { headers });
   if (request.method !== "GET")
     return new Response("Use GET or POST.", { status: 405, headers: { allow: "GET, POST" } });
   const query = new URL(request.url).searchParams;
+  const turnIn = (name: string) => findTurn(chat, checkedName(query.get(name), "The name of a turn"));
+  if (query.has("answer")) return Response.json(await readShown(chat, await turnIn("answer")), { headers });
   if (!query.has("turn")) return Response.json(await readChat(chat), { headers });
   const from = query.get("from") ?? "0";
   if (!/^\d{1,15}$/.test(from)) throw new Refusal(400, "The offset must be a whole number from 0.");
-  const turn = await findTurn(chat, checkedName(query.get("turn"), "The name of a turn"));
+  const turn = { ...(await turnIn("turn")), ...(query.get("ids") !== "chat" && { approvalSuffix: "" }) };
   return new Response(events(chat, turn, Number(from)).pipeThrough(new TextEncoderStream()), {
     headers: { ...headers, "content-type": "text/event-stream", "x-accel-buffering": "no" },
   });
@@ -58,7 +65,7 @@ async function respond(chat: Chat, request: Request): Promise<Response> {
 async function act(chat: Chat, post: Post): Promise<number> {
   switch (post.action) {
     case "ask":
-      return ask(chat, post.turn, post.message).then(() => 0);
+      return ask(chat, post).then(() => 0);
     case "decide":
       return decide(chat, await findTurn(chat, post.turn), post.decisions);
     case "stop":

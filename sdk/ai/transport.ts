@@ -4,6 +4,7 @@
  * It runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK.
  */
 import type { ChatRequestOptions, ChatTransport, UIMessage, UIMessageChunk } from "ai";
+import { isUnfinished, PageState } from "./page-state.js";
 import { keepAliveMs, lastEvent, turnOfAnswer, type ChatOut, type Decision, type Post } from "./posts.js";
 
 /** Options of a {@link DurableChatTransport}. */
@@ -14,6 +15,16 @@ export interface DurableChatTransportOptions {
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** How long to try again while the server cannot be reached. Then the chat shows an error. Default 120,000. */
   readonly outageMsMax?: number;
+  /** `stop` of `useChat` also cancels the answer. A reload or a closed tab still does not. Default false. */
+  readonly stopsModel?: boolean;
+}
+
+interface OpenChat {
+  readonly state: PageState;
+  /** Resolves when the last post has its outcome. It never rejects. */
+  posted: Promise<unknown>;
+  /** How often `useChat` has resumed it. */
+  resumes: number;
 }
 
 interface Call {
@@ -24,6 +35,8 @@ interface Call {
 
 /** A connection that is silent for so long counts as lost. */
 const silenceMsMax = 3 * keepAliveMs;
+/** A browser tells nothing of an upload until it is over. It may be as slow as this. */
+const uploadBytesPerMs = 20;
 const pauseMsFirst = 100;
 const pauseMsMax = 2000;
 const passingStatuses = [408, 429, 502, 503, 504];
@@ -35,8 +48,7 @@ const passingStatuses = [408, 429, 502, 503, 504];
 export class DurableChatTransport<Message extends UIMessage = UIMessage> implements ChatTransport<Message> {
   readonly resumeStreamIsReplay = true;
   readonly #options: DurableChatTransportOptions;
-  /** The last turn that each chat shows. After a post, it is known when the server has answered. */
-  readonly #shown = new Map<string, Promise<string | null | undefined>>();
+  readonly #chats = new Map<string, OpenChat>();
 
   constructor(options: DurableChatTransportOptions = {}) {
     this.#options = options;
@@ -44,36 +56,37 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
 
   /** Reads the messages of a chat, up to the last one of the user. `resumeStream` adds its answer, finished or not. */
   async load(chatId: string): Promise<Message[]> {
-    return (await this.#load({ chatId })).messages as Message[];
+    const chat = await this.#json<ChatOut>({ chatId });
+    this.#chat(chatId).state.onLoad(chat, true);
+    return chat.messages as Message[];
   }
 
   /**
-   * Cancels the answer, whose stream then ends. `stop` of `useChat` only disconnects, as a reload does.
+   * Cancels the answer, whose stream then ends. Without `stopsModel`, `stop` of `useChat` only disconnects, as a reload does.
    * An answer that waits for an approval has no open stream: call `resumeStream` to show its end.
    */
   async stop(chatId: string): Promise<void> {
     const turn = await this.#lastTurn({ chatId });
-    if (turn !== null) await this.#json({ chatId }, { action: "stop", turn });
+    if (turn !== null) await this.#json({ chatId }, "", { action: "stop", turn });
   }
 
   /** Called by `useChat`. Posts only the user's last message or the decisions: the history is on the server. */
   async sendMessages(
     options: Parameters<ChatTransport<Message>["sendMessages"]>[0],
   ): Promise<ReadableStream<UIMessageChunk>> {
-    const post = postOf(options.messages, options.trigger === "regenerate-message" || options.messageId !== undefined);
     const { chatId, headers, abortSignal } = options;
+    const messages = [...options.messages];
+    const post = postOf(messages, options.trigger === "regenerate-message" || options.messageId !== undefined);
+    const chat = this.#chat(chatId);
     // A disconnect does not abort the post, so that `stop` knows its outcome.
-    const posted = this.#json<{ from: number }>({ chatId, headers }, post);
-    const before = this.#shown.get(chatId);
-    const shown = posted.then(
-      () => post.turn,
-      (error) => (error instanceof Refused ? before : post.turn),
-    );
-    this.#shown.set(chatId, shown);
+    const posted = chat.posted.then(() => this.#post({ chatId, headers }, post, messages));
+    chat.posted = posted.catch(() => undefined);
+    this.#stopAtAbort(options, () => posted.then(() => post.turn));
     const { from } = await new Promise<{ from: number }>((resolve, reject) => {
       abortSignal?.addEventListener("abort", () => reject(abortSignal.reason as Error));
       posted.then(resolve, reject);
     });
+    if (post.action === "ask") await this.#finishAnswers(options, messages);
     return this.#answer(options, post.turn, from);
   }
 
@@ -81,25 +94,80 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   async reconnectToStream(
     options: Parameters<ChatTransport<Message>["reconnectToStream"]>[0],
   ): Promise<ReadableStream<UIMessageChunk> | null> {
+    this.#chat(options.chatId).resumes += 1;
     const turn = await this.#lastTurn(options);
-    return turn === null ? null : this.#answer(options, turn, 0);
+    if (turn === null) return null;
+    this.#stopAtAbort(options, () => Promise.resolve(turn));
+    return this.#answer(options, turn, 0);
   }
 
-  async #load(call: Call): Promise<ChatOut> {
-    const chat = await this.#json<ChatOut>(call);
-    this.#shown.set(call.chatId, Promise.resolve(chat.turn));
+  #chat(chatId: string): OpenChat {
+    const chat = this.#chats.get(chatId) ?? { state: new PageState(), posted: Promise.resolve(), resumes: 0 };
+    this.#chats.set(chatId, chat);
     return chat;
   }
 
-  async #lastTurn(call: Call): Promise<string | null> {
-    return (await this.#shown.get(call.chatId)) ?? (await this.#load(call)).turn;
+  async #post(call: Call, post: Post, messages: readonly UIMessage[]): Promise<{ from: number }> {
+    if (post.action !== "ask") return this.#json(call, "", post);
+    const { state } = this.#chat(call.chatId);
+    const ask = { ...post, ...state.claimsOf(messages) };
+    try {
+      const response = await this.#json<{ from: number }>(call, "", ask);
+      state.onStarted(post.turn, messages);
+      return response;
+    } catch (error) {
+      if (!(error instanceof Refused)) state.onUnknown(ask);
+      throw error;
+    }
   }
 
-  async #json<T>(call: Call, post?: Post): Promise<T> {
+  /**
+   * A new message has ended the answer before it, which the page may still show with its buttons. The stream of a transport
+   * can only change the new answer, so this changes the page's own object. The next chunk makes the page show that.
+   */
+  async #finishAnswers(call: Call, messages: readonly UIMessage[]): Promise<void> {
+    const last = messages.findLast(({ role }) => role === "assistant");
+    if (last === undefined || !isUnfinished(last)) return;
+    try {
+      const { parts } = await this.#json<UIMessage>(call, `?answer=${encodeURIComponent(turnOfAnswer(last.id))}`);
+      Reflect.set(last, "parts", parts);
+    } catch (error) {
+      // The old turn may be deleted by now.
+      if (!(error instanceof Refused)) throw error;
+    }
+  }
+
+  /** `useChat` aborts a call at its `stop`, and also just before it resumes again. */
+  #stopAtAbort({ chatId, headers, abortSignal }: Call, turnOf: () => Promise<string>): void {
+    const chat = this.#chat(chatId);
+    const stop = async () => {
+      const { resumes } = chat;
+      await Promise.resolve();
+      if (chat.resumes === resumes) await this.#json({ chatId, headers }, "", { action: "stop", turn: await turnOf() });
+    };
+    // If the server cannot be told, the next message ends the answer.
+    if (this.#options.stopsModel) abortSignal?.addEventListener("abort", () => void stop().catch(() => undefined));
+  }
+
+  async #lastTurn(call: Call): Promise<string | null> {
+    const { state, posted } = this.#chat(call.chatId);
+    await posted;
+    if (!state.lastTurn) state.onLoad(await this.#json<ChatOut>(call), false);
+    return state.lastTurn ?? null;
+  }
+
+  async #json<T>(call: Call, query = "", post?: Post): Promise<T> {
+    const body = post && JSON.stringify(post);
     let text = "";
-    await this.#repeat(call, async (signal) => {
-      text = await (await this.#fetch(call, "", signal, post)).text();
-    });
+    const attempt = async (signal: AbortSignal, onProgress: () => void) => {
+      const response = await this.#fetch(call, query, signal, body);
+      text = "";
+      for await (const piece of textOf(response)) {
+        text += piece;
+        onProgress();
+      }
+    };
+    await this.#repeat(call, attempt, (body?.length ?? 0) / uploadBytesPerMs);
     return JSON.parse(text) as T;
   }
 
@@ -108,25 +176,25 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     const abortSignal = AbortSignal.any([cancelled.signal, ...(call.abortSignal ? [call.abortSignal] : [])]);
     const read = (chunks: ReadableStreamDefaultController<UIMessageChunk>) =>
       this.#repeat({ ...call, abortSignal }, async (signal, onProgress) => {
-        const response = await this.#fetch(call, `?turn=${encodeURIComponent(turn)}&from=${from}`, signal);
-        for await (const line of linesOf(response)) {
-          onProgress();
+        const response = await this.#fetch(call, `?turn=${encodeURIComponent(turn)}&from=${from}&ids=chat`, signal);
+        for await (const line of linesOf(response, onProgress)) {
           if (!line.startsWith("data: ")) continue;
           const data = line.slice("data: ".length);
           if (data === lastEvent) return chunks.close();
           chunks.enqueue(JSON.parse(data) as UIMessageChunk);
           from += 1;
+          if (from === 1) this.#chat(call.chatId).state.onAnswer(turn);
         }
         throw new Error("the connection has closed before the end of the answer");
       });
     return new ReadableStream({ start: read, cancel: () => cancelled.abort() });
   }
 
-  async #fetch({ chatId, headers: given }: Call, query: string, signal: AbortSignal, post?: Post): Promise<Response> {
+  async #fetch({ chatId, headers: given }: Call, query: string, signal: AbortSignal, body?: string): Promise<Response> {
     const { api = "/api/chat", fetch = globalThis.fetch } = this.#options;
     const headers = new Headers(given);
-    if (post) headers.set("content-type", "application/json");
-    const init = { headers, signal, ...(post && { method: "POST", body: JSON.stringify(post) }) };
+    if (body !== undefined) headers.set("content-type", "application/json");
+    const init = { headers, signal, ...(body !== undefined && { method: "POST", body }) };
     const response = await fetch(`${api}/${encodeURIComponent(chatId)}${query}`, init);
     if (response.ok) return response;
     const text = (await response.text()) || `The server has answered with the status ${response.status}.`;
@@ -134,14 +202,18 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   /** Repeats `attempt` until it succeeds, is refused or aborted, or has made no progress for `outageMsMax`. */
-  async #repeat(call: Call, attempt: (signal: AbortSignal, onProgress: () => void) => Promise<void>): Promise<void> {
+  async #repeat(
+    call: Call,
+    attempt: (signal: AbortSignal, onProgress: () => void) => Promise<void>,
+    uploadMs = 0,
+  ): Promise<void> {
     const { outageMsMax = 120_000 } = this.#options;
     const { abortSignal = new AbortController().signal } = call;
     // Counted from the first failure, so that a device that wakes up gets the full time.
     let failingSinceMs: number | undefined;
     for (;;) {
       const lost = new AbortController();
-      const watch = () => setTimeout(() => lost.abort(new Error("the server is silent")), silenceMsMax);
+      const watch = () => setTimeout(() => lost.abort(new Error("the server is silent")), silenceMsMax + uploadMs);
       let silence = watch();
       try {
         return await attempt(AbortSignal.any([abortSignal, lost.signal]), () => {
@@ -187,12 +259,17 @@ function randomName(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(3)), (number) => number.toString(36)).join("");
 }
 
-/** Gives only complete lines. */
-async function* linesOf({ body }: Response): AsyncGenerator<string> {
+async function* textOf({ body }: Response): AsyncGenerator<string> {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) yield read.value;
+}
+
+/** Gives only complete lines. */
+async function* linesOf(response: Response, onProgress: () => void): AsyncGenerator<string> {
   let rest = "";
-  for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
-    const lines = read.value.split("\n");
+  for await (const text of textOf(response)) {
+    onProgress();
+    const lines = text.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     yield* lines;

@@ -1,75 +1,58 @@
 /**
- * A chat as a row of runs, one for each turn: `support/ada/0001`, `support/ada/0002`.
+ * A chat as a row of runs, one for each turn: `support/ada/0001`, `support/ada/0002`. This file finds, reads and steers them.
  *
  * The input of a run is the whole chat up to the user's message, so the last run is all that a chat needs. Of two starts
  * with the same number only one succeeds, so the turns have one order. The label `turn` has the page's name for the turn.
  */
 import type { UIMessage } from "ai";
-import { isEnd } from "../../protocol/summary.js";
-import type { Client, RunOut, StartOptions } from "../client.js";
+import type { Json, StateOut } from "../../protocol/answers.js";
+import { isHistoryLink, type HistoryLink, type Message } from "../../protocol/history.js";
+import { returnedIn } from "../../protocol/run.js";
+import { isEnd, type Seen } from "../../protocol/summary.js";
+import { seeRun, withInput } from "../../runs/states.js";
+import type { StartOptions } from "../client.js";
+import { codingOf, serviceOf } from "../client/access.js";
+import { read } from "../values/coding.js";
 import { unless } from "../values/errors.js";
+import { restore } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
-import { follow, inboxOf, readAnswer, waitsFor, type Turn } from "./answer.js";
+import { follow, inboxOf, waitsFor } from "./answer.js";
 import { Refusal } from "./asks.js";
+import type { Turn } from "./chunks.js";
 import type { ChatOut, Decision } from "./posts.js";
+import { shownAnswer, type Reader } from "./stored-answer.js";
+import { forPage, type StoredMessage } from "./told.js";
 
 /** Options for the run that a request starts, if it starts one. */
 export type TurnOptions = Pick<StartOptions, "callback" | "headers" | "labels" | "priority" | "timeout">;
 
-export interface Chat {
-  readonly client: Client;
+export interface Chat extends Reader {
   readonly workflow: ProcessRef<UIMessage[], unknown> | string;
   readonly key: string;
   readonly options: TurnOptions;
-  readonly signal: AbortSignal;
-}
-
-interface Numbered extends Turn {
-  readonly number: number;
 }
 
 const digits = 4;
-const turnsMax = 1000;
-/** It leaves room for the answer in a commit of 4 MiB. */
-const historyBytesMax = 2 * 1024 * 1024;
-/** How long a new message waits for the end of the answer that it has cancelled. */
+export const turnsMax = 1000;
+/** How long a new message waits for the end of the answer that it has cancelled, and how often it looks at its problem. */
 const stopMsMax = 10_000;
+const lookMs = 2000;
 
 export async function readChat(chat: Chat): Promise<ChatOut> {
   const last = (await turnsOf(chat)).at(-1);
   if (last === undefined) return { turn: null, messages: [] };
-  const run = await chat.client.getRun(last.runId, { signal: chat.signal });
-  return { turn: last.name, messages: messagesOf(run) };
+  const value = await messagesOf(chat, await seeTurn(chat, last));
+  return { turn: last.name, messages: (restore({ value }) as StoredMessage[]).map(forPage) };
+}
+
+export async function readShown(chat: Chat, turn: Turn): Promise<UIMessage> {
+  return (await shownAnswer(chat, turn)).message;
 }
 
 export async function findTurn(chat: Chat, name: string): Promise<Turn> {
   const [turn] = await turnsOf(chat, { turn: name });
   if (turn === undefined) throw new Refusal(404, "This chat has no such answer.");
   return turn;
-}
-
-/** Starts a turn, once for each name. A message that the chat has already replaces that one and all after it. */
-export async function ask(chat: Chat, name: string, message: UIMessage): Promise<void> {
-  const { client, workflow, key, signal } = chat;
-  const turns = await turnsOf(chat);
-  if (turns.some((turn) => turn.name === name)) return;
-  const last = turns.at(-1);
-  const number = (last?.number ?? 0) + 1;
-  if (number > turnsMax) throw new Refusal(413, `A chat can have at most ${turnsMax} turns. Begin a new one.`);
-  const before = last ? await endTurn(chat, last) : [];
-  const replaced = before.findIndex(({ id, role }) => id === message.id && role === "user");
-  const messages = [...(replaced < 0 ? before : before.slice(0, replaced)), message];
-  if (new TextEncoder().encode(JSON.stringify(messages)).length > historyBytesMax)
-    throw new Refusal(413, `A chat can have at most ${historyBytesMax} bytes. Begin a new one.`);
-  const options = {
-    ...chat.options,
-    id: `${key}/${String(number).padStart(digits, "0")}`,
-    labels: { ...chat.options.labels, turn: name },
-    signal,
-  };
-  const { created } = await client.start(workflow as ProcessRef<UIMessage[], unknown>, messages, options);
-  if (!created && (await turnsOf(chat, { turn: name })).length === 0)
-    throw new Refusal(409, "Another message has arrived in this chat at the same time.");
 }
 
 /**
@@ -81,11 +64,11 @@ export async function decide({ client, signal }: Chat, turn: Turn, decisions: re
   for await (const { blockers } of follow(client, turn, signal)) {
     offset += 1;
     const decided = blockers.flatMap((asking) => {
-      const decision = decisions.find(({ id }) => id === asking.approvalId);
+      const decision = decisions.find(({ id }) => [id, id + turn.approvalSuffix].includes(asking.approvalId));
       return decision ? [{ asking, ...decision }] : [];
     });
     if (decided.length === 0) continue;
-    const run = await client.getRun(turn.runId, { signal });
+    const run = await client.getRun(turn.runId, { values: "none", signal });
     for (const { asking, approved, reason } of decided.filter(({ asking }) => waitsFor(run, turn, asking))) {
       const said = { approved, ...(reason !== undefined && { reason }) };
       // Of two decisions at the same time, only the first is stored.
@@ -101,34 +84,74 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
   await client.cancel(turn.runId, "stopped by the user", { signal });
 }
 
-/** Cancels the answer if it goes on. @returns all messages, with that answer */
-async function endTurn(chat: Chat, turn: Turn): Promise<UIMessage[]> {
+/**
+ * Cancels the answer if it goes on, and terminates it if its code cannot end it. One that is only slow is left to end by
+ * itself, so that its compensations run.
+ */
+export async function endTurn(chat: Chat, turn: Turn): Promise<Seen> {
   const { client, signal } = chat;
-  let run = await client.getRun(turn.runId, { signal });
-  if (!isEnd(run.Status)) {
-    await stop(chat, turn);
-    run = await client.getRun(turn.runId, { until: "ended", wait: stopMsMax, signal });
+  if (turn.hasEnded) return seeTurn(chat, turn);
+  await stop(chat, turn);
+  for (let waitedMs = 0; waitedMs < stopMsMax; waitedMs += lookMs) {
+    const { Status } = await client.getRun(turn.runId, { until: "ended", wait: lookMs, values: "none", signal });
+    if (isEnd(Status)) break;
+    if (!isStuck(await client.getState(turn.runId, { journal: false, signal }))) continue;
+    await client.terminate(turn.runId, "the chat has a new message", { signal });
+    break;
   }
-  if (!isEnd(run.Status)) throw new Refusal(409, "The last answer has not stopped yet. Try again later.");
-  return [...messagesOf(run), await readAnswer(client, turn, signal)];
+  return seeTurn(chat, turn);
 }
 
-function messagesOf({ ID, Input }: RunOut): UIMessage[] {
-  if (Array.isArray(Input)) return Input as UIMessage[];
+/** The list of workers still has one that has just stopped, so this asks whether another one has given the run back. */
+function isStuck({ Status, LastDetails }: StateOut): boolean {
+  const code = Status === "pending" && returnedIn(LastDetails)?.code;
+  return Status === "paused" || code === "no_version" || code === "code_changed";
+}
+
+/** The run of a turn, with its input as it is stored. */
+async function seeTurn({ access, signal }: Chat, { runId }: Turn): Promise<Seen> {
+  const service = serviceOf(access, { signal });
+  const look = async () => withInput(service, await seeRun(service, runId));
+  const seen = await look();
+  // Its worker may just have moved the input.
+  return seen.run?.none ? look() : seen;
+}
+
+export function linkOf({ run }: Seen): HistoryLink | undefined {
+  return isHistoryLink(run?.input) ? run.input : undefined;
+}
+
+/** The messages up to the question of a turn, as they are stored. */
+export async function messagesOf({ access, signal }: Chat, { state, run }: Seen): Promise<Message[]> {
+  const { input } = (await read(codingOf(access, { signal }), { input: run?.input ?? null })) as { input: Json };
+  if (Array.isArray(input)) return input as Message[];
   throw new TypeError(
-    `chatHandler: cannot read the messages in ${ID}. Its workflow must not have keep: "result", and the client needs its codec`,
+    `chatHandler: cannot read the messages in ${state.ID}. Its workflow must not have keep: "result", and the client needs its codec`,
   );
 }
 
+export function prefixOf({ workflow, key }: Chat): string {
+  return `${typeof workflow === "string" ? workflow : workflow.name}/${key}/`;
+}
+
+/** The part of the ID of a turn's run behind {@link prefixOf}. */
+export function numberText(number: number): string {
+  return String(number).padStart(digits, "0");
+}
+
 /** In order. The first ones may be deleted by now. */
-async function turnsOf({ client, workflow, key, signal }: Chat, labels = {}): Promise<Numbered[]> {
-  const prefix = `${typeof workflow === "string" ? workflow : workflow.name}/${key}/`;
-  const turns: Numbered[] = [];
+export async function turnsOf(chat: Chat, labels = {}): Promise<Turn[]> {
+  const { client, signal } = chat;
+  const prefix = prefixOf(chat);
+  const turns: Turn[] = [];
   for (let page = {}; ;) {
     const { Runs, Cursor } = await client.listRuns({ prefix, labels, limit: turnsMax, signal, ...page });
-    for (const { ID, Labels } of Runs) {
+    for (const { ID, Labels, Status } of Runs) {
       const [name, rest] = [Labels?.["turn"], ID.slice(ID.indexOf(prefix) + prefix.length)];
-      if (name !== undefined && /^\d+$/.test(rest)) turns.push({ name, runId: prefix + rest, number: Number(rest) });
+      if (name === undefined || !/^\d+$/.test(rest)) continue;
+      const number = Number(rest);
+      const approvalSuffix = number === 1 ? "" : `~${number}`;
+      turns.push({ name, number, runId: prefix + rest, approvalSuffix, hasEnded: isEnd(Status) });
     }
     if (Cursor === null) return turns;
     page = { cursor: Cursor };

@@ -6,6 +6,7 @@ import type { JournalIndexes, Service } from "../../runs/service.js";
 import { decode, type Codecs } from "../values/codec.js";
 import { write, type Coding } from "../values/coding.js";
 import { SlctError } from "../values/errors.js";
+import type { Histories } from "../values/histories.js";
 import type { ClientInterceptor } from "../values/intercept.js";
 import type { ValueStore } from "../values/value-store.js";
 import type { ChannelCalls } from "./channels.js";
@@ -19,6 +20,7 @@ export interface Access {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly store: ValueStore;
+  readonly histories: Histories;
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
   /** Undefined without a token, or if the service does not tell it. */
@@ -37,8 +39,26 @@ export function tokenNameOf(requester: Requester, hasToken: boolean): Access["to
 
 const indexesOf = new WeakMap<Requester, JournalIndexes>();
 
-export function codingOf({ codecs, store }: Access, { signal, timeoutMs, onRetry }: CallOptions): Coding {
-  return { codecs, store, options: { signal, timeoutMs, onRetry } };
+/** The same in the copies of the SDK that `import` and `require` load. */
+const accessKey = Symbol.for("slct.access");
+
+/** A copy of the client has it too. It is a function, so that a printed client shows no token. */
+export function withAccess<C extends object>(access: Access, client: C): C {
+  return Object.assign(client, { [accessKey]: () => access });
+}
+
+export function accessOf(client: object | undefined): Access | undefined {
+  return (client as { [accessKey]?: () => Access } | undefined)?.[accessKey]?.();
+}
+
+/** Where a client finds what is not in the data of a run. A worker uses that with codecs of its own. */
+export function storesOf(client: object | undefined): Pick<Coding, "store" | "histories"> {
+  const { store, histories } = accessOf(client) ?? {};
+  return { store, histories };
+}
+
+export function codingOf({ codecs, store, histories }: Access, { signal, timeoutMs, onRetry }: CallOptions): Coding {
+  return { codecs, store, histories, options: { signal, timeoutMs, onRetry } };
 }
 
 /**

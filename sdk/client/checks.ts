@@ -93,7 +93,12 @@ const startAndTell: KindsOf<StartAndTellOptions> = {
   ...call,
 };
 const subscribe: KindsOf<SubscribeOptions> = { from: atLeast(0), run: text, follow: flag, ...call };
-const getRun: KindsOf<GetRunOptions> = { until: oneOf(...runStatuses, "ended"), after: whole, ...result };
+const getRun: KindsOf<GetRunOptions> = {
+  until: oneOf(...runStatuses, "ended"),
+  after: whole,
+  values: oneOf("full", "none"),
+  ...result,
+};
 const timeline: KindsOf<TimelineOptions> = {
   cursor: anyText,
   limit: count,

@@ -121,15 +121,3 @@ export function largeValueCalls(store: ValueStore, codecs: Codecs) {
     },
   };
 }
-
-/** The same in the copies of the SDK that `import` and `require` load. */
-const storeKey = Symbol.for("slct.values");
-
-/** For a worker, which has codecs of its own. */
-export function withValueStore<C extends object>(store: ValueStore, client: C): C {
-  return Object.defineProperty(client, storeKey, { value: store });
-}
-
-export function valueStoreOf(client: object | undefined): ValueStore | undefined {
-  return (client as { [storeKey]?: ValueStore } | undefined)?.[storeKey];
-}

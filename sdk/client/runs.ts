@@ -43,6 +43,8 @@ export interface GetRunOptions extends ReadOptions {
   readonly after?: number;
   /** How long to wait. Default 0. */
   readonly wait?: Duration;
+  /** `none` leaves out `Input` and `Output`, which may be large. */
+  readonly values?: "full" | "none";
 }
 
 /** Options of `client.getTimeline`. */
@@ -113,11 +115,11 @@ function reads(access: Access) {
      * @throws SlctError `not_found`
      */
     async getRun(run: RunRef, options: GetRunOptions = {}): Promise<RunOut> {
-      const { until, after, wait = 0 } = options;
+      const { until, after, values, wait = 0 } = options;
       let found!: RunOut;
       await inLegs(requester, wait, async ({ waitMs }) => {
         found = await requester.call<RunOut>("GET", runPath(run as string), options, {
-          query: { until, after },
+          query: { until, after, values },
           waitMs: waitMs || undefined,
         });
         return isReached(found, options) || undefined;
@@ -130,7 +132,7 @@ function reads(access: Access) {
       };
       return {
         ...(Worker && { Worker }),
-        ...(await readRun(service, run as string)),
+        ...(await readRun(service, run as string, values)),
         ...(Problem && { Problem }),
       };
     },

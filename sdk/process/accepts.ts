@@ -54,7 +54,15 @@ export type RawInput = Partial<StoredInput> & { readonly raw?: Raw | undefined }
 export async function acceptInput(schema: StandardSchema, stored: RawInput): Promise<StoredInput | undefined> {
   const given = inputOf(stored);
   const input = await inTime(stored.raw === "outside" ? applyToInput(schema, given) : checkInput(schema, given));
-  return input === given ? undefined : storedOutput(input);
+  if (input === given) return undefined;
+  const output = storedOutput(input);
+  return isSameList(output, stored) ? undefined : output;
+}
+
+/** The messages of a chat stay in its history as long as they are the list that was read from there. */
+function isSameList(one: StoredInput, other: RawInput): boolean {
+  const textOf = ({ input, dates }: RawInput) => JSON.stringify([input, dates]);
+  return Array.isArray(one.input) && textOf(one) === textOf(other);
 }
 
 /** @throws Failure `invalid_value` */

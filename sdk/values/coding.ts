@@ -4,17 +4,20 @@
  */
 import type { Json, ResultOut } from "../../protocol/answers.js";
 import { forNewWorkers } from "../../protocol/format.js";
+import { isHistoryLink, type HistoryLink } from "../../protocol/history.js";
 import {
   inlineBytesMax,
   isReference,
   replacedInMessage,
   replacedInRun,
+  type Reference,
   type Replace,
 } from "../../protocol/large-values.js";
 import { changedLengthMax } from "../../protocol/spill.js";
 import { utf8Length } from "./bytes.js";
 import { decode, encode, type Codec, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
+import type { Histories } from "./histories.js";
 import { survey } from "./size.js";
 import type { TransferOptions, ValueStore } from "./value-store.js";
 
@@ -22,6 +25,7 @@ export interface Coding {
   readonly codecs: Codecs;
   /** Undefined without a client. Large values then stay where they are. */
   readonly store?: ValueStore | undefined;
+  readonly histories?: Histories | undefined;
   readonly options?: TransferOptions;
   /** A larger value is not read, and its reference stays. Only a host sets it. */
   readonly readBytesMax?: number | undefined;
@@ -57,7 +61,7 @@ export async function readMessage(coding: Coding, message: Json | undefined): Pr
 /** The results of selects, with what they have received. @throws as {@link read} */
 export async function readResults(coding: Coding, results: readonly ResultOut[]): Promise<readonly ResultOut[]> {
   const hasReference = ({ Data }: ResultOut) =>
-    valuesIn(Data, replacedInMessage).some(({ value }) => isReference(value));
+    valuesIn(Data, replacedInMessage).some(({ value }) => standsForValue(value));
   if (coding.codecs.length === 0 && !results.some(hasReference)) return results;
   const readResult = async (result: ResultOut) => {
     const Data = await readMessage(coding, result.Data);
@@ -67,8 +71,9 @@ export async function readResults(coding: Coding, results: readonly ResultOut[])
 }
 
 /** Whether {@link write} does more with it than a codec does. It is quick for small values. */
-export function needsWriting(stored: unknown): boolean {
+export function needsWriting({ histories }: Coding, stored: unknown): boolean {
   return valuesIn(stored, replacedInRun).some(({ value }) => {
+    if (histories?.linkOf(value)) return true;
     const found = survey(value);
     return found.hasNewForm || found.bytesMax > inlineBytesMax;
   });
@@ -86,10 +91,12 @@ export async function withReferences<T>(
   places: Places,
   codec: Codec | undefined,
 ): Promise<T> {
-  const { store } = coding;
+  const { store, histories } = coding;
   if (store === undefined) return stored;
   const references = new Map<Json, Json>();
   for (const { value, isLoopState } of valuesIn(stored, places)) {
+    const link = histories?.linkOf(value);
+    if (link) references.set(value, link);
     if (references.has(value) || survey(value).bytesMax <= inlineBytesMax) continue;
     const text = JSON.stringify(value);
     // The journal stores changes of a shorter state of a loop, and a node could not apply them to a reference.
@@ -101,18 +108,23 @@ export async function withReferences<T>(
 }
 
 async function withValues<T>(coding: Coding, stored: T, places: Places): Promise<T> {
-  const { store, codecs, readBytesMax = Infinity } = coding;
+  const { store, histories, codecs, options = {}, readBytesMax = Infinity } = coding;
   const values = new Map<Json, Json>();
   for (const { value } of valuesIn(stored, places)) {
-    if (!isReference(value) || value.bytes > readBytesMax) continue;
-    if (store === undefined)
+    if (!standsForValue(value) || (isReference(value) && value.bytes > readBytesMax)) continue;
+    if (store === undefined || histories === undefined)
       throw new SlctError(
         "unknown_process",
         "it has a large value: give `serve` endpoints, and `replay` a client, to read it",
       );
-    values.set(value, await store.get(value, codecs, coding.options ?? {}));
+    const found = isReference(value) ? store.get(value, codecs, options) : histories.get(value, codecs, options);
+    values.set(value, await found);
   }
   return replaced(stored, places, values);
+}
+
+function standsForValue(value: Json): value is Reference | HistoryLink {
+  return isReference(value) || isHistoryLink(value);
 }
 
 function valuesIn(stored: unknown, places: Places): { readonly value: Json; readonly isLoopState: boolean }[] {

@@ -5,6 +5,7 @@
  * called. An `Error` keeps its name, message and fields. A `Date` becomes text, and {@link Stored} says where. In a
  * {@link Stored} value a `Uint8Array` has a form of its own (protocol/large-values.ts).
  */
+import { isHistoryLink } from "../../protocol/history.js";
 import { isBytes, isEscaped, isReference } from "../../protocol/large-values.js";
 import type { Bytes, Escaped, Reference } from "../../protocol/large-values.js";
 import { fromBase64, isUint8Array, toBase64 } from "./bytes.js";
@@ -61,7 +62,7 @@ function formOf(part: unknown): Bytes | Escaped | Reference | undefined {
   if (typeof part !== "object" || part === null) return undefined;
   if (isKeptReference(part)) return { ...part };
   if (isStoredAsBytes(part)) return { $slct: "bytes", base64: toBase64(part) };
-  const isLookalike = "$slct" in part && (isReference(part) || isBytes(part) || isEscaped(part));
+  const isLookalike = "$slct" in part && (isReference(part) || isBytes(part) || isEscaped(part) || isHistoryLink(part));
   return isLookalike ? { $slct: "escaped", json: JSON.stringify(part) } : undefined;
 }
 

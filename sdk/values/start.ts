@@ -2,6 +2,7 @@
  * New processes, as clients and other processes start them: from options and values to protocol/start.ts.
  */
 import type { Json } from "../../protocol/answers.js";
+import { isHistoryLink } from "../../protocol/history.js";
 import { carriesMessages } from "../../protocol/names.js";
 import type { CallbackBody, CaseBody, RunNeed, SelectBody, SpawnBody } from "../../protocol/requests.js";
 import { instant } from "./cases.js";
@@ -137,6 +138,7 @@ export function newSpawn(ref: MessageRef, id: string, data: RunningData, options
 
 /** Keys are made of what the schema gives, and only the worker applies that. `declared` counts for the size of a commit. */
 function limitsOf({ limits, accepts, options, task }: MessageRef & Limited, data: RunningData): Spawn["limits"] {
+  if (isHistoryLink(data.input)) return undefined;
   if (limits === undefined || (data.raw === "outside" && (accepts ?? options?.accepts))) return undefined;
   const needs = () => {
     const whole = copyOf(inputOf(data));

@@ -19,7 +19,8 @@ export interface Written {
 
 /** @throws SlctError `too_large`, and errors of the store */
 export async function patchOf({ body, covered }: Request, coding: Coding): Promise<Written> {
-  if (coding.codecs.length === 0 && !partsOf(body).some(needsWriting)) return { patch: body, needsNewWorker: false };
+  if (coding.codecs.length === 0 && !partsOf(body).some((part) => needsWriting(coding, part)))
+    return { patch: body, needsNewWorker: false };
   const { Journal, Add, Close, Spawn } = body;
   const small = <T>(part: T) => withReferences(coding, part, replacedInRun, coding.codecs[0]);
   const [Data, ...entries] = await Promise.all([body.Data, ...(Journal?.Add ?? [])].map(small));

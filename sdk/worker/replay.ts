@@ -7,7 +7,7 @@
 import { brokenBy, entryOf, outcomeOf } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
 import type { Client } from "../client.js";
-import { valueStoreOf } from "../client/large-values.js";
+import { storesOf } from "../client/access.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import { read, readResults, type Coding } from "../values/coding.js";
 import { isSlctError, SlctError } from "../values/errors.js";
@@ -87,7 +87,7 @@ export async function replay(
   { codec, client, foreignMs = 2000, interceptors = [] }: ReplayOptions = {},
 ): Promise<Replayed> {
   const processes = Array.isArray(process) ? (process as readonly Runnable[]) : [process as Runnable];
-  const coding = { codecs: codecList(codec), store: valueStoreOf(client) };
+  const coding = { codecs: codecList(codec), ...storesOf(client) };
   const stored = await runningData(state, coding);
   const found = choose(processes, stored);
   const warnings: string[] = [];

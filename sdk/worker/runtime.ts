@@ -2,7 +2,7 @@
  * Shared by all runs of processes in one worker: the definitions, the codecs, and the processes kept in memory.
  */
 import { systemClock, type Clock } from "../client/clock.js";
-import { valueStoreOf } from "../client/large-values.js";
+import { storesOf } from "../client/access.js";
 import { codecList, type Codec, type Codecs } from "../values/codec.js";
 import type { Coding } from "../values/coding.js";
 import type { SlctError } from "../values/errors.js";
@@ -117,7 +117,7 @@ export class Runtime {
       this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
     const { codecs } = this;
     const readBytesMax = this.#readBytesMax(holder.subject.processId);
-    return withGetter({ codecs, store: valueStoreOf(holder.client), readBytesMax }, "options", () => ({
+    return withGetter({ codecs, ...storesOf(holder.client), readBytesMax }, "options", () => ({
       signal: holder.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));

@@ -62,6 +62,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "PUT /state/:id": ["/state/NAME", writers, { Data: 1 }],
   "PATCH /state/:id": ["/state/NAME", writers, { Data: 1 }],
   "DELETE /state/:id": ["/state/NAME", writers],
+  "GET /channel/:chan/buffer": ["/channel/NAME/buffer", readers],
   "GET /state/:id/journal": ["/state/NAME/journal", readers],
   "GET /state/:id/why": ["/state/NAME/why", readers],
   "GET /state/:id/history": ["/state/NAME/history", readers],

@@ -10,7 +10,7 @@ import { upTo } from "../../../protocol/serves.js";
 import type { Client } from "../../client.js";
 import type { CallOptions } from "../../client/request.js";
 import type { ListStatesOptions, StateFilter, WholeState } from "../../client/states.js";
-import { valueStoreOf } from "../../client/large-values.js";
+import { storesOf } from "../../client/access.js";
 import type { Codecs } from "../../values/codec.js";
 import { read, readResults, type Coding } from "../../values/coding.js";
 import { SlctError, unless } from "../../values/errors.js";
@@ -31,7 +31,7 @@ export class Reader {
 
   constructor(client: Client, codecs: Codecs, call: CallOptions, readBytesMax: (id: string) => number | undefined) {
     this.#client = client;
-    this.#codingOf = (id) => ({ codecs, store: valueStoreOf(client), options: call, readBytesMax: readBytesMax(id) });
+    this.#codingOf = (id) => ({ codecs, ...storesOf(client), options: call, readBytesMax: readBytesMax(id) });
     this.#call = call;
   }
 

@@ -1,15 +1,14 @@
 /**
  * The AI SDK's own chat, the transport and the handler, on a real node, in a namespace and with a codec.
  */
-import { AbstractChat, isToolUIPart, lastAssistantMessageIsCompleteWithApprovalResponses } from "ai";
-import type { ChatState, UIMessage } from "ai";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { chatHandler } from "../../../sdk/ai.js";
-import { DurableChatTransport, type DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
+import type { DurableChatTransportOptions } from "../../../sdk/ai/chat.js";
 import { createClient, encrypted, Failure, type Client } from "../../../sdk/client.js";
 import { process as durable, worker } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";
 import { gatedAgent, type Gate } from "./gated.js";
+import { approvalOf, openPage, partsOf, type Chat } from "./open-page.js";
 
 const buggy = durable("buggy", { version: 1 }, () => Promise.reject(new TypeError("a secret")));
 const failing = durable("failing", { version: 1 }, () => Promise.reject(new Failure("a secret")));
@@ -43,30 +42,7 @@ const post = (chat: string, body: unknown, type = "application/json") =>
 const statusesOf = async (chat: string) =>
   (await client.listRuns({ prefix: `support/${chat}/` })).Runs.map(({ Status }) => Status);
 
-class Chat extends AbstractChat<UIMessage> {}
-
-/** What a page does when it loads. */
-async function open(id: string, options: DurableChatTransportOptions = {}) {
-  const transport = new DurableChatTransport({ fetch: serve, ...options });
-  const state: ChatState<UIMessage> = {
-    ...{ status: "ready", error: undefined, messages: await transport.load(id), snapshot: structuredClone },
-    pushMessage: (message) => void state.messages.push(message),
-    popMessage: () => void state.messages.pop(),
-    replaceMessage: (index, message) => void (state.messages[index] = message),
-  };
-  const sendAutomaticallyWhen = lastAssistantMessageIsCompleteWithApprovalResponses;
-  const chat = new Chat({ id, transport, state, sendAutomaticallyWhen });
-  await chat.resumeStream();
-  return Object.assign(chat, { cancel: () => transport.stop(id) });
-}
-
-const partsOf = ({ messages }: Chat) =>
-  messages.flatMap(({ parts }) =>
-    parts.flatMap((part) =>
-      part.type === "text" ? part.text : isToolUIPart(part) ? `${part.type} ${part.state}` : [],
-    ),
-  );
-const approvalOf = (chat: Chat) => chat.lastMessage?.parts.findLast(isToolUIPart)?.approval?.id ?? "";
+const open = (id: string, options: DurableChatTransportOptions = {}) => openPage(id, { fetch: serve, ...options });
 const untilReady = (chat: Chat, last: RegExp) =>
   waitFor(String(last), () => chat.status === "ready" && last.test(partsOf(chat).at(-1) ?? ""));
 
@@ -124,7 +100,23 @@ test("a disconnect leaves the answer running, and a stop or a new message finish
   await chat.sendMessage({ text: "Refund it" });
   await chat.sendMessage({ text: "No, thanks" });
   expect(partsOf(await open("stop")).at(-3)).toBe("tool-refund output-denied");
+  expect(partsOf(chat).at(-3)).toBe("tool-refund output-denied");
   expect(await statusesOf("stop")).toEqual(["cancelled", "cancelled", "completed"]);
+});
+
+test("with stopsModel, a stop cancels the answer, and a second resume does not", async () => {
+  gate = (event) => (event === "trackParcel" ? new Promise(() => undefined) : Promise.resolve());
+  const first = await open("halt", { stopsModel: true });
+  void first.sendMessage({ text: "Where is 1042?" });
+  await waitFor("the first tool", () => partsOf(first).includes("tool-lookUpOrder output-available"));
+  const second = await openPage("halt", { fetch: serve, stopsModel: true }, { resumes: false });
+  void second.resumeStream();
+  void second.resumeStream();
+  await waitFor("the resumed answer", () => partsOf(second).includes("tool-lookUpOrder output-available"));
+  expect(await statusesOf("halt")).toEqual(["running"]);
+  await second.stop();
+  await untilReady(first, /output-error/);
+  expect(await statusesOf("halt")).toEqual(["cancelled"]);
 });
 
 test("an edited message and a regenerated answer replace what follows them", async () => {

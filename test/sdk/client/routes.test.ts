@@ -166,6 +166,7 @@ test("every route of the running service is covered", async () => {
       "POST /run/tell",
       ...forOthers,
       // Large values go there by themselves, and `getValue` reads a reference.
+      "GET /channel/{chan}/buffer",
       ...["GET /value", "GET /value/{key}", "PUT /value/{key}"],
       "POST /batch",
       "POST /batch/lines",

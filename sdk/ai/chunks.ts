@@ -1,0 +1,72 @@
+/**
+ * Turns the values of the stream `ui` into the chunks that a page gets: one message that always has a proper end. No I/O.
+ */
+import type { UIMessageChunk } from "ai";
+import { pieceType } from "./names.js";
+import { answerId } from "./posts.js";
+import { Progress, type Asking } from "./progress.js";
+
+export interface Turn {
+  /** The name that the page has given it. */
+  readonly name: string;
+  readonly number: number;
+  readonly runId: string;
+  readonly hasEnded: boolean;
+  /** It follows the ID of each approval, because a model may give its calls the same IDs in every turn. */
+  readonly approvalSuffix: string;
+}
+
+export class Chunks {
+  readonly #turn: Turn;
+  readonly #progress = new Progress();
+  /** The beginning of a chunk that comes in pieces. */
+  #text = "";
+  #errorText: string | undefined;
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+  }
+
+  get first(): UIMessageChunk {
+    return { type: "start", messageId: answerId(this.#turn.name) };
+  }
+
+  /** The approval requests that the answer waits for, if it waits for nothing else. */
+  get blockers(): readonly Asking[] {
+    return this.#progress.blockers;
+  }
+
+  /** Undefined if the page gets nothing for this value now. */
+  next(value: UIMessageChunk): UIMessageChunk | undefined {
+    const chunk = this.#joined(value);
+    if (chunk?.type === "finish") this.#errorText = undefined;
+    // An error ends the page's reading, so it comes last. A retry of the run can also make it void.
+    if (chunk?.type === "error") this.#errorText = chunk.errorText;
+    if (chunk === undefined || chunk.type === "error") return undefined;
+    const own = this.#withOwnIds(chunk);
+    this.#progress.add(own);
+    return own;
+  }
+
+  /** @param failure the text for the page if the run has failed, and has not published one */
+  last(failure?: string): UIMessageChunk[] {
+    const errorText = this.#errorText ?? failure;
+    return [...this.#progress.endings(), ...(errorText === undefined ? [] : [{ type: "error" as const, errorText }])];
+  }
+
+  /** An attempt that dies can leave pieces behind. The next one begins with a whole chunk. */
+  #joined(value: UIMessageChunk): UIMessageChunk | undefined {
+    const before = this.#text;
+    this.#text = "";
+    if (value.type !== pieceType) return value;
+    const { text, isLast } = value.data as { readonly text: string; readonly isLast: boolean };
+    if (isLast) return JSON.parse(before + text) as UIMessageChunk;
+    this.#text = before + text;
+    return undefined;
+  }
+
+  #withOwnIds(chunk: UIMessageChunk): UIMessageChunk {
+    if (chunk.type === "start") return { ...chunk, messageId: answerId(this.#turn.name) };
+    return "approvalId" in chunk ? { ...chunk, approvalId: chunk.approvalId + this.#turn.approvalSuffix } : chunk;
+  }
+}

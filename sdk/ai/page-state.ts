@@ -1,0 +1,68 @@
+/**
+ * What a page knows of one chat on its server. With that it says which turn it has seen last, and which messages its user
+ * has removed. No I/O. It runs in a browser.
+ */
+import type { UIMessage } from "ai";
+import { answerId, isAnswerId, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.js";
+
+export class PageState {
+  /** The turns that may be the last, the newest first. Undefined until the server has told one. */
+  #seen: readonly string[] | undefined;
+  /** The messages that the page has shown, and those that it has only loaded. */
+  #shown: ReadonlySet<string> = new Set();
+  #loaded: readonly string[] = [];
+
+  /** Null if the chat has none. Undefined if that is not known. */
+  get lastTurn(): string | null | undefined {
+    return this.#seen && (this.#seen[0] ?? null);
+  }
+
+  /** @param isForPage the application gets the messages */
+  onLoad({ turn, messages }: ChatOut, isForPage: boolean): void {
+    this.#seen = turn === null ? [] : [turn];
+    if (!isForPage) return;
+    this.#shown = new Set();
+    this.#loaded = messages.map(({ id }) => id);
+  }
+
+  /** The page has begun to show the answer of this turn. */
+  onAnswer(turn: string): void {
+    this.#shown = new Set([...this.#shown, answerId(turn)]);
+  }
+
+  /** @param messages those of the page, with the new one at their end */
+  claimsOf(messages: readonly UIMessage[]): Pick<Ask, "seen" | "removed"> {
+    const ids = new Set(messages.map(({ id }) => id));
+    // An application may show only the end of a long chat.
+    const first = this.#loaded.findIndex((id) => ids.has(id));
+    const known = new Set([...this.#loaded.slice(Math.max(first, 0)), ...this.#shown]);
+    const removed = [...known].filter((id) => !ids.has(id));
+    return { seen: this.#seen ?? lastAnswerIn(messages), ...(removed.length > 0 && { removed }) };
+  }
+
+  /** The server has started the turn. */
+  onStarted(turn: string, messages: readonly UIMessage[]): void {
+    this.#seen = [turn];
+    this.#shown = new Set(messages.map(({ id }) => id));
+    this.#loaded = [];
+  }
+
+  /** The server has not answered, so it may have started the turn. */
+  onUnknown({ turn, seen, message }: Ask): void {
+    this.#seen = seen && [...[turn, ...seen.slice(0, -1)].slice(0, seenMax - 1), ...seen.slice(-1)];
+    this.#shown = new Set([...this.#shown, message.id]);
+  }
+}
+
+/** For a page whose messages come from elsewhere, such as its server's HTML. A later question may have started a turn. */
+function lastAnswerIn(messages: readonly UIMessage[]): string[] | undefined {
+  const before = messages.at(-2);
+  return before !== undefined && isAnswerId(before.id) ? [turnOfAnswer(before.id)] : undefined;
+}
+
+/** Whether the page shows something of this answer as under way. */
+export function isUnfinished({ id, parts }: UIMessage): boolean {
+  const isOpen = (part: UIMessage["parts"][number]) =>
+    "state" in part && part.state !== undefined && part.state !== "done" && !part.state.startsWith("output-");
+  return isAnswerId(id) && parts.some(isOpen);
+}

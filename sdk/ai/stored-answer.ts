@@ -1,0 +1,119 @@
+/**
+ * Makes the message that later turns have of an answer: what its page has shown, and what its model was told. The stream
+ * has the first, and the journal of the run has the second.
+ */
+import { isToolUIPart, readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
+import type { Json } from "../../protocol/answers.js";
+import { stepNameIn } from "../../protocol/operation.js";
+import type { JournalEntry, Stored } from "../../protocol/run.js";
+import type { Seen } from "../../protocol/summary.js";
+import { journalPages } from "../../runs/states.js";
+import type { Client } from "../client.js";
+import { codingOf, serviceOf, type Access } from "../client/access.js";
+import { read } from "../values/coding.js";
+import { unless } from "../values/errors.js";
+import { restore } from "../values/json.js";
+import { Chunks, type Turn } from "./chunks.js";
+import { agentSteps, readsHistories } from "./names.js";
+import { answerId } from "./posts.js";
+import { asItIs, type ModelOutput, type StoredMessage } from "./told.js";
+
+export interface Reader {
+  readonly client: Client;
+  readonly access: Access;
+  readonly signal: AbortSignal;
+}
+
+export interface Shown {
+  readonly message: UIMessage;
+  /** By the ID of a tool call, the step that has published its output. */
+  readonly announcers: ReadonlyMap<string, string>;
+  /** A model call has failed for good. */
+  readonly hasFailedCall: boolean;
+}
+
+/** What the stream has in place of a long output. */
+const note = /^Too long to show: \d+ characters\.$/;
+/** With these statuses a provider objects to the content of a request. */
+const refusalCodes: readonly unknown[] = ["400", "413", "415", "422"];
+
+/** The answer as far as it is published now, with an end for all that is open in it. */
+export async function shownAnswer({ client, signal }: Reader, turn: Turn): Promise<Shown> {
+  const chunks = new Chunks(turn);
+  const [all, announcers] = [[chunks.first], new Map<string, string>()];
+  let hasFailedCall = false;
+  for await (const { value, step } of client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal, follow: false })) {
+    if (value.type === "error" || value.type === "finish") hasFailedCall = value.type === "error";
+    const chunk = chunks.next(value);
+    if (chunk) all.push(chunk);
+    if (chunk?.type === "tool-output-available") announcers.set(chunk.toolCallId, step);
+  }
+  const stream = new ReadableStream<UIMessageChunk>({
+    start(controller) {
+      for (const chunk of [...all, ...chunks.last()]) controller.enqueue(chunk);
+      controller.close();
+    },
+  });
+  let message: UIMessage = { id: answerId(turn.name), role: "assistant", parts: [] };
+  for await (message of readUIMessageStream({ stream }));
+  return { message, announcers, hasFailedCall };
+}
+
+/**
+ * The entries of the journal, with references in place of large values. It lacks the first one, which may be a copy of the
+ * whole input, and is never the result of a model or a tool.
+ */
+export async function journalOf({ access, signal }: Reader, { state, run }: Seen): Promise<JournalEntry[]> {
+  const entries = [...(run?.journal ?? [])];
+  const readAll = async () => {
+    for await (const page of journalPages(serviceOf(access, { signal }), state, 1)) entries.push(...page);
+  };
+  // A run that goes on can drop entries meanwhile.
+  await readAll().catch(unless("version_mismatch"));
+  return entries;
+}
+
+export function hasWorkerForHistories(journal: readonly JournalEntry[]): boolean {
+  const isMark = (entry: JournalEntry) => "value" in entry && entry.value === readsHistories;
+  return journal.some((entry) => stepNameIn(entry.is) === agentSteps.ui && isMark(entry));
+}
+
+export async function storedAnswer(reader: Reader, shown: Shown, journal: JournalEntry[]): Promise<StoredMessage> {
+  const { message, announcers, hasFailedCall } = shown;
+  const byOp = new Map(journal.map((entry) => [entry.op, entry]));
+  const parts: StoredMessage["parts"] = [];
+  for (const part of message.parts) {
+    const hasOutput = isToolUIPart(part) && part.state === "output-available" && !part.providerExecuted;
+    const source = hasOutput && byOp.get(opBefore(announcers.get(part.toolCallId) ?? ""));
+    const toldToModel = source && (await toldIn(reader, source, part.output));
+    parts.push(toldToModel ? { ...part, toldToModel } : part);
+  }
+  const lastCall = journal.findLast(({ is }) => stepNameIn(is) === agentSteps.model);
+  return { ...message, parts, ...(hasFailedCall && isRefusal(lastCall) && { refusedByModel: true }) };
+}
+
+function opBefore(op: string): string {
+  return op.replace(/\d+$/, (last) => String(Number(last) - 1));
+}
+
+/**
+ * Undefined if the model got what the page has shown.
+ * @param entry that of `toModelOutput`, or else of the tool's step or of the wait for its activity
+ */
+async function toldIn(
+  { access, signal }: Reader,
+  entry: JournalEntry,
+  shown: unknown,
+): Promise<ModelOutput | undefined> {
+  const isConverted = stepNameIn(entry.is) === agentSteps.convert;
+  if (!isConverted && !(typeof shown === "string" && note.test(shown))) return undefined;
+  const whole: unknown = await read(codingOf(access, { signal }), entry as unknown as Json);
+  const stored = (whole as { readonly data?: Stored }).data ?? (whole as Stored);
+  if (stored.value === undefined) return undefined;
+  return isConverted ? (restore({ value: stored.value }) as ModelOutput) : asItIs(restore(stored));
+}
+
+function isRefusal(entry: JournalEntry | undefined): boolean {
+  const { code, details } = (entry && "error" in entry && entry.error) || {};
+  return refusalCodes.includes(code) || (details as { readonly refused?: boolean } | undefined)?.refused === true;
+}

@@ -1,0 +1,57 @@
+/**
+ * The requests about the history of a chat. protocol/history.ts has the format.
+ */
+import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../protocol/history.js";
+import { channelPath } from "../../protocol/paths.js";
+import { historyPage } from "../../runs/history.js";
+import { write } from "../values/coding.js";
+import { unless } from "../values/errors.js";
+import type { ReadPage } from "../values/histories.js";
+import { codingOf, serviceOf, type Access } from "./access.js";
+import type { CallOptions } from "./request.js";
+
+/** The largest buffer of a channel. */
+const entriesMax = 1_000_000;
+
+/** In the options of `client.start`: the input is stored as this link. */
+export const historyOption: unique symbol = Symbol.for("slct.history");
+
+export function pageReader(access: () => Access): ReadPage {
+  return async ({ chan, from }, codecs, options) => {
+    const service = serviceOf({ ...access(), codecs }, options as CallOptions);
+    return (await historyPage(service, chan, from).catch(unless("not_found"))) ?? [];
+  };
+}
+
+/** The history that an edit continues. A new one has no entry yet. */
+export type HistoryEnd = Pick<HistoryLink, "chan" | "bytes"> & { readonly last?: string };
+
+/** @param owner a run that keeps the history until a run with its link has started */
+export async function newHistory(
+  access: Access,
+  prefix: string,
+  owner: string,
+  options: CallOptions,
+): Promise<HistoryEnd> {
+  const chan = `${prefix}~history/${access.newSeed()}`;
+  const body = { Buffer: entriesMax, Owner: owner };
+  await serviceOf(access, options).request({ method: "PUT", path: channelPath(chan), body });
+  return { chan, bytes: 0 };
+}
+
+/** @throws SlctError `too_large`, and errors of requests */
+export async function extendHistory(
+  access: Access,
+  { chan, last, bytes }: HistoryEnd,
+  edit: Edit,
+  options: CallOptions,
+): Promise<HistoryLink> {
+  let key = last;
+  for (const content of entriesOf(edit)) {
+    const entry: HistoryEntry = { key: access.newSeed(), ...(key !== undefined && { after: key }), ...content };
+    const body = { Data: await write(codingOf(access, options), entry) };
+    await serviceOf(access, options).request({ method: "POST", path: channelPath(chan, "/send"), body });
+    key = entry.key;
+  }
+  return { $slct: "history", chan, last: key ?? "", bytes };
+}
