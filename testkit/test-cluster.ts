@@ -10,8 +10,6 @@ import { TokenList } from "../api/access/token-list.js";
 import { hashOf, parseTokens } from "../api/access/tokens.js";
 import { defaultLimits } from "../api/rules.js";
 import { createServer } from "../api/server.js";
-import { openValueStore } from "../cluster/values/value-store.js";
-import { openMemory, type MemoryStore } from "../objects/memory.js";
 import { createClient, type Client, type ClientOptions } from "../sdk/client.js";
 import { codecList, type Codec } from "../sdk/values/codec.js";
 import { SlctError } from "../sdk/values/errors.js";
@@ -26,6 +24,7 @@ import { waitsText } from "./matchers.js";
 import { memoryFetch, type MemoryFetch } from "./memory-fetch.js";
 import { MemoryNode } from "./memory-node.js";
 import { chanceOf } from "./plan.js";
+import { TestValueStore } from "./value-store.js";
 import { nextMillisecond, nextTurn, realMs, VirtualTime } from "./virtual-time.js";
 
 /** Options of {@link createTestCluster}. */
@@ -78,7 +77,6 @@ const idleTurns = 8;
 const centuryMs = 36_500 * 86_400_000;
 const endpoint = "http://memory";
 const token = "slct_test";
-const owner = { clusterId: "test", mark: "0".repeat(16) };
 /**
  * The most requests that may fail at one moment of virtual time. Clients retry without a pause here, and that must end.
  */
@@ -98,7 +96,7 @@ export class TestCluster {
   readonly guests = new Set<Pick<Worker, "running">>();
   readonly #node: MemoryNode;
   readonly #memory: MemoryFetch;
-  readonly #objects: MemoryStore | undefined;
+  readonly #store: TestValueStore | undefined;
   readonly #workers = new Set<TestWorker>();
   readonly #options: TestClusterOptions;
   /** Calls of codecs and of {@link onRequest} that have not ended. Time waits for them. */
@@ -129,10 +127,10 @@ export class TestCluster {
     });
     const tokens = new TokenList();
     if (namespace !== undefined) tokens.use(parseTokens(`test write ${namespace}: ${hashOf(token)}`));
-    this.#objects = options.largeValues ? openMemory() : undefined;
+    this.#store = options.largeValues ? new TestValueStore(this.time.now) : undefined;
     const server = createServer(this.#node, {
       tokens,
-      values: this.#objects && openValueStore({ stores: [this.#objects], owner: () => owner, nowMs: this.time.now }),
+      values: this.#store?.values,
       limits: defaultLimits,
       logger: pino({ level: "silent" }),
       registry: new Registry(),
@@ -152,12 +150,12 @@ export class TestCluster {
 
   /**
    * Takes the store for large values down, or brings it back with all its values. While it is down, clients and workers try
-   * again after each second of virtual time.
+   * again after each second of virtual time. Until the last of them has succeeded, time does not wait for running steps.
    * @throws Error without the option `largeValues`
    */
   setValueStore(state: "down" | "up"): void {
-    if (this.#objects === undefined) throw new Error("this test cluster has no store: give it `largeValues: true`");
-    this.#objects.isDown = state === "down";
+    if (this.#store === undefined) throw new Error("this test cluster has no store: give it `largeValues: true`");
+    this.#store.objects.isDown = state === "down";
   }
 
   /** Makes another client of this cluster. */
@@ -209,7 +207,7 @@ export class TestCluster {
       await nextTurn();
       const running = [...this.#workers, ...this.guests].reduce((sum, one) => sum + one.running, 0);
       const requests = this.#memory.active + this.#held - this.#node.parked;
-      quiet = requests <= 0 && running === 0 ? quiet + 1 : 0;
+      quiet = requests <= 0 && (running === 0 || this.#store?.isAwaited) ? quiet + 1 : 0;
       if (isRemote && this.#isClosed) return;
       // The other program needs the processor.
       if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
@@ -317,6 +315,7 @@ export class TestCluster {
     const fault = await this.#hold(() => this.onRequest({ ...request, ...(worker && { worker }) }));
     if (fault === "drop") throw this.#failure("dropped by the test");
     const response = await this.#memory.fetch(input, init);
+    this.#store?.onResponse(url.pathname, response.status);
     if (response.status >= 500) this.#failure(`status ${response.status}`);
     if (fault === "kill") worker?.kill();
     if (fault === undefined) return response;
