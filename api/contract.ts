@@ -104,6 +104,7 @@ export interface Answers {
   readonly RunsChanged: runs.RunsChangedOut;
 
   readonly ValueStore: values.ValueStoreOut;
+  readonly Sweep: values.SweepOut;
   readonly ValueKey: values.ValueKeyOut;
   /** @contentMediaType application/octet-stream */
   readonly ValueBytes: string;

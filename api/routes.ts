@@ -23,7 +23,7 @@ import { listStates } from "./handlers/search.js";
 import { openSession, postToSession } from "./handlers/sessions.js";
 import { deleteState, getJournal, getState, patchState, putState } from "./handlers/state.js";
 import { readStream } from "./handlers/streams.js";
-import { getValue, getValueStore, putValue } from "./handlers/values.js";
+import { getValue, getValueStore, putValue, sweepValues } from "./handlers/values.js";
 import type { InnerRoutes } from "./inner.js";
 import { beatTask, completeTask, failTask, pollQueue, releaseTask } from "./handlers/tasks.js";
 import { parameters } from "./openapi/parameters.js";
@@ -108,6 +108,7 @@ export const routes: readonly Route[] = [
   { path: "/session", right: "token", methods: { POST: openSession } },
   { path: "/session/:id", right: "pulse", methods: { POST: postToSession } },
   { path: "/value", right: "token", methods: { GET: getValueStore } },
+  { path: "/value/sweep", right: "admin", methods: { POST: sweepValues } },
   { path: "/value/:key", right: "token", methods: { GET: getValue, PUT: putValue } },
   { path: "/events", right: "names", methods: { GET: readEvents } },
   { path: "/state/:id/why", right: "names", methods: { GET: inspect("why") } },

@@ -14,7 +14,7 @@ import type { Meta, State } from "../select/types.js";
 import { noConfiguration, votersOf } from "../raft/configuration.js";
 import { Raft } from "../raft/raft.js";
 import { ContinuousBackup } from "./backup/continuous.js";
-import type { BackupTarget } from "./backup/uploader.js";
+import { reachMsOf, type BackupTarget } from "./backup/uploader.js";
 import { Callbacks } from "./callbacks/callbacks.js";
 import { raftLimits, type NodeConfig, type RaftLimits } from "./config.js";
 import type { EventsFile } from "./disk/events-file.js";
@@ -35,6 +35,8 @@ import type { Leadership } from "./requests/proposals.js";
 import { Requests } from "./requests/requests.js";
 import { snapshotHeader, Snapshots, type SnapshotStorage } from "./snapshots/snapshots.js";
 import type { LogStore, Store } from "./storage.js";
+import { Sweeper } from "./values/sweeper.js";
+import type { ValuesTarget } from "./values/value-store.js";
 
 /** What the program around a node gives it, and is told by it. */
 export interface NodeHooks {
@@ -55,6 +57,8 @@ export interface NodeHooks {
   readonly onRemoved?: () => void;
   /** Absent: the node takes no part in a continuous backup. */
   readonly backup?: BackupTarget | undefined;
+  /** Absent: the node has no store for large values. */
+  readonly largeValues?: ValuesTarget | undefined;
   /** Clocks and chance, if not those of the system. */
   readonly environment?: Environment;
   /** Other limits of the consensus core than the usual. */
@@ -98,6 +102,7 @@ export interface Rooms {
   readonly members: Members;
   readonly callbacks: Callbacks;
   readonly backup: ContinuousBackup | undefined;
+  readonly sweeper: Sweeper | undefined;
   readonly metrics: Metrics;
 }
 
@@ -156,7 +161,8 @@ export function assemble(host: RoomsHost, config: NodeConfig, hooks: NodeHooks, 
     ended: metrics.callbacks,
   });
   const rooms = { raft, health, requests, snapshots, members, callbacks, metrics };
-  return { ...rooms, backup: createBackup(host, { config, hooks, opened }, rooms) };
+  const given = { config, hooks, opened };
+  return { ...rooms, backup: createBackup(host, given, rooms), sweeper: createSweeper(host, given, rooms) };
 }
 
 interface Given {
@@ -204,6 +210,26 @@ function createBackup(
     stampMs: () => host.stampMs(),
     time: host.environment.time,
     alarms: health.alarms,
+  });
+}
+
+function createSweeper(
+  host: RoomsHost,
+  { config, hooks, opened: { store } }: Given,
+  { raft, requests, members }: Pick<Rooms, "raft" | "requests" | "members">,
+): Sweeper | undefined {
+  const { largeValues: target, backup, logger } = hooks;
+  if (target === undefined) return undefined;
+  const others = () => members.board.others().map((status) => status.backup);
+  return new Sweeper({
+    ...{ target, store, logger },
+    owner: () => ({ clusterId: config.clusterId, mark: seedOf(store) }),
+    isOnDuty: () => raft.leader === config.id && members.catchUp.done && store.get(keys.meta) !== undefined,
+    fresh: () => requests.reads.fresh({ stale: false, minIndex: 0 }, host.leadership()),
+    backups: () => [host.backup?.status(), ...others()].filter((status) => status !== undefined),
+    backupReachMs: backup && reachMsOf(backup),
+    stampMs: () => host.stampMs(),
+    time: host.environment.time,
   });
 }
 

@@ -2,7 +2,7 @@
  * A node as `api/` sees it: commands go in, answers come out. Production: restarting-node.ts.
  */
 import type { Download, Upload } from "../objects/store.js";
-import type { Key } from "../protocol/large-values.js";
+import type { Key, SweepOut } from "../protocol/large-values.js";
 import type { Index, NodeId } from "../raft/types.js";
 import type { Command } from "../select/command.js";
 import type * as out from "../protocol/inspection.js";
@@ -97,6 +97,8 @@ export interface ValueStore {
   put(namespace: string, upload: Upload, signal: AbortSignal): Promise<string>;
   /** Abort `signal` in the end, unless all chunks were read. */
   get(key: Key, signal: AbortSignal): Promise<Download | undefined>;
+  /** Deletes the values that no record has named for long enough. Absent where nothing is ever deleted, as in tests. */
+  readonly sweep?: (isDryRun: boolean) => Promise<SweepOut>;
 }
 
 export interface ClusterStatus {

@@ -25,6 +25,7 @@ import { withPackedJournal } from "./requests/journal-packing.js";
 import type { Leadership } from "./requests/proposals.js";
 import type { Requests } from "./requests/requests.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
+import type { Sweeper } from "./values/sweeper.js";
 
 /** How often the log is cut below what the store has flushed. */
 const compactMs = 2000;
@@ -45,6 +46,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
   readonly members: Members;
   readonly callbacks: Callbacks;
   readonly backup: ContinuousBackup | undefined;
+  readonly sweeper: Sweeper | undefined;
   readonly #config: NodeConfig;
   readonly #hooks: NodeHooks;
   readonly #opened: Opened;
@@ -68,7 +70,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.#hooks = hooks;
     this.#opened = opened;
     const rooms = assemble(this, config, hooks, opened);
-    const { raft, health, requests, snapshots, members, callbacks, backup, metrics } = rooms;
+    const { raft, health, requests, snapshots, members, callbacks, backup, sweeper, metrics } = rooms;
     this.raft = raft;
     this.health = health;
     this.requests = requests;
@@ -76,6 +78,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.members = members;
     this.callbacks = callbacks;
     this.backup = backup;
+    this.sweeper = sweeper;
     this.#metrics = metrics;
     const { time } = this.environment;
     this.#driver = new Driver({ raft, log, store, machine, nowMs: logTimeOf(store), host: this, time, metrics });
@@ -266,6 +269,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.callbacks.stop();
     this.requests.drain();
     this.snapshots.backups.close();
+    void this.sweeper?.close();
   }
 
   /** Ends every request, then writes what is not yet on disk. */
@@ -283,7 +287,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.health.close();
     await this.#driver.close();
     await this.#opened.events?.write({ ...this.requests.feed.end(), applied: this.store.appliedIndex });
-    await this.backup?.close();
+    await Promise.all([this.backup?.close(), this.sweeper?.close()]);
     await this.snapshots.close();
     await this.#peers?.close();
     await this.log.close();
@@ -299,6 +303,7 @@ export class Replica implements RoomsHost, DriverHost, PeersHandler {
     this.members.duties.tick();
     this.snapshots.tick();
     this.backup?.tick();
+    this.sweeper?.tick();
     this.members.catchUp.observe();
     // An idle node has many ticks and nothing to do in them.
     if (this.raft.hasReady() || this.requests.proposals.count > 0) this.wake();

@@ -6,6 +6,8 @@
  */
 import { SlctError } from "../protocol/errors.js";
 import { firstVersion, has, newestVersion, type Feature } from "../protocol/features.js";
+import { invariant } from "../protocol/invariant.js";
+import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
 import type { Pulse } from "../protocol/pulse.js";
 import { keys } from "../select/keys.js";
@@ -144,6 +146,13 @@ export class RestartingNode implements Node {
 
   async backup(): ReturnType<Node["backup"]> {
     return this.#serving().snapshots.backups.open();
+  }
+
+  /** Only for a node with a store for large values. @throws SlctError as `Sweeper.sweep` */
+  async sweepValues(isDryRun: boolean): Promise<SweepOut> {
+    const { sweeper } = this.#serving();
+    invariant(sweeper !== undefined, "only a node with a store is asked to sweep");
+    return sweeper.sweep(isDryRun);
   }
 
   pulse(pulse: Pulse): Pulse {

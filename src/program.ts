@@ -14,6 +14,8 @@ import { withRunTraits } from "../api/run-traits.js";
 import { parseReturned, renderHandOut } from "../api/wire/callback.js";
 import type { NodeHooks, OpenLinks } from "../cluster/assemble.js";
 import { createCallbackCheck } from "../cluster/callbacks/guard.js";
+import type { ValueStore } from "../cluster/node.js";
+import type { RestartingNode } from "../cluster/restarting-node.js";
 import { serveNode, StartError } from "../cluster/start.js";
 import { openValueStore } from "../cluster/values/value-store.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
@@ -82,6 +84,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     registry,
     onFatal,
     backup: config.backup,
+    largeValues: config.largeValues,
     files: () => credentials.status(),
     render: (handOut) => {
       tokens.checkCall(handOut.state);
@@ -98,17 +101,9 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const starting = serveNode(config.node, hooks, how.openLinks ?? credentials.peerLinks(config.node));
   const node = await starting;
   const memberUrl = (id: string) => node.memberUrl(id);
-  const owner = () => ({ clusterId: config.node.clusterId, mark: node.mark });
-  const values = config.largeValues && openValueStore({ ...config.largeValues, owner, nowMs: () => node.nowMs() });
-  const options = {
-    ...rules,
-    logger,
-    registry,
-    memberUrl,
-    values,
-    audits: how.audits,
-    clusterId: config.node.clusterId,
-  };
+  const { clusterId } = config.node;
+  const values = valueStoreOf(node, config);
+  const options = { ...rules, logger, registry, memberUrl, values, clusterId, audits: how.audits };
   const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
   logger.info({ event: "serving", api, pid: process.pid, version }, "serving");
@@ -131,6 +126,13 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   // A node that the cluster script started has an IPC channel. It stops when the script has ended.
   process.on("disconnect", () => stop("parent is gone"));
   return stop;
+}
+
+function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
+  if (largeValues === undefined) return undefined;
+  const owner = () => ({ clusterId, mark: node.mark });
+  const store = openValueStore({ stores: largeValues.stores, owner, nowMs: () => node.nowMs() });
+  return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
 }
 
 /** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */

@@ -12,6 +12,7 @@ import { checkWithin } from "../access/rights.js";
 import { json, standingHeaders, type Api, type Exchange, type Reply } from "../exchange.js";
 import { liftReceiveTimeout } from "../http.js";
 import { HttpRefusal } from "../problem.js";
+import { flagOf } from "../wire/query.js";
 import { refuse } from "../wire/values.js";
 
 /** A value is the data of a user, and the console has the same origin. So a browser must never render it. */
@@ -81,6 +82,13 @@ export async function getValue(exchange: Exchange): Promise<undefined> {
       throw error instanceof SlctError ? error : brokenOff();
     });
   });
+}
+
+export async function sweepValues({ api, query }: Exchange): Promise<Reply> {
+  const [isDryRun, { sweep }] = [flagOf(query, "dryRun"), storeOf(api)];
+  if (sweep === undefined) throw new SlctError("not_found", "A test cluster keeps all its large values.");
+  const reply = json(200, await sweep(isDryRun), api.node.appliedIndex);
+  return isDryRun ? { ...reply, changed: false } : reply;
 }
 
 /** The signal of `life` aborts when the client is gone, and at the end, so that nothing stays open in the store. */

@@ -2228,6 +2228,37 @@ export const answerSchemas: Readonly<Record<AnswerName, Schema>> = {
     properties: { HasStore: { description: "The node has `--values-to`.", type: "boolean" } },
     required: ["HasStore"],
   },
+  Sweep: {
+    description: "The response of `POST /value/sweep`. It counts only the values that this cluster has stored.",
+    type: "object",
+    properties: {
+      Needed: {
+        description: "Values that a record names.",
+        type: "object",
+        properties: { Count: { type: "integer" }, Bytes: { type: "integer" } },
+        required: ["Count", "Bytes"],
+      },
+      Unneeded: {
+        description: "Values that no record names, and that are kept for now.",
+        type: "object",
+        properties: { Count: { type: "integer" }, Bytes: { type: "integer" } },
+        required: ["Count", "Bytes"],
+      },
+      Deleted: {
+        description: "With `dryRun`, those that would be deleted.",
+        type: "object",
+        properties: { Count: { type: "integer" }, Bytes: { type: "integer" } },
+        required: ["Count", "Bytes"],
+      },
+      KeepMs: {
+        description:
+          "How long an unneeded value is kept: `--values-keep`, or the reach of the continuous backup if that is longer.",
+        type: "integer",
+      },
+      Delayed: { description: "Why deletions are put off, if they are.", type: "string" },
+    },
+    required: ["Needed", "Unneeded", "Deleted", "KeepMs"],
+  },
   ValueKey: {
     description: "The response of `PUT /value/{sha256}`.",
     type: "object",

@@ -66,6 +66,7 @@ export const parameters = {
     description: "The key of a large value: the field $slct of its reference.",
     schema: text,
   },
+  dryRun: query("dryRun", { type: "boolean" }, "Only say what would happen."),
   valueNamespace: query("namespace", text, "Only tokens with a right in this namespace can read the value."),
   node: {
     name: "node",

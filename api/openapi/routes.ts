@@ -453,6 +453,12 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Queues" },
   },
   "GET /value": { summary: "Whether this node has a store for large values.", answers: { 200: "ValueStore" } },
+  "POST /value/sweep": {
+    summary: "Delete the large values that no record has named for --values-keep. The leader also does so daily.",
+    parameters: ["dryRun"],
+    answers: { 200: "Sweep" },
+    errors: ["no_store"],
+  },
   "PUT /value/{key}": {
     summary: "Store a large value. A reference with the key of the response can then stand for it in a run.",
     parameters: ["valueHash", "valueNamespace"],

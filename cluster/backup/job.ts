@@ -7,6 +7,8 @@ import type { Time } from "../environment.js";
 import { BackupError } from "./errors.js";
 
 export interface JobOptions {
+  /** What the job is a part of, in the log. */
+  readonly name: "backup" | "sweep";
   /** Completes "cannot …". */
   readonly what: string;
   readonly run: () => Promise<void>;
@@ -62,11 +64,11 @@ export class Job {
   }
 
   async #try(): Promise<void> {
-    const { what, run, intervalMs, time, logger, signal } = this.#options;
+    const { name, what, run, intervalMs, time, logger, signal } = this.#options;
     this.#dueMs = time.nowMs() + intervalMs;
     try {
       await run();
-      if (this.#problem !== undefined) logger.info({ event: "backup.resumed" }, `the backup can ${what} again`);
+      if (this.#problem !== undefined) logger.info({ event: `${name}.resumed` }, `the ${name} can ${what} again`);
       [this.#failures, this.#problem] = [0, undefined];
     } catch (error) {
       if (!signal.aborted) this.#onFailure(error);
@@ -74,12 +76,12 @@ export class Job {
   }
 
   #onFailure(error: unknown): void {
-    const { what, retryMsMax, time, logger } = this.#options;
+    const { name, what, retryMsMax, time, logger } = this.#options;
     this.#dueMs = time.nowMs() + Math.min(retryMsFirst * 2 ** this.#failures++, retryMsMax);
     const text = `cannot ${what}: ${error instanceof Error ? error.message : String(error)}`;
     const isLasting = error instanceof BackupError || (error instanceof StoreError && error.kind !== "unreachable");
     // Each attempt may have another text, such as the name of another object. One line is enough for them.
-    if (isLasting !== this.#problem?.isLasting) logger.warn({ event: "backup.failed" }, `the backup ${text}`);
+    if (isLasting !== this.#problem?.isLasting) logger.warn({ event: `${name}.failed` }, `the ${name} ${text}`);
     this.#problem = { text, isLasting };
   }
 }

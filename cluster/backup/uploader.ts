@@ -46,6 +46,15 @@ const upkeepRetryMsMax = 300_000;
 /** A node that stops or no longer leads has so long for its last uploads. */
 const finishMsMax = 2000;
 
+/** How old the oldest restorable moment can be: the backup also keeps the last snapshot before its retention time. */
+export function reachMsOf(target: BackupTarget): number {
+  return target.keepMs + snapshotAgeMsOf(target);
+}
+
+function snapshotAgeMsOf({ keepMs }: BackupTarget): number {
+  return Math.min(snapshotAgeMsMax, keepMs);
+}
+
 export class Uploader {
   readonly #parts: UploaderParts;
   readonly #stop = new AbortController();
@@ -63,7 +72,7 @@ export class Uploader {
       mark,
       signal,
     });
-    const ageMsMax = Math.min(snapshotAgeMsMax, target.keepMs);
+    const ageMsMax = snapshotAgeMsOf(target);
     const snapshots = new SnapshotUpload({ ...parts, folder, ageMsMax, signal });
     const log = new LogUpload({
       ...parts,
@@ -71,8 +80,9 @@ export class Uploader {
       onUploaded: (bytes) => snapshots.onUploaded(bytes),
       onGap: (index, sinceMs) => snapshots.onGap(index, sinceMs),
     });
-    const often = { intervalMs: target.intervalMs, retryMsMax: logRetryMsMax, time, logger, signal };
-    const seldom = { ...often, intervalMs: Math.min(upkeepMsMax, target.keepMs / 2), retryMsMax: upkeepRetryMsMax };
+    const shared = { name: "backup", time, logger, signal } as const;
+    const often = { ...shared, intervalMs: target.intervalMs, retryMsMax: logRetryMsMax };
+    const seldom = { ...shared, intervalMs: Math.min(upkeepMsMax, target.keepMs / 2), retryMsMax: upkeepRetryMsMax };
     this.#parts = parts;
     this.#log = log;
     this.#snapshots = snapshots;

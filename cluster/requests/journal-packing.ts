@@ -33,7 +33,11 @@ export function unpacked(records: Pick<View, "get">): Pick<View, "get"> {
     get: (key) => {
       const record = records.get(key);
       const entry = key.startsWith(keys.entries) ? (record as Raw | undefined) : undefined;
-      return entry?.[0] === packedMark ? inflateRawSync(entry.subarray(1)) : record;
+      return entry === undefined ? record : unpackedEntry(entry);
     },
   };
+}
+
+export function unpackedEntry(entry: Raw): Raw {
+  return entry[0] === packedMark ? inflateRawSync(entry.subarray(1)) : entry;
 }

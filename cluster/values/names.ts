@@ -17,6 +17,8 @@ export interface Owner {
 
 const randomBytesCount = 8;
 const ownerDigits = 8;
+/** So many hex digits fit into a number. */
+const idDigits = 13;
 
 export function newKey({ clusterId, mark }: Owner, about: Pick<Key, "namespace" | "atMs" | "sha256">): Key {
   const secret = randomBytes(randomBytesCount).toString("hex") + mark.slice(0, ownerDigits);
@@ -38,6 +40,11 @@ export function ownKeyOf({ clusterId, mark }: Owner, name: string): Key | undefi
   const key = parseKey(name.slice(name.lastIndexOf("/") + 1));
   const isOwn = key?.cluster === clusterId && key.secret.endsWith(mark.slice(0, ownerDigits));
   return isOwn && objectName(key) === name ? key : undefined;
+}
+
+/** Stands for a key in memory and in the note. If two keys have the same ID, a value is at worst kept longer. */
+export function idOf({ secret }: Key): number {
+  return Number.parseInt(secret.slice(0, idDigits), 16);
 }
 
 export function noteName({ clusterId, mark }: Owner): string {

@@ -110,6 +110,7 @@ const requests: Readonly<Record<string, readonly [path: string, inside: readonly
   "GET /leases": ["/leases?prefix=NAME", writers],
   "POST /pulse": ["/pulse", writers],
   "GET /value": ["/value", everybody],
+  "POST /value/sweep": ["/value/sweep", ["admin"]],
   // These are about namespaces: values.test.ts.
   "PUT /value/:key": [`/value/${"0".repeat(64)}`, writers],
   "GET /value/:key": [`/value/slctv1~a~~1~${"0".repeat(24)}~${"0".repeat(64)}`, readers],

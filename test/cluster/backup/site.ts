@@ -56,7 +56,7 @@ export class Site {
     const environment = { ...hasty, time: { ...hasty.time, ...clocks, after: later } };
     const target = backup && { objects: this.#faulty(), keys: [], intervalMs: 10, keepMs: 7 * 86_400_000, ...backup };
     const config = { settings: { ...settings, retentionMs: neverMs, requestMemoryMs: neverMs }, ...own.config };
-    const hooks = { environment, backup: target || undefined };
+    const hooks = { environment, backup: target || undefined, ...own.hooks };
     await this.cluster.start(id, { ids: this.#ids, ...own, config, hooks });
   }
 

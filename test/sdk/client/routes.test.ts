@@ -168,6 +168,7 @@ test("every route of the running service is covered", async () => {
       // Large values go there by themselves, and `getValue` reads a reference.
       "GET /channel/{chan}/buffer",
       ...["GET /value", "GET /value/{key}", "PUT /value/{key}"],
+      "POST /value/sweep",
       "POST /batch",
       "POST /batch/lines",
     ].sort(),
