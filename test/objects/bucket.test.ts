@@ -3,11 +3,12 @@
  */
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { buffer } from "node:stream/consumers";
 import { describe, expect, test } from "vitest";
 import { parseAddress } from "../../objects/s3/address.js";
 import { openBucket } from "../../objects/s3/bucket.js";
 import type { Limits } from "../../objects/s3/caller.js";
-import { bytesOf, keysIn } from "./contract.js";
+import { bytesOf, keysIn, uploadOf } from "./contract.js";
 import { answer, refusal, serve, stored, type Script } from "./scripted.js";
 
 const keys = {
@@ -225,5 +226,31 @@ describe("lists", () => {
     ["repeats a page", page([], more("1"))],
   ])("a list never ends early or goes on for ever: %s", async ([text, script]) => {
     await expect(keysIn((await scripted([script])).store)).rejects.toThrow(text);
+  });
+});
+
+describe("streams", () => {
+  test("are not repeated, because their client does that", async () => {
+    const { store, requests } = await scripted([refusal(503, "SlowDown")]);
+    const upload = uploadOf(bytesOf("value"));
+    await expect(store.putStream("k", upload)).rejects.toMatchObject(error("unreachable", "busy"));
+    await expect(store.getStream("k")).rejects.toMatchObject(error("unreachable", "busy"));
+    expect(requests.map(({ method }) => method)).toEqual(["PUT", "GET"]);
+    expect(requests[0]?.headers["x-amz-content-sha256"]).toBe(upload.sha256);
+  });
+
+  test("end when the server is silent", async () => {
+    const { store } = await scripted([silence], { silenceMsMax: 50 });
+    const failure = error("unreachable", "silent for 0.05 s");
+    await expect(store.putStream("k", uploadOf(bytesOf("value")))).rejects.toMatchObject(failure);
+    await expect(store.getStream("k")).rejects.toMatchObject(failure);
+  });
+
+  test("a download that is cut off ends with an error of the store", async () => {
+    const half: Script = (response) => response.writeHead(200, { "content-length": 4 }).write("ha");
+    const { store, server } = await scripted([half]);
+    const found = await store.getStream("k");
+    server.closeAllConnections();
+    await expect(found && buffer(found.chunks)).rejects.toMatchObject(error("unreachable", "Cannot read k"));
   });
 });

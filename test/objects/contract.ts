@@ -1,11 +1,18 @@
 /**
  * What every store must do. The folder and a real S3 server pass the same tests.
  */
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import type { ListOptions, ObjectStore } from "../../objects/store.js";
+import type { ListOptions, ObjectStore, Upload } from "../../objects/store.js";
 
 export const bytesOf = (text: string) => new TextEncoder().encode(text);
+
+export function uploadOf(bytes: Uint8Array): Upload {
+  const chunks = Readable.from([bytes.subarray(0, bytes.length >> 1), bytes.subarray(bytes.length >> 1)]);
+  return { bytes: bytes.length, sha256: createHash("sha256").update(bytes).digest("hex"), chunks };
+}
 
 export async function keysIn(store: ObjectStore, prefix = "", options: ListOptions = {}): Promise<string[]> {
   const keys: string[] = [];
@@ -25,8 +32,29 @@ export async function putAll(store: ObjectStore, keys: readonly string[]): Promi
  */
 export function storeContract(open: () => ObjectStore, longList: number): void {
   objectRules(open);
+  streamRules(open);
   listRules(open, longList);
   keyRules(open);
+}
+
+function streamRules(open: () => ObjectStore): void {
+  test.each([0, 3_000_000])("a stream of %i bytes is written and read", async (length) => {
+    const [store, bytes] = [open(), randomBytes(length)];
+    await store.putStream("a/b~c", uploadOf(bytes));
+    const found = await store.getStream("a/b~c");
+    expect([found?.bytes, found && bytes.equals(await buffer(found.chunks))]).toEqual([length, true]);
+    expect([await store.getStream("a/c"), await store.getStream("a")]).toEqual([undefined, undefined]);
+  });
+
+  test("a stream that breaks off stores nothing", async () => {
+    const [store, bytes] = [open(), randomBytes(3_000_000)];
+    function* broken() {
+      yield bytes.subarray(0, -1);
+      throw new Error("the sender is gone");
+    }
+    await expect(store.putStream("a", { ...uploadOf(bytes), chunks: Readable.from(broken()) })).rejects.toThrow();
+    expect(await keysIn(store)).toEqual([]);
+  });
 }
 
 function objectRules(open: () => ObjectStore): void {

@@ -1,0 +1,4 @@
+import { openMemory } from "../../objects/memory.js";
+import { storeContract } from "./contract.js";
+
+storeContract(openMemory, 60);
