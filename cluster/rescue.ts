@@ -10,6 +10,7 @@ import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promis
 import { basename, join, resolve } from "node:path";
 import type { Index, NodeId, Term } from "../raft/types.js";
 import { invariant } from "../protocol/invariant.js";
+import { ownValuesName } from "./disk/directory.js";
 import { readIdentity, type Identity } from "./disk/identity.js";
 import { lockDirectory, lockName, type DirectoryLock } from "./disk/lock.js";
 import { lostAndFound } from "./disk/owner.js";
@@ -59,7 +60,7 @@ export async function rescue({ dataDir, file }: { readonly dataDir: string; read
 
 async function copyStopped({ dataDir, work, copy }: Readonly<Record<"dataDir" | "work" | "copy", string>>) {
   const lock = await lockThroughLink(dataDir, work);
-  const filter = (path: string) => ![lockName, lostAndFound, basename(work)].includes(basename(path));
+  const filter = (path: string) => ![lockName, lostAndFound, ownValuesName, basename(work)].includes(basename(path));
   const options = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
   try {
     for (const name of await readdir(dataDir)) await cp(join(dataDir, name), join(copy, name), options);

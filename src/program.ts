@@ -17,7 +17,8 @@ import { createCallbackCheck } from "../cluster/callbacks/guard.js";
 import type { ValueStore } from "../cluster/node.js";
 import type { RestartingNode } from "../cluster/restarting-node.js";
 import { serveNode, StartError } from "../cluster/start.js";
-import { openValueStore } from "../cluster/values/value-store.js";
+import { openValueStore, type ValuesTarget } from "../cluster/values/value-store.js";
+import { openObjectStore } from "../objects/open.js";
 import { ConfigError, parseConfig, type Config } from "./config.js";
 import { Credentials, measureCertificate } from "./credentials.js";
 import { helpText } from "./help.js";
@@ -66,6 +67,10 @@ export interface Embedding {
   readonly audits?: boolean;
   readonly onStopping?: () => void;
   readonly onLog?: LogListener;
+  /** The URL of a second store for large values, which gets no new ones. */
+  readonly olderValues?: string;
+  /** It is logged when the first large value is stored. */
+  readonly valuesWarning?: string;
 }
 
 /** Begins the normal shutdown. */
@@ -84,7 +89,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
     registry,
     onFatal,
     backup: config.backup,
-    largeValues: config.largeValues,
+    largeValues: withOlderValues(config.largeValues, how),
     files: () => credentials.status(),
     render: (handOut) => {
       tokens.checkCall(handOut.state);
@@ -102,7 +107,7 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   const node = await starting;
   const memberUrl = (id: string) => node.memberUrl(id);
   const { clusterId } = config.node;
-  const values = valueStoreOf(node, config);
+  const values = valueStoreOf(node, { clusterId, hooks, warning: how.valuesWarning });
   const options = { ...rules, logger, registry, memberUrl, values, clusterId, audits: how.audits };
   const listener = await serveApi(node, config.api, credentials, options);
   const api = `http${config.api.tls ? "s" : ""}://${urlHost(config.api.host)}:${listener.port}`;
@@ -128,11 +133,26 @@ async function run(config: Config, logger: Logger, onFatal: (error: unknown) => 
   return stop;
 }
 
-function valueStoreOf(node: RestartingNode, { largeValues, node: { clusterId } }: Config): ValueStore | undefined {
+function withOlderValues(target: ValuesTarget | undefined, { olderValues }: Embedding): ValuesTarget | undefined {
+  if (target === undefined || olderValues === undefined) return target;
+  return { ...target, stores: [...target.stores, openObjectStore(olderValues, process.env)] };
+}
+
+function valueStoreOf(
+  node: RestartingNode,
+  given: { readonly clusterId: string; readonly hooks: NodeHooks; readonly warning: string | undefined },
+): ValueStore | undefined {
+  const { largeValues, logger } = given.hooks;
   if (largeValues === undefined) return undefined;
-  const owner = () => ({ clusterId, mark: node.mark });
+  const owner = () => ({ clusterId: given.clusterId, mark: node.mark });
   const store = openValueStore({ stores: largeValues.stores, owner, nowMs: () => node.nowMs() });
-  return { ...store, sweep: (isDryRun) => node.sweepValues(isDryRun) };
+  let { warning } = given;
+  const put: ValueStore["put"] = (...upload) => {
+    if (warning !== undefined) logger.warn({ event: "values.unsaved" }, warning);
+    warning = undefined;
+    return store.put(...upload);
+  };
+  return { ...store, put, sweep: (isDryRun) => node.sweepValues(isDryRun) };
 }
 
 /** Runs a node with the flags and variables of this process. Resolves when it serves, or has printed its help. */

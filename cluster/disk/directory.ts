@@ -12,6 +12,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import { failpoint } from "../failpoint.js";
 import { isMissing } from "./storage-error.js";
 
+/** The folder in which an embedded node keeps large values. It is no part of the log or the records. */
+export const ownValuesName = "large-values";
+
 const isWindows = () => process.platform === "win32";
 
 /** Creates `path` and its parents with mode 0700. Their names are durable when it resolves. */

@@ -20,7 +20,7 @@ import type { Configuration, NodeId, Address } from "../../raft/types.js";
 import { ArchiveError, type ArchiveHeader, type ArchivePart, type ArchiveTrailer } from "./archive-format.js";
 import { readArchive } from "./archive.js";
 import { configurationKey, forgetting } from "../members/configuration.js";
-import { makeDirectory, move, replaceFile, syncDirectory } from "../disk/directory.js";
+import { makeDirectory, move, ownValuesName, replaceFile, syncDirectory } from "../disk/directory.js";
 import { checkFinished, identityName, openIdentity, unfinishedName } from "../disk/identity.js";
 import { giveToOwner, lostAndFound } from "../disk/owner.js";
 import { isMissing } from "../disk/storage-error.js";
@@ -121,14 +121,14 @@ async function* partsOf(file: string): AsyncGenerator<ArchivePart> {
   }
 }
 
-/** @throws Error when the directory is not empty */
+/** Large values may be there already: a backup lacks them. @throws Error when the directory has anything else */
 export async function checkUnused(dir: string): Promise<void> {
   checkFinished(dir);
   const found = await readdir(dir).catch((error: unknown) => {
     if (isMissing(error)) return [];
     throw error;
   });
-  const names = found.filter((name) => name !== lostAndFound).sort();
+  const names = found.filter((name) => name !== lostAndFound && name !== ownValuesName).sort();
   const shown = names.slice(0, namesShownMax).join(", ") + (names.length > namesShownMax ? ", …" : "");
   if (names.length > 0) throw new Error(`${dir} is not empty, and nothing is restored over what is there: ${shown}`);
 }

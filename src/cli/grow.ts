@@ -7,6 +7,7 @@ import { replaceFile } from "../../cluster/disk/directory.js";
 import { readIdentity } from "../../cluster/disk/identity.js";
 import { lockDirectory } from "../../cluster/disk/lock.js";
 import { StorageError } from "../../cluster/disk/storage-error.js";
+import { openObjectStore } from "../../objects/open.js";
 import { openConnection } from "../embedded/connection.js";
 import { readEndpoint } from "../embedded/endpoint-file.js";
 import { fileNames } from "../embedded/folder.js";
@@ -36,11 +37,31 @@ export async function grow(from: string, hosts: readonly string[], options: Opti
   try {
     const settings = Object.entries(readEndpoint(dir)?.settings ?? {}).filter(([name]) => name !== "SLCT_PORT");
     const origin = { dir: from, nodeId: identity.nodeId, settings: Object.fromEntries(settings) };
+    const valuesText = await valuesTextOf(dir, origin.settings["SLCT_VALUES_TO"], options.valuesTo);
     const next = init(hosts, { ...options, clusterId: identity.clusterId }, origin);
     // The cluster gets a copy. If the folder ran on, both would execute the same runs, and write to the same backup.
     replaceFile(join(dir, fileNames.handOver), handOverText);
-    return next;
+    return valuesText + next;
   } finally {
     await lock.release();
   }
+}
+
+/**
+ * What has to be done with the large values. A node of a cluster reads only those at its `--values-to`.
+ * @throws UsageError if the folder has values, and the cluster would have no store
+ */
+async function valuesTextOf(dir: string, before: string | undefined, given: string | undefined): Promise<string> {
+  const own = join(dir, fileNames.values);
+  const { done } = await openObjectStore(`file:${own}`, {}).list("")[Symbol.asyncIterator]().next();
+  const url = given || before;
+  if (!url && done !== true) {
+    const advice = "Add --values-to URL: a bucket, or a folder that all nodes share. You then copy the values there.";
+    throw new UsageError(`${own} has large values, and the cluster needs a store for them`, advice);
+  }
+  if (!url) return "The cluster has no store for large values. To give it one, set SLCT_VALUES_TO on all nodes.\n";
+  const shown = (text: string) => openObjectStore(text, process.env).url;
+  const sources = [...(done === true ? [] : [own]), ...(before && before !== url ? [shown(before)] : [])];
+  const lines = sources.map((from) => `First copy the large values: all that is in ${from} to ${shown(url)}.\n`);
+  return lines.join("") + (url.startsWith("file:") ? `All nodes must share the folder of ${shown(url)}.\n` : "");
 }

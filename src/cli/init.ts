@@ -14,7 +14,12 @@ import { readText } from "./input.js";
 import { newToken } from "./token.js";
 
 type Variables = Record<string, string | undefined>;
-export type Options = { readonly out: string; readonly clusterId?: string; readonly join?: string };
+export interface Options {
+  readonly out: string;
+  readonly clusterId?: string;
+  readonly join?: string;
+  readonly valuesTo?: string;
+}
 
 /** A node that has run alone, and becomes the first machine. The others join it. */
 export interface Origin {
@@ -36,7 +41,10 @@ export function readSettings(file: string): Settings {
 }
 
 /** @returns what the user has to do next */
-export function init(hosts: readonly string[], { out, clusterId, join: other }: Options, origin?: Origin): string {
+export function init(hosts: readonly string[], options: Options, origin?: Origin): string {
+  const { out, clusterId, join: other, valuesTo } = options;
+  if (other !== undefined && valuesTo !== undefined)
+    throw new UsageError("--join does not take --values-to", "The new node gets the store of the others.");
   if (other !== undefined && (hosts.length > 1 || !hosts[0]?.includes("=")))
     throw new UsageError("--join takes one machine with a new ID", "For example: slct init n4=10.0.0.4 --join n1");
   const machines = hosts.map((host, n) => machineOf(host.includes("=") ? host : `n${n + 1}=${host}`));
@@ -46,7 +54,7 @@ export function init(hosts: readonly string[], { out, clusterId, join: other }: 
   const admin = newToken("admin", { admin: true });
   const shared = other
     ? { ...readSettings(join(other, "slct.env")).variables, SLCT_JOIN: "yes" }
-    : newCluster(clusterId, origin?.settings);
+    : newCluster(clusterId, { ...origin?.settings, ...(valuesTo && { SLCT_VALUES_TO: valuesTo }) });
   const secrets = { "peer-keys": randomBytes(32).toString("hex"), tokens: admin.Line };
   const files = new Map<string, string>(other ? [] : [[join(out, "admin.token"), admin.Token]]);
   for (const machine of machines) {

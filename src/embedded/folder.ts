@@ -5,6 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { ownValuesName } from "../../cluster/disk/directory.js";
 import { checkFinished, identityName, readIdentity, type Identity } from "../../cluster/disk/identity.js";
 import { hasAddress } from "../../cluster/members/start-check.js";
 import { SlctError } from "../../sdk/values/errors.js";
@@ -16,6 +17,7 @@ export const fileNames = {
   endpoint: "endpoint.json",
   tokens: "tokens",
   log: "node.log",
+  values: ownValuesName,
   /** `slct init --from` writes it. */
   handOver: "moved-to-cluster",
 } as const;
@@ -79,7 +81,7 @@ export function problemOf(dir: string): string | undefined {
       `If that cluster has never run, you can delete ${join(dir, fileNames.handOver)} and continue with embed.`
     );
   if (identity !== undefined || names.includes(fileNames.endpoint)) return undefined;
-  const other = names.find((name) => !harmless.test(name));
+  const other = names.find((name) => !harmless.test(name) && name !== fileNames.values);
   return (
     other && `${dir} has other files, such as ${other}. An embedded node needs a folder of its own: give another dir.`
   );

@@ -37,6 +37,7 @@ export function addNodes(program: Command): void {
     .option("--cluster-id <id>", "name of a new cluster (default: a random one)")
     .option("--join <dir>", "the node joins a cluster: copy the rest from this folder of one of its nodes")
     .option("--from <dir>", "the cluster grows out of this embedded folder, which becomes its first node")
+    .option("--values-to <url>", "where all nodes keep large values: s3://BUCKET/PREFIX, or a shared file:/FOLDER")
     .action(async (hosts, { from, ...options }) => {
       if (from === undefined) process.stdout.write((await import("../init.js")).init(hosts, options));
       else process.stdout.write(await (await import("../grow.js")).grow(from, hosts, options));
