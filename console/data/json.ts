@@ -1,4 +1,7 @@
 /** JSON of users. `1.0` and long decimals are kept as raw JSON, which `JSON.stringify` writes unchanged. */
+import { isBytes, isReference } from "../../protocol/large-values.js";
+import { readableJson } from "../../protocol/value-text.js";
+
 const { rawJSON, isRawJSON } = JSON as { rawJSON?: (text: string) => unknown; isRawJSON?: (it: unknown) => boolean };
 
 export function readJson<T>(text: string): T {
@@ -7,11 +10,13 @@ export function readJson<T>(text: string): T {
   ) as T;
 }
 
-export const membersOf = (value: unknown): [string, unknown][] =>
-  typeof value === "object" && value !== null && !isRawJSON?.(value) ? Object.entries(value) : [];
+export function membersOf(value: unknown): [string, unknown][] {
+  const isOneValue = isRawJSON?.(value) || isReference(value) || isBytes(value);
+  return typeof value === "object" && value !== null && !isOneValue ? Object.entries(value) : [];
+}
 
 export function excerpt(value: unknown, lengthMax = 80): string {
-  const text = JSON.stringify(value ?? null);
+  const text = readableJson(JSON.stringify(value ?? null));
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }
 

@@ -7,6 +7,7 @@ import type { HistoryOut } from "../../protocol/inspection.js";
 import type { AttemptOut, ErrorOut, RecordOut, RunOut } from "../../protocol/runs.js";
 import { isOpen } from "../../protocol/time-spent.js";
 import { titleOf } from "../../protocol/trace.js";
+import { readableJson } from "../../protocol/value-text.js";
 import { caseText } from "../../protocol/waiting.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";
@@ -159,7 +160,9 @@ function Output({ of, place, record }: Omit<Props, "run">) {
   return (
     <>
       <h4>{title}</h4>
-      <div class="tree">{Cut && typeof Output === "string" ? `${Output}…` : <Tree value={Output} />}</div>
+      <div class="tree">
+        {Cut && typeof Output === "string" ? `${readableJson(Output, Cut)}…` : <Tree value={Output} />}
+      </div>
       {Cut && <Button text={`Show all ${number(Cut)} characters`} run={readAll} />}
     </>
   );

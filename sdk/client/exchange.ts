@@ -42,7 +42,9 @@ export function exchangeBy(fetch: Fetch): Exchange {
 }
 
 export function initOf({ method, headers, body, cutoff: { signal } }: Sent): web.RequestInit {
-  return body === undefined ? { method, headers, signal } : { method, headers, body, signal };
+  return body === undefined
+    ? { method, headers, signal }
+    : { method, headers, body: body as string | Uint8Array<ArrayBuffer>, signal };
 }
 
 export function isInLines({ headers }: Head): boolean {

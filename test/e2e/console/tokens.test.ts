@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
@@ -15,7 +15,7 @@ describe.runIf(needs("chromium"))("the console with tokens", () => {
     const lines = [`ops admin ${hashOf("all")}`, `desk read cart- cart-1 approved- write expense- ${hashOf("some")}`];
     writeFileSync(join(dir, "tokens"), lines.join("\n"));
     process.env["SLCT_TOKEN"] = "all";
-    return ["--tokens-file", join(dir, "tokens")];
+    return ["--tokens-file", join(dir, "tokens"), "--values-to", `file:${dir}/values`];
   });
 
   test("asks for a token, and shows only what that may read and do", async () => {
@@ -54,5 +54,20 @@ describe.runIf(needs("chromium"))("the console with tokens", () => {
     expect(await runButtons()).toEqual([]);
     await go(page, "process/ledger");
     await see(page, "(forbidden)");
+  });
+
+  test("shows the size and the beginning of a large value, then more, and downloads it", async () => {
+    const input = { start: "x".repeat(500), middle: "y".repeat(2 ** 20) };
+    await client().start("cart-report", input, { id: "1" });
+    const page = await visit("run/cart-report/1");
+    await page.getByLabel("Token").fill("some");
+    await Promise.all([page.waitForEvent("load"), press(page, "Sign in")]);
+    await see(page, /<1 MiB> \{"start":"x{190}… Show more ?Download/, "Input");
+    const button = (name: string) => page.locator('section[aria-label="Input"]').getByRole("button", { name });
+    await button("Show more").click();
+    await see(page, '"middle":"yyy', "Input");
+    const [download] = await Promise.all([page.waitForEvent("download"), button("Download").click()]);
+    expect(download.suggestedFilename()).toBe("value.json");
+    expect(readFileSync(await download.path(), "utf8") === JSON.stringify(input)).toBe(true);
   });
 });
