@@ -117,7 +117,7 @@ function missing(cluster: string): SlctError {
     "or the nodes do not all have the same --values-to",
     `or the data was moved or restored without the folder ${cluster}/values of its store`,
   ];
-  return new SlctError("not_found", `The store has no value with this key. ${causes.join("; ")}.`);
+  return new SlctError("not_found", `The store has no value with this key. ${causes.join("; ")}.`, { reason: "value" });
 }
 
 function brokenOff(): SlctError {

@@ -4,13 +4,14 @@
 import type { CaseOut, ResultOut, StateOut } from "../../sdk/client.js";
 import { caseOps } from "../../protocol/operation.js";
 import { see } from "../../protocol/summary.js";
-import { writeJson } from "./json.js";
+import { fetchHints, valueText } from "./json.js";
+import type { Suggest } from "./suggestions.js";
 import { ageText, visible } from "./text.js";
 
 const lengthMax = 80;
 
 export function short(value: unknown): string {
-  const text = writeJson(value);
+  const text = valueText(value);
   return text.length > lengthMax ? `${text.slice(0, lengthMax)}…` : text;
 }
 
@@ -54,7 +55,7 @@ export function waitText(state: StateOut): string {
   return troubleOf(state) || open.map(caseText).join(" | ");
 }
 
-export function stateText(state: StateOut): string {
+export function stateText(state: StateOut, suggest: Suggest): string {
   const { ID, Version, UpdatedAt, Callback, Vars, Data, JournalLength, PausedReason, LastError } = state;
   const selects = state.Selects.flatMap(({ ID: name, Cases, Result }) => [
     `select {  // ${name}`,
@@ -71,8 +72,9 @@ export function stateText(state: StateOut): string {
     `${ID}: ${statusText(state)} for ${since(UpdatedAt)}, version ${Version}`,
     ...selects,
     ...Object.entries(fields).flatMap(([name, text]) => (text ? [`${name}: ${text}`] : [])),
-    ...(Vars === undefined ? [] : [`vars: ${writeJson(Vars)}`]),
+    ...(Vars === undefined ? [] : [`vars: ${valueText(Vars)}`]),
     `data: ${short(Data)}`,
+    ...fetchHints([state.Selects, Data], suggest),
   ];
   return lines.map((line) => `${visible(line)}\n`).join("");
 }

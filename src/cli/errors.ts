@@ -160,7 +160,7 @@ function adviceOf(error: unknown): readonly string[] {
     return ["Name your nodes with --endpoints or SLCT_ENDPOINTS. To start one here: slct dev", ...reasonOf(error)];
   if (code === "no_leader" || code === "overloaded") return ["See what is wrong: slct status"];
   if (status === 403) return ["Make a token with this right: slct token new --help"];
-  if (status === 404)
+  if (status === 404 && error.details["reason"] !== "value")
     return [
       "See what exists: slct run ls, slct schedule ls, slct state ls, slct chan ls, slct limit ls, slct definition ls, or slct status",
     ];

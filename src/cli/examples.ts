@@ -23,6 +23,7 @@ slct chan ls --before 2026-01-01T00:00Z -o name | slct chan rm -
 slct run start order '{"total":30}' --id 17 && slct run result order/17
 slct run start order '{"total":30}' --label tenant=acme --timeout 1d --priority 5
 slct run start ocr '{"page":1}' --activity scan
+slct run start review --file report.json
 slct run ls --type order --status retrying
 slct run ls --type order --status open --code-version 1
 slct run ls --label tenant=acme --since 1h
@@ -30,6 +31,7 @@ slct run show order/17 --watch
 slct run show order/17 --children --full
 slct run stream answer/1 words
 slct run tell order/17 approve '{"yes":true}'
+slct run tell claim/4 photo --file car.jpg --bytes
 slct run tell --type order --label customer=7 blocked true --request-id block-7
 slct run ask subscription/4 changePlan '"pro"' --wait 30s
 slct run cancel order/17 --reason 'out of stock'
@@ -71,6 +73,8 @@ slct init 10.0.0.1 10.0.0.2 10.0.0.3 --from .slct-data --out prod
 slct member add n4=10.0.0.4 && slct wait --healthy
 slct member move n3=10.0.0.9:7001=http://10.0.0.9:8081
 slct lead n2 && slct member rm n1
+slct value get KEY --out report.json
+slct value sweep --dry-run
 slct backup prod.slctarc
 slct backup --data-dir /var/lib/slct rescued.slctarc
 slct restore --from prod.slctarc --settings /etc/slct/slct.env

@@ -45,7 +45,8 @@ export async function confirm(question: string, signal: AbortSignal): Promise<bo
   return !answer.done && /^y/i.test(answer.value);
 }
 
-function decoded(decode: () => string): string {
+/** @throws UsageError if `decode` finds no UTF-8 */
+export function decoded(decode: () => string): string {
   try {
     return decode();
   } catch {

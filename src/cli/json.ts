@@ -3,9 +3,18 @@
  */
 import { isSafeNumber, LosslessNumber, parse, stringify } from "lossless-json";
 import type { Json } from "../../protocol/answers.js";
+import { countText } from "../../protocol/phrase.js";
+import { readableJson, referencesIn, referenceText } from "../../protocol/value-text.js";
+import { isUint8Array, toBase64 } from "../../sdk/values/bytes.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 import { UsageError } from "./errors.js";
-import { visible } from "./text.js";
+import type { Suggest } from "./suggestions.js";
+import { cut, visible } from "./text.js";
+
+/** The lossless parser needs some 30 bytes of memory for each character of a string. */
+const losslessLengthMax = 1024 * 1024;
+const hintsMax = 10;
+const hintColumns = 36;
 
 /** Numbers that JavaScript writes as they were read. The others stay text in a {@link LosslessNumber}. */
 const readNumber = (text: string) =>
@@ -17,16 +26,56 @@ export function readJson(text: string): Json {
 
 /** A value for the code of a process, which has only the numbers of JavaScript. @throws UsageError */
 export function inputOf(text: string): Json {
-  return parse(writeJson(valueOf(text)), undefined, (number) => {
-    if (isSafeNumber(number, { approx: true })) return Number(number);
-    throw new UsageError(`a workflow cannot read ${number} exactly`, "Put the number in quotes.");
-  }) as Json;
+  if (text.length > losslessLengthMax) return largeInputOf(text);
+  return parse(writeJson(valueOf(text)), undefined, exactNumber) as Json;
+}
+
+function exactNumber(number: string): number {
+  if (isSafeNumber(number, { approx: true })) return Number(number);
+  throw new UsageError(`a workflow cannot read ${number} exactly`, "Put the number in quotes.");
+}
+
+function largeInputOf(text: string): Json {
+  let value: Json;
+  try {
+    value = JSON.parse(text) as Json;
+  } catch (error) {
+    const [position = ""] = / at position \d+/.exec((error as Error).message) ?? [];
+    throw new UsageError(`the value is not JSON${position}`, "For other content, add --text or --bytes.");
+  }
+  let isInString = false;
+  for (const [token] of text.matchAll(/\\.|"|-?\d[\d.eE+-]*/g)) {
+    if (token === '"') isInString = !isInString;
+    else if (!isInString) exactNumber(token);
+  }
+  return value;
+}
+
+/** A value for people: its references and bytes are words. */
+export function valueText(value: unknown): string {
+  return readableJson(writeJson(value));
+}
+
+/** For each large value in `shown`, the command that fetches it. */
+export function fetchHints(shown: unknown, suggest: Suggest): string[] {
+  const references = referencesIn(writeJson(shown));
+  const hints = references
+    .slice(0, hintsMax)
+    .map((one) => `To fetch ${cut(referenceText(one), hintColumns)}: ${suggest("value get", one.$slct)}`);
+  const more = references.length - hints.length;
+  return more > 0
+    ? [...hints, `The keys of ${countText(more, "more large value")} are in the output of -o json.`]
+    : hints;
 }
 
 /** One line. Control characters and marks of direction are escaped, because a terminal may obey them. */
 export function writeJson(value: unknown, indent?: number): string {
   // Only the indentation has line ends. All else that `visible` escapes is inside of strings.
-  return (stringify(value, undefined, indent) ?? "null").split("\n").map(visible).join("\n");
+  return (stringify(value, withBytesAsJson, indent) ?? "null").split("\n").map(visible).join("\n");
+}
+
+function withBytesAsJson(_name: string, value: unknown): unknown {
+  return isUint8Array(value) ? { $slct: "bytes", base64: toBase64(value) } : value;
 }
 
 /**

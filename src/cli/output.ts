@@ -62,7 +62,7 @@ export class Output {
   }
 
   /** Resolves when the text is written. @throws Error if nobody reads it any longer (`EPIPE`) */
-  write(text: string): Promise<void> {
+  write(text: string | Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#stream.write(text, (error) => (error ? reject(error) : resolve()));
     });

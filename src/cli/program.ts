@@ -11,6 +11,7 @@ import { addContexts } from "./commands/context.js";
 import { addEvents } from "./commands/events.js";
 import { addDefinitions } from "./commands/definitions.js";
 import { addHost } from "./commands/host.js";
+import { addLargeValues } from "./commands/large-values.js";
 import { addLimits } from "./commands/limits.js";
 import { addDev, addNodes, addTokens } from "./commands/nodes.js";
 import { addRuns } from "./commands/runs.js";
@@ -30,7 +31,7 @@ const groups = {
   "Channels:": [addValues, addChannels],
   "States:": [addStates, addTimers, addEvents],
   "Nodes:": [addNodes, addHost, addTokens],
-  "Cluster:": [addCluster],
+  "Cluster:": [addCluster, addLargeValues],
   "Your shell:": [addContexts],
 };
 

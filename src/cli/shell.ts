@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { createClient, type CallOptions, type Client, type Json } from "../../sdk/client.js";
+import { createClient, type CallOptions, type Client, type Codecs, type Json } from "../../sdk/client.js";
 import { Requester, type MutationOptions } from "../../sdk/client/request.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
 import { loadCodecs } from "./codecs.js";
@@ -21,6 +21,8 @@ export interface Shell {
   /** For calls with values of users: their numbers stay as they were written. */
   readonly call: (method: Call["method"], path: string, request?: Request) => Promise<Json>;
   readonly requester: Requester;
+  /** Those of `--codec`. */
+  readonly codecs: Codecs;
   /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
   readonly patient: () => Promise<CallOptions>;
   readonly out: Output;
@@ -65,12 +67,14 @@ async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Prom
   const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
   const place = { ...(await reachPlace(flags)), namespace, retry: { timeoutMs: contactMs }, onWarning };
   const requester = new Requester(new Transport(place));
-  const client = createClient({ ...place, codec: await loadCodecs(flags["codec"] as string | undefined) });
+  const codecs = await loadCodecs(flags["codec"] as string | undefined);
+  const client = createClient({ ...place, codec: codecs });
   let contact: Promise<CallOptions> | undefined;
   return {
     endpoints: place.endpoints,
     client,
     requester,
+    codecs,
     patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),
     out: outputOf(command),
     suggest: suggester(flags),

@@ -2,6 +2,7 @@
  * Writes the commands that slct suggests, so that a shell runs them as they stand, and against the same cluster.
  */
 import type { OptionValues } from "@commander-js/extra-typings";
+import { parseKey } from "../../protocol/large-values.js";
 import { flagOf } from "../options.js";
 import { visible } from "./text.js";
 
@@ -26,7 +27,7 @@ export function option(flag: string, value: string): string {
 }
 
 function quoted(word: string): string {
-  if (/^[\w/.,:@-]+$/.test(word)) return word;
+  if (/^[\w/.,:@-]+$/.test(word) || parseKey(word) !== undefined) return word;
   if (visible(word) === word) return `'${word.replaceAll("'", "'\\''")}'`;
   return `$'${visible(word.replace(/['\\]/g, "\\$&"))}'`;
 }

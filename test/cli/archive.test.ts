@@ -6,6 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { openObjectStore } from "../../objects/open.js";
+import { StoreError } from "../../objects/store.js";
+import type { Reference } from "../../protocol/large-values.js";
+import { Transport } from "../../sdk/client/transport.js";
 import { encrypted, Failure, process as durable } from "../../sdk/sdk.js";
 import { exportRuns, type Export } from "../../src/cli/archive/export.js";
 import { hourMs, hourOf } from "../../src/cli/archive/files.js";
@@ -27,9 +30,19 @@ function stage(options: TestClusterOptions = {}) {
   cluster.worker({ processes: [echo] });
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message);
+  const transport = new Transport({ endpoints: "http://memory", fetch: cluster.fetch });
+  const usual = {
+    client,
+    transport,
+    calls: {},
+    prefix: "",
+    allowsEncoded: false,
+    timelineCharactersMax: Infinity,
+    warn,
+  };
   const begin = (job: Partial<Export> = {}, source: Partial<Source> = {}) =>
     exportRuns({
-      source: { client, calls: {}, prefix: "", allowsEncoded: false, timelineCharactersMax: Infinity, warn, ...source },
+      source: { ...usual, ...source },
       ...{ store, namespace: "", untilMs: Infinity, retentionMs: 7 * dayMs, acceptsGap: false },
       ...{ fileRunsMax: Infinity, fileBytesMax: Infinity, clock: () => cluster.time.now() },
       ...{ signal: new AbortController().signal, ...job },
@@ -295,4 +308,20 @@ describe("gaps", () => {
     expect(await failureOf(slow.next())).toMatch(/^65 .* may have been deleted/);
     expect(await ids()).toEqual(["a"]);
   });
+});
+
+test("large values are copied before the file that names them, and a lost one stops no export", async () => {
+  const { cluster, client, store, warnings, begin, run } = stage({ largeValues: true });
+  const large = "x".repeat(300_000);
+  await cluster.complete(client.result(await client.start(echo, large, { id: "large" })));
+  const lost = `slctv1~test~~1~${"0".repeat(24)}~${"0".repeat(64)}`;
+  await cluster.complete(client.result(await client.start(echo, lost, { id: "lost" })));
+  const full = { ...store, putStream: () => Promise.reject(new StoreError("full", "The disk is full.")) };
+  expect(await failureOf(begin({ store: full }).next())).toBe(`${exits.io} slct: The disk is full.\n`);
+  expect(await keysIn(store, "runs/")).toEqual([]);
+  await run();
+  const [line] = await linesIn(store);
+  const { $slct: key } = line?.Input as Reference;
+  expect(Buffer.from((await store.get(`values/${key}`)) ?? []).toString()).toBe(JSON.stringify(large));
+  expect(warnings).toEqual([expect.stringContaining("the archive lacks a large value of echo/lost")]);
 });

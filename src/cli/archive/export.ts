@@ -8,6 +8,7 @@ import { filesAfter, hourOf, nextFile, pack } from "./files.js";
 import { findGap } from "./gaps.js";
 import { completeUntil, readProgress, withFile, writeProgress, type Progress } from "./progress.js";
 import { linesOf, type Line, type Source } from "./source.js";
+import { copyValues } from "./values.js";
 
 export interface Export {
   readonly source: Source;
@@ -45,6 +46,7 @@ export async function* exportRuns(job: Export): AsyncGenerator<Written> {
     const ends = lines.map(({ end }) => end);
     const File = nextFile(progress.LastFile, ends[0]?.EndedAt ?? 0);
     const packed = await pack(lines.map(({ bytes }) => bytes));
+    await copyValues(lines, source, store, signal);
     await checkAlone(job, progress);
     await store.put(File, packed, { signal });
     progress = withFile(progress, File, ends);

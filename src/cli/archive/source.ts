@@ -4,12 +4,15 @@
 import type { RecordOut, RunSummaryOut, TimelineOut } from "../../../protocol/runs.js";
 import { isSlctError, type CallOptions, type Client } from "../../../sdk/client.js";
 import { pages, type Page } from "../../../sdk/client/request.js";
+import type { Transport } from "../../../sdk/client/transport.js";
 import { exits, Stopped } from "../errors.js";
 import type { Timeline } from "../runs/tree.js";
 import { lineOf, type End } from "./files.js";
 
 export interface Source {
   readonly client: Pick<Client, "listRuns" | "getRun" | "getTimeline">;
+  /** For large values. */
+  readonly transport: Pick<Transport, "open">;
   readonly calls: CallOptions;
   readonly prefix: string;
   /** A run that no codec of the client can read is exported without its values. */

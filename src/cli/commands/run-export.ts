@@ -60,7 +60,7 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const { headers } = await requester.send("GET", "/token", calls);
   const job: Export = {
     clusterId: headers.get("slct-cluster-id") ?? undefined,
-    source: { client, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
+    source: { client, transport: requester.transport, calls, prefix, allowsEncoded, timelineCharactersMax, warn },
     store,
     namespace,
     untilMs: until,

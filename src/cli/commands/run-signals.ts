@@ -6,14 +6,13 @@ import { SlctError, type Json } from "../../../sdk/client.js";
 import { randomHex } from "../../../sdk/client/request.js";
 import { time } from "../arguments.js";
 import { UsageError } from "../errors.js";
-import { inputOf } from "../json.js";
 import { repeatable, requestIdOption } from "../repeatable.js";
+import { bytesOption, fileOption, runValueOf, type ValueFlags } from "../run-value.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
 import { addFilterOptions, changeAll, hasFilter, report, type FilterOptions } from "./run-filter.js";
 
-interface TellOptions extends FilterOptions {
-  readonly text?: true;
+interface TellOptions extends FilterOptions, ValueFlags {
   readonly requestId?: string;
 }
 
@@ -24,7 +23,9 @@ export function addTell(parent: Command): void {
     .command("tell <id> [signal] [value]")
     .usage("[options] (<id> | --type <name> | --prefix <text>) <signal> [value]")
     .description("send a signal to a run, or to all that pass a filter")
+    .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
+    .addOption(bytesOption())
     .addOption(requestIdOption());
   addFilterOptions(command);
   command.action(
@@ -36,10 +37,10 @@ export function addTell(parent: Command): void {
 
 async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOptions): Promise<void> {
   const { client, out, signal, suggest } = shell;
-  const { text, dryRun, requestId = randomHex(8) } = options;
+  const { dryRun, requestId = randomHex(8) } = options;
   if (name === undefined)
     throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
-  const value = valueOf(written, text);
+  const value = await valueOf(written, options, signal);
   if (dryRun) {
     const { EndedAt, Status } = await client.getRun(id, { signal });
     if (EndedAt !== undefined) throw new SlctError("ended", `${id} has ended: it is ${Status}`, { status: 409 });
@@ -52,13 +53,13 @@ async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOp
 }
 
 async function tellAll(shell: Shell, [name, written, extra]: Words, options: TellOptions): Promise<number> {
-  const { type, prefix, text, requestId = randomHex(8) } = options;
+  const { type, prefix, requestId = randomHex(8) } = options;
   const example = `For example: ${shell.suggest("run tell --type order --label customer=7 blocked true --dry-run")}`;
   if ((type ?? prefix) === undefined) throw new UsageError("a filter needs --type or --prefix", example);
   if (extra !== undefined) throw new UsageError("give an ID or a filter, not both", example);
   const flag = option("request-id", requestId);
   const afterRefusals = `To tell only the runs that lack the signal, repeat the command with ${flag}`;
-  const change = { name, value: valueOf(written, text), requestId, afterRefusals };
+  const change = { name, value: await valueOf(written, options, shell.signal), requestId, afterRefusals };
   return repeatable(flag, (onEffect) => changeAll(shell, "tell", options, { ...change, onEffect }));
 }
 
@@ -67,11 +68,13 @@ export function addAsk(run: Command): void {
     .command("ask <id> <request> [value]")
     .description("send a request to a run, and print its answer. The exit code is 1 if its code refuses")
     .option("--wait <time>", "how long the run has to take the request and to answer (default: 10s)", time)
+    .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
+    .addOption(bytesOption())
     .addOption(requestIdOption())
     .action(
-      act(async ({ client, out, signal }, id, name, written, { wait, text, requestId = randomHex(8) }) => {
-        const value = valueOf(written, text);
+      act(async ({ client, out, signal }, id, name, written, { wait, requestId = randomHex(8), ...flags }) => {
+        const value = await valueOf(written, flags, signal);
         const answer = await repeatable(option("request-id", requestId), () =>
           client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
         );
@@ -80,7 +83,7 @@ export function addAsk(run: Command): void {
     );
 }
 
-function valueOf(written: string | undefined, isText = false): Json {
-  if (written === undefined) return null;
-  return isText ? written : inputOf(written);
+async function valueOf(written: string | undefined, flags: ValueFlags, signal: AbortSignal): Promise<Json> {
+  // The client takes bytes wherever it takes JSON.
+  return ((await runValueOf(written, flags, signal)) ?? null) as Json;
 }

@@ -1,14 +1,19 @@
 /**
  * `slct run`: the list of its commands, and those that make a run or print its values.
  */
+import { text as textOf } from "node:stream/consumers";
 import { Option, type Command } from "@commander-js/extra-typings";
+import { inlineBytesMax, isReference } from "../../../protocol/large-values.js";
 import { external } from "../../../sdk/values/start.js";
 import { key, pairs, time, whole } from "../arguments.js";
+import { download } from "../download.js";
 import { noteOf } from "../errors.js";
-import { inputOf, writeJson } from "../json.js";
+import { writeJson } from "../json.js";
 import { repeatable } from "../repeatable.js";
+import { bytesOption, fileOption, runValueOf } from "../run-value.js";
 import { act, show, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
+import { visible } from "../text.js";
 import { addChanges } from "./run-changes.js";
 import { addCheck } from "./run-check.js";
 import { addExport } from "./run-export.js";
@@ -44,6 +49,9 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
   parent
     .command("start <name> [input]")
     .description("start a run of a workflow, and print its ID")
+    .addOption(fileOption())
+    .option("--text", "the input is text, not JSON")
+    .addOption(bytesOption())
     .option("--id <key>", "a second start with the same key has no effect (default: a new key)", key)
     .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z", key)
     .option("--code-version <version>", versionHelp)
@@ -57,7 +65,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
       act(async (shell, name, text, flags) => {
         const { client, out, signal } = shell;
         const { id = crypto.randomUUID(), at, codeVersion, activity, label, timeout, priority } = flags;
-        const input = text === undefined ? undefined : inputOf(text);
+        const input = await runValueOf(text, flags, signal);
         const options = {
           id,
           signal,
@@ -92,10 +100,22 @@ export function addResult(parent: Command): void {
     .description("wait for the end of a run, and print its result. The exit code is 1 if it has none")
     .option("--wait <time>", "give up after this time, such as 10s (default: never)", time)
     .action(
-      act(async ({ client, out, patient }, id, { wait = Infinity }) =>
-        out.json((await client.result(id, { ...(await patient()), wait })) ?? null),
-      ),
+      act(async (shell, id, { wait = Infinity }) => {
+        const json = writeJson((await shell.client.result(id, { ...(await shell.patient()), wait })) ?? null);
+        const mayBeRounded = json.length > inlineBytesMax && /\d{15}|\de\+/.test(json);
+        const exact = mayBeRounded ? await storedResult(shell, id) : undefined;
+        await shell.out.write(`${exact ?? json}\n`);
+      }),
     );
+}
+
+/** The text of a result in the store. No node has read that, so it may have numbers that JavaScript rounds. */
+async function storedResult({ client, requester, signal }: Shell, id: string): Promise<string | undefined> {
+  const { Output } = await client.getRun(id, { signal });
+  if (!isReference(Output) || Output.binary || Output.codec !== undefined) return undefined;
+  const options = { signal, mayRepeat: true };
+  const text = await download(requester.transport, Output.$slct, options, ({ chunks }) => textOf(chunks));
+  return visible(text.replace(/[\t\r\n]/g, ""));
 }
 
 function addFork(run: Command): void {

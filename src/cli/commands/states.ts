@@ -171,7 +171,7 @@ async function readChannel({ call, out }: Shell, name: string): Promise<string> 
 async function readState(shell: Shell, id: string): Promise<string> {
   const state = (await shell.call("GET", statePath(id))) as unknown as StateOut;
   if (shell.out.format === "name") return `${shell.out.plain(id)}\n`;
-  if (shell.out.format === "table") return stateText(state);
+  if (shell.out.format === "table") return stateText(state, shell.suggest);
   const Journal = state.JournalLength ? await readJournal(shell.requester, state, shell) : undefined;
   return `${writeJson({ ...state, Journal })}\n`;
 }

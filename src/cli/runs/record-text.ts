@@ -7,7 +7,8 @@ import { inboxPrefix, isInboxOf, requestNameIn, resultOwner } from "../../../pro
 import { repairText } from "../../../protocol/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../protocol/trace.js";
-import { writeJson } from "../json.js";
+import { readableJson } from "../../../protocol/value-text.js";
+import { valueText } from "../json.js";
 import { ageText, cut, spanText, timeText, visible } from "../text.js";
 import { isOpen } from "./tree.js";
 
@@ -51,7 +52,7 @@ export function recordText(record: RecordOut, setting: Setting): RecordText {
   const mark = Problem !== undefined && Problem in marks ? [marks[Problem as keyof typeof marks]] : [];
   const name = nameOf(record, setting);
   const short = shortName(record, name);
-  const json = Cut === undefined || typeof Output !== "string" ? writeJson(Output) : Output;
+  const json = Cut === undefined || typeof Output !== "string" ? valueText(Output) : readableJson(Output, Cut);
   return {
     cells: [
       /^\d/.test(Op) ? Op : "",

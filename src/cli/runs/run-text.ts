@@ -7,7 +7,7 @@ import type { ErrorOut, RunOut } from "../../../protocol/runs.js";
 import { childOf, timeSpent, withAwaited, type Span } from "../../../protocol/time-spent.js";
 import { tokensOf, tokensText } from "../../../protocol/timeline-tokens.js";
 import { traceLinesIn } from "../../../protocol/trace.js";
-import { writeJson } from "../json.js";
+import { fetchHints, valueText } from "../json.js";
 import type { Suggest } from "../suggestions.js";
 import { ageText, cut, spanText, timeText, visible, wrapped } from "../text.js";
 import { phraseText } from "./phrase-text.js";
@@ -57,8 +57,8 @@ function factsOf({ CreatedAt, Labels, Priority, Input, Vars, Streams }: RunOut, 
     ["Started", `${timeText(CreatedAt)}, ${ageText(nowMs - CreatedAt)} ago`],
     ["Labels", Labels && listed(Labels, "="), "prose"],
     ["Priority", Priority ? `${Priority}` : undefined],
-    ["Input", Input !== undefined && writeJson(Input)],
-    ["Vars", Vars && writeJson(Vars)],
+    ["Input", Input !== undefined && valueText(Input)],
+    ["Vars", Vars && valueText(Vars)],
     ["Streams", Streams && listed(Streams, ": "), "prose"],
   ];
 }
@@ -73,11 +73,11 @@ function outcomeOf(run: RunOut, tree: Tree, { nowMs, last }: Layout): Field[] {
     ...totals,
     ["Tokens", tokens && tokensText(tokens)],
     ["Time", spentText(tree, { from: CreatedAt, to: EndedAt })],
-    ["Output", Output !== undefined && writeJson(Output)],
+    ["Output", Output !== undefined && valueText(Output)],
     ["Error", Error && errorText(Error), "prose"],
     // A step or a child that has ended the run has shown them.
     ...(isShown(Error, tree, last) ? [] : frameLines(Error)).map((line): Field => ["", line, "prose"]),
-    ["Details", Error?.Details !== undefined && writeJson(Error.Details)],
+    ["Details", Error?.Details !== undefined && valueText(Error.Details)],
     ["Problem", Problem && phraseText(problemPhrase(Problem), nowMs), "prose"],
     ...traceLinesIn(PausedReason).map((line): Field => ["", `  ${line}`, "prose"]),
     // Without a timeline, as with a codec, no record tells it.
@@ -109,11 +109,16 @@ function fieldLines(fields: readonly Field[], { columns, full }: Layout): string
   });
 }
 
-function hintsOf({ ID, Codec, Status }: RunOut, { root, children }: Tree, layout: Layout, suggest: Suggest): string[] {
+function hintsOf(run: RunOut, { root, children }: Tree, layout: Layout, suggest: Suggest): string[] {
+  const { ID, Codec, Status, Input, Output } = run;
   const { Records, Complete } = endOf(root, layout.last);
   const unread = Records.filter((record) => childOf(record) !== undefined && !children.has(record.Child ?? ""));
   const isStill = Status === "waiting" || Status === "pending" || Status === "paused";
+  const ofChildren = layout.children
+    ? [...children.values()].flatMap((child) => endOf(child, layout.last).Records)
+    : [];
   const hints = [
+    ...fetchHints([Input, Output, ...[...Records, ...ofChildren].map((record) => record.Output)], suggest),
     Codec !== undefined && `The codec ${Codec} hides its steps and values. To read them, add --codec FILE.`,
     ...(Codec === undefined ? (root.Missing ?? []).map((what) => missing[what]) : []),
     !Complete && `This is the end of the timeline. All of it: ${suggest("run show --all", ID)}`,
