@@ -1,8 +1,13 @@
 /**
  * Three nodes behind nginx and HAProxy with the settings of deploy/ are restarted one after the other. Clients of both notice nothing.
  */
-import { randomUUID } from "node:crypto";
+import { createHash, randomBytes, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { request, type IncomingMessage } from "node:http";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../../sdk/client.js";
@@ -12,11 +17,12 @@ import { proxies, startProxy, type Proxy } from "./proxies.js";
 import { needs } from "../../needs.js";
 
 const hasProxies = needs(...proxies);
+const values = mkdtempSync(join(tmpdir(), "slct-values-"));
 let cluster: TestCluster;
 let fronts: Proxy[] = [];
 beforeAll(async () => {
   if (!hasProxies) return;
-  cluster = await TestCluster.open(3);
+  cluster = await TestCluster.open(3, ["--values-to", `file:${values}`]);
   const nodes = cluster.ids.map((id) => new URL(cluster.member(id).api).host);
   const port = await freeRun(proxies.length);
   fronts = await Promise.all(
@@ -26,6 +32,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all(fronts.map((front) => front.stop()));
   await cluster?.close();
+  rmSync(values, { recursive: true });
 });
 
 const going = new AbortController();
@@ -84,6 +91,19 @@ async function morePuts(count: number): Promise<void> {
   const before = counts["put"] ?? 0;
   await waitFor(`${count} more requests`, () => (counts["put"] ?? 0) > before + count);
 }
+
+test.runIf(hasProxies)("the upload of a large value passes as a stream", async () => {
+  const body = randomBytes(6 * 2 ** 20);
+  const path = `/value/${createHash("sha256").update(body).digest("hex")}`;
+  for (const { url } of fronts) {
+    const upload = request(url + path, { method: "PUT", headers: { "content-length": body.length } });
+    upload.write(body.subarray(0, -1));
+    await waitFor("the node to write", () => readdirSync(values, { recursive: true }).join().includes(".slct-partial"));
+    const [response] = (await once(upload.end(body.subarray(-1)), "response")) as [IncomingMessage];
+    const { Key } = (await json(response)) as { Key: string };
+    expect(body.equals(Buffer.from(await (await fetch(`${url}/value/${Key}`)).arrayBuffer()))).toBe(true);
+  }
+});
 
 test.runIf(hasProxies)("a rolling restart fails no request of clients behind proxies", async () => {
   const body = (value: object) => ({ method: "POST", body: JSON.stringify(value) });
