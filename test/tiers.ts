@@ -113,7 +113,7 @@ export const tiers: readonly Tier[] = [
     name: "e2e:isolated",
     runs: "isolated",
     paths: [
-      ...below("e2e", "embedded/", "continuous/", "cells/", "archive/"),
+      ...below("e2e", "embedded/", "continuous/", "cells/", "archive/", "values/"),
       ...["deploy/git-install", "e2e/disasters/lost-nodes", "e2e/cli/day", "e2e/sdk/tutorial"],
       ...below("e2e", "compatibility/programs", "released", "backup", "snapshot", "batch", "bench", "cli/values"),
       ...below("e2e", "sdk/sdk", "tokens", "tokens-switched-on", "tls", "chat/transport", "files", "systems/"),

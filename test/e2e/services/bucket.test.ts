@@ -5,13 +5,15 @@ import { once } from "node:events";
 import { createServer, globalAgent, request as forward } from "node:http";
 import type { AddressInfo, LookupFunction } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { openObjectStore } from "../../../objects/open.js";
 import { needs } from "../../needs.js";
-import { bytesOf, keysIn, putAll, storeContract } from "../../objects/contract.js";
+import { bytesOf, keysIn, putAll, storeContract, uploadOf } from "../../objects/contract.js";
 import { linesIn } from "../archive/lines.js";
 import { slct } from "../cli/command.js";
 import { printed, useStage } from "../cli/stage.js";
+import { TestCluster } from "../harness.js";
+import { expectReportSurvives } from "../values/killed-halfway.js";
 import { Seaweed } from "./seaweed.js";
 
 describe.runIf(needs("weed"))("SeaweedFS", () => {
@@ -59,6 +61,7 @@ describe.runIf(needs("weed"))("SeaweedFS", () => {
     const store = openObjectStore(seaweed.url, seaweed.readerEnv);
     expect(await store.get("k")).toBeUndefined();
     await expect(store.put("k", new Uint8Array(2 ** 24))).rejects.toMatchObject({ kind: "denied" });
+    await expect(store.putStream("k", uploadOf(new Uint8Array(2 ** 24)))).rejects.toMatchObject({ kind: "denied" });
     await expect(store.delete("k")).rejects.toMatchObject({ kind: "denied" });
   });
 
@@ -73,6 +76,16 @@ describe.runIf(needs("weed"))("SeaweedFS", () => {
     expect(lines.map(({ ID }) => ID)).toEqual(["job/1", "job/2"]);
     const { code, err } = await exportWith({ ...seaweed.env, AWS_SECRET_ACCESS_KEY: "mistyped" });
     expect([code, err]).toEqual([77, expect.stringContaining("Check AWS_SECRET_ACCESS_KEY")]);
+  });
+
+  test("a run with large values in the bucket survives its worker", async () => {
+    for (const [name, value] of Object.entries(seaweed.env)) vi.stubEnv(name, value);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const cluster = await TestCluster.open(1, ["--values-to", `${seaweed.url}/values`]);
+    onTestFinished(() => cluster.close());
+    await expectReportSurvives({ api: cluster.member("n1").api, dir: cluster.dir });
+    const swept = await cluster.call("/value/sweep", { method: "POST" });
+    expect(swept.body).toMatchObject({ Needed: { Count: 4 }, Unneeded: { Count: 0 } });
   });
 
   test("an upload that is damaged on its way is refused, and sent again", async () => {
