@@ -17,7 +17,13 @@ export type Role = "owner" | "other" | "guest";
 /** A program that restarts within this time finds its node again. */
 export const idleMs = 10_000;
 const helloMsMax = 5000;
-const toldEvents: readonly unknown[] = ["alarm", "backup.unfinished", "backup.vanished", "values.unsaved", "values.failed"];
+const toldEvents: readonly unknown[] = [
+  "alarm",
+  "backup.unfinished",
+  "backup.vanished",
+  "values.unsaved",
+  "values.failed",
+];
 
 export function isWanted(roles: readonly Role[]): boolean {
   return roles.includes("owner") || (roles.includes("guest") && !roles.includes("other"));

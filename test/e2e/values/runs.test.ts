@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { objectName } from "../../../cluster/values/names.js";
 import { keysIn, parseKey, type Key } from "../../../protocol/large-values.js";
-import { createClient, workflow } from "../../../sdk/sdk.js";
+import { createClient, typed, workflow } from "../../../sdk/sdk.js";
 import { builtFile } from "../../../src/cli/local/project.js";
 import { flipBit } from "../../cluster/backup/site.js";
 import { printed, useStage } from "../cli/stage.js";
@@ -23,7 +23,7 @@ test.each([false, true])("a run with large values survives its worker (codec: %s
   expectReportSurvives({ api: api(), dir: dir() }, isEncoded),
 );
 
-const echo = workflow("echo", { version: 1 }, async (p, input: unknown) => {
+const echo = workflow("echo", { version: 1, signals: { photo: typed<Uint8Array>() } }, async (p, input: unknown) => {
   await p.step("sign", () => new Uint8Array(3000));
   await p.inbox("photo");
   return input;
@@ -86,4 +86,13 @@ test("the command decodes a large value with its codec", async () => {
   writeFileSync(codecFile, `export { codec as default } from "${builtFile("test/e2e/values/report.js")}";`);
   await printed(slct(`value get ${key} --codec ${codecFile} --out ${copy}`));
   expect(readFileSync(copy).equals(photo)).toBe(true);
+});
+
+test("slct check tries the store", async () => {
+  const flags = `--id n1 --cluster-id c --data-dir ${root}/data --callback-slots 0 --port 0 --values-to`;
+  expect((await slct(`check ${flags} file:${root}/store`)).out).toMatch(/large values +ok +can write, list, read/);
+  writeFileSync(join(root, "file"), "");
+  expect((await slct(`check ${flags} file:${root}/file`)).out).toMatch(
+    /large values +failed .*a file is where a folder/,
+  );
 });
