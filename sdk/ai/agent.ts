@@ -3,15 +3,16 @@
  *
  * This is process code. Runs that are under way replay it, so the order and the names of its steps must stay as they are.
  */
-import type { ModelMessage, ToolContent, ToolSet } from "ai";
+import type { ModelMessage, ToolSet } from "ai";
 import type { ProcessContext } from "../process/context.js";
 import { isOutcome } from "../process/thrown.js";
 import { CallIds } from "./call-ids.js";
-import { callModel, type Answer, type Call, type Round } from "./model.js";
+import { callModel } from "./model.js";
 import { agentSteps } from "./names.js";
 import { modelNotes } from "./notes.js";
 import { checkOptions, type AgentOptions, type AgentResult, type AgentUsage } from "./options.js";
 import { answerCall } from "./tools.js";
+import type { Answer, Options, Outcome, PastRound, ResponseMessage, Round } from "./types.js";
 import { announce } from "./ui.js";
 
 const defaultStepsMax = 20;
@@ -26,63 +27,73 @@ const parallelCallsMax = 64;
  *   runAgent(p, { model, messages, tools, toolApproval: { refund: "user-approval" } }),
  * );
  * ```
- * @throws Failure if a model call has failed for good, with the HTTP status or `model` as its code; `cancelled`
+ * @throws Failure if a model call has failed for good, with the HTTP status, `model` or `too_large` as its code;
+ * `tool_context`; `cancelled`
  */
 export async function runAgent<Tools extends ToolSet = ToolSet, Output = undefined>(
   p: ProcessContext,
   options: AgentOptions<Tools, Output>,
 ): Promise<AgentResult<Output>> {
-  const given = options as unknown as Round["options"];
+  const given = options as unknown as Options;
   checkOptions(given);
   return (await p.scope((own) => reply(own, given))) as AgentResult<Output>;
 }
 
 /** Frames the message in the stream. */
-async function reply(p: ProcessContext, options: Round["options"]): Promise<AgentResult<unknown>> {
+async function reply(p: ProcessContext, options: Options): Promise<AgentResult<unknown>> {
   const { messageId = p.uuid() } = options;
-  await announce(p, [{ type: "start", messageId }, { type: "start-step" }]);
+  await announce(p, options, [{ type: "start", messageId }, { type: "start-step" }]);
   try {
     const result = await converse(p, options);
-    await announce(p, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
+    await announce(p, options, [{ type: "finish-step" }, { type: "finish", finishReason: result.finishReason }]);
     return result;
   } catch (thrown) {
-    if (p.signal.aborted) await announce(p, [{ type: "abort" }], { name: agentSteps.abort });
+    if (p.signal.aborted) await announce(p, options, [{ type: "abort" }], { name: agentSteps.abort });
     else if (isOutcome(thrown))
-      await announce(p, [{ type: "error", errorText: "The agent could not answer." }], { name: agentSteps.error });
+      await announce(p, options, [{ type: "error", errorText: "The agent could not answer." }], {
+        name: agentSteps.error,
+      });
     throw thrown;
   }
 }
 
-async function converse(p: ProcessContext, options: Round["options"]): Promise<AgentResult<unknown>> {
+async function converse(p: ProcessContext, options: Options): Promise<AgentResult<unknown>> {
   const { prompt, stepsMax = defaultStepsMax } = options;
-  const before = [...(options.messages ?? []), ...(prompt === undefined ? [] : [userMessage(prompt)])];
-  const messages: ModelMessage[] = [];
+  const chat = [...(options.messages ?? []), ...(prompt === undefined ? [] : [userMessage(prompt)])];
+  let round: Round = { options, chat, past: [], live: new Map() };
   let usage: AgentUsage = { inputTokens: 0, outputTokens: 0, totalTokens: 0 };
-  for (let number = 0; ; number++) {
-    const round = { options, number, chat: [...before, ...messages] };
+  for (;;) {
     const answer = await askModel(p, round);
     const { content, calls, finishReason } = answer;
-    const answers = await answerCalls(p, calls, round);
-    const results = answers.flatMap((parts) => parts ?? []);
+    const outcomes = await answerCalls(p, answer, round);
+    const past = [...round.past, pastOf(answer, outcomes)];
+    round = { ...round, past };
     usage = sumOf(usage, answer.usage);
-    if (content.length > 0) messages.push({ role: "assistant", content });
-    if (results.length > 0) messages.push({ role: "tool", content: results });
     const openToolCalls = calls.flatMap(({ toolCallId, toolName, input }, at) =>
-      answers[at] ? [] : [{ toolCallId, toolName, input }],
+      outcomes[at] ? [] : [{ toolCallId, toolName, input }],
     );
-    if ((calls.length === 0 && !answer.isDeferred) || openToolCalls.length > 0 || number + 1 >= stepsMax) {
+    if ((calls.length === 0 && !answer.isDeferred) || openToolCalls.length > 0 || past.length >= stepsMax) {
       const text = content.map((part) => (part.type === "text" ? part.text : "")).join("");
       return {
         text,
-        messages,
+        messages: past.flatMap(({ messages }) => messages),
         usage,
         finishReason,
         openToolCalls,
         ...("output" in answer && { output: answer.output }),
       };
     }
-    await announce(p, [{ type: "finish-step" }, { type: "start-step" }]);
+    await announce(p, options, [{ type: "finish-step" }, { type: "start-step" }]);
   }
+}
+
+function pastOf(answer: Answer, ends: readonly (Outcome | undefined)[]): PastRound {
+  const outcomes = ends.map((outcome) => outcome ?? { parts: [] });
+  const results = outcomes.flatMap(({ parts }) => parts);
+  const messages: ResponseMessage[] = [];
+  if (answer.content.length > 0) messages.push({ role: "assistant", content: answer.content });
+  if (results.length > 0) messages.push({ role: "tool", content: results });
+  return { answer, outcomes, messages };
 }
 
 function userMessage(content: string): ModelMessage {
@@ -96,22 +107,26 @@ async function askModel(p: ProcessContext, round: Round): Promise<Answer> {
     return await p.step(agentSteps.model, (step) => callModel(round, new CallIds(p, suffix), step), options);
   } catch (thrown) {
     // A retry of the run counts attempts from 1, so its first one would not take back the words of the last.
-    if (!p.signal.aborted && isOutcome(thrown)) await announce(p, [{ type: "reset-step" }], { name: agentSteps.reset });
+    if (!p.signal.aborted && isOutcome(thrown))
+      await announce(p, round.options, [{ type: "reset-step" }], { name: agentSteps.reset });
     throw thrown;
   }
 }
 
 /** Waits for all calls also after an error, so that nothing is published after the end of the message. */
-async function answerCalls(p: ProcessContext, calls: readonly Call[], round: Round) {
-  const answers: (ToolContent | undefined)[] = [];
-  while (answers.length < calls.length) {
-    const some = calls.slice(answers.length, answers.length + parallelCallsMax);
-    for (const end of await Promise.allSettled(some.map((call) => p.go((own) => answerCall(own, call, round))))) {
+async function answerCalls(p: ProcessContext, answer: Answer, round: Round) {
+  const { calls } = answer;
+  const width = Math.min(round.options.toolCallConcurrency ?? Infinity, parallelCallsMax);
+  const outcomes: (Outcome | undefined)[] = [];
+  while (outcomes.length < calls.length) {
+    const some = calls.slice(outcomes.length, outcomes.length + width);
+    const threads = some.map((call) => p.go((own) => answerCall(own, { round, answer, call })));
+    for (const end of await Promise.allSettled(threads)) {
       if (end.status === "rejected") throw end.reason;
-      answers.push(end.value);
+      outcomes.push(end.value);
     }
   }
-  return answers;
+  return outcomes;
 }
 
 function sumOf(one: AgentUsage, other: AgentUsage): AgentUsage {

@@ -3,12 +3,12 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import type { ProcessContext } from "../process/context.js";
-import { isLimit, type Duration } from "../values/duration.js";
+import { isLimit } from "../values/duration.js";
 import { isRecord } from "../values/options.js";
 import { rememberAsked } from "./call-ids.js";
-import type { Call } from "./model.js";
 import { agentSteps, approvalInbox } from "./names.js";
-import { announce } from "./ui.js";
+import type { Call, Options } from "./types.js";
+import { announce, shown } from "./ui.js";
 
 export interface Verdict {
   readonly approved: boolean;
@@ -17,15 +17,17 @@ export interface Verdict {
 
 const reasonLengthMax = 2000;
 
-export async function askPerson(p: ProcessContext, call: Call, timeout: Duration = "1 day"): Promise<Verdict> {
+export async function askPerson(p: ProcessContext, call: Call, options: Options): Promise<Verdict> {
+  const { approvalTimeout: timeout = "1 day" } = options;
   const { shownId, toolName, input, approval } = call;
   rememberAsked(p, call);
-  const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...approval } as const;
-  await announce(p, [request], { name: agentSteps.ask + toolName, result: input });
+  const why = approval?.reason !== undefined && { reason: shown(approval.reason) };
+  const request = { type: "tool-approval-request", approvalId: shownId, toolCallId: shownId, ...why } as const;
+  await announce(p, options, [request], { name: agentSteps.ask + toolName, result: input });
   const said = p.inbox(approvalInbox + shownId);
   const got = await p.select({ said, ...(isLimit(timeout) && { late: p.after(timeout) }) }, { choice: "order" });
   const verdict = got?.tag === "said" ? verdictOf(got.value) : { approved: false, reason: "Nobody answered in time." };
-  await announce(p, [{ type: "tool-approval-response", approvalId: shownId, ...verdict }]);
+  await announce(p, options, [{ type: "tool-approval-response", approvalId: shownId, ...verdict }]);
   return verdict;
 }
 

@@ -2,7 +2,7 @@
  * What a model call notes for the timeline.
  */
 import type { Path, StepNotes, StepSummary } from "../../protocol/run.js";
-import type { Answer } from "./model.js";
+import type { Answer } from "./types.js";
 
 /** A model call shows its tokens, and `{ text, calls, reasoning }` without the empty ones. */
 export function modelNotes({ content, usage }: Answer): StepNotes {

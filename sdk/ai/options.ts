@@ -6,19 +6,60 @@ import type { StepOptions } from "../process/context.js";
 import { stepKinds } from "../process/options.js";
 import type { Duration } from "../values/duration.js";
 import { anyText, anything, count, either, group, isRecord, kind, listOf, problemsOf } from "../values/options.js";
-import { callable, record, required, text, timeLimit, type KindsOf } from "../values/options.js";
+import { callable, flag, record, required, text, timeLimit, type KindsOf } from "../values/options.js";
+
+/** Options of `streamText` that only concern the steps of tools. */
+const toolSettingNames = ["onToolExecutionStart", "onToolExecutionEnd"] as const;
 
 const settingNames = [
   ...(["instructions", "system", "allowSystemInMessages", "toolChoice", "activeTools", "toolOrder"] as const),
   ...(["maxOutputTokens", "temperature", "topP", "topK", "presencePenalty", "frequencyPenalty"] as const),
   ...(["stopSequences", "seed", "reasoning", "providerOptions", "headers", "timeout", "telemetry"] as const),
   ...(["toolApproval", "toolsContext", "runtimeContext", "prepareStep", "repairToolCall"] as const),
-  ...(["experimental_transform", "experimental_download", "onChunk", "onWarning"] as const),
+  ...(["experimental_transform", "experimental_download", "experimental_sandbox", "onChunk", "onWarning"] as const),
+  ...(["toolCallConcurrency", "include", "onLanguageModelCallStart", "onLanguageModelCallEnd"] as const),
+  ...toolSettingNames,
 ] as const;
 
-/** Options of `streamText` that each model call gets. Functions among them run inside its step, in every attempt. */
+type StreamTextOptions<Tools extends ToolSet = ToolSet> = Parameters<typeof streamText<Tools>>[0];
+
+const afterwards = "use the result of `runAgent`, or catch its error";
+
+/** Options of `streamText` that `runAgent` cannot honour, with what to do instead. */
+const refusedOptions: Readonly<Record<string, string>> = {
+  stopWhen: "use `stepsMax`, or a tool without `execute`",
+  abortSignal: "cancel the run, or use `p.scope`",
+  maxRetries: "use `modelStep.retry`",
+  streamRetries: "use `modelStep.retry`",
+  onStart: "use a step before `runAgent`",
+  onStepStart: "use `prepareStep`",
+  onStepEnd: "use `onLanguageModelCallEnd`, or the `steps` of `prepareStep`",
+  onStepFinish: "use `onLanguageModelCallEnd`, or the `steps` of `prepareStep`",
+  onStepError: afterwards,
+  onEnd: afterwards,
+  onFinish: afterwards,
+  onError: afterwards,
+  onAbort: afterwards,
+  experimental_steering: "send a signal, and call `runAgent` again",
+  experimental_toolCallers: "let the model call each tool itself, so that each call is a step",
+  experimental_toolApprovalSecret: "approvals stay on the server, so they need no signature",
+  experimental_refineToolInput: "transform the input in the tool's `inputSchema`",
+  experimental_onStart: "use a step before `runAgent`",
+  experimental_onStepStart: "use `prepareStep`",
+  experimental_telemetry: "use `telemetry`",
+  experimental_repairToolCall: "use `repairToolCall`",
+  experimental_include: "use `include`",
+  includeRawChunks: "use `include.rawChunks`",
+  experimental_onLanguageModelCallStart: "use `onLanguageModelCallStart`",
+  experimental_onLanguageModelCallEnd: "use `onLanguageModelCallEnd`",
+  experimental_onToolCallStart: "use `onToolExecutionStart`",
+  experimental_onToolCallFinish: "use `onToolExecutionEnd`",
+  _internal: "leave it out",
+} satisfies { readonly [Name in keyof StreamTextOptions]?: string };
+
+/** Options of `streamText` that `runAgent` takes too. Functions among them run inside steps, in every attempt. */
 export type ModelSettings<Tools extends ToolSet = ToolSet> = Partial<
-  Pick<Parameters<typeof streamText<Tools>>[0], (typeof settingNames)[number]>
+  Pick<StreamTextOptions<Tools>, (typeof settingNames)[number]>
 >;
 
 /** The options of {@link runAgent}. */
@@ -44,6 +85,8 @@ export type AgentOptions<Tools extends ToolSet = ToolSet, Output = undefined> = 
   readonly toolSteps?: { readonly [Name in keyof NoInfer<Tools>]?: StepOptions };
   /** The ID of the answer in the stream `ui`. Default: a UUID. */
   readonly messageId?: string;
+  /** Publishes nothing on the stream `ui`. A call that needs an approval still waits for its signal, but no page shows it. */
+  readonly silent?: boolean;
 };
 
 /** Tokens, as the provider has counted them. Attempts that failed are not included. */
@@ -91,6 +134,7 @@ const ownKinds: KindsOf<Omit<AgentOptions, keyof ModelSettings>> = {
   modelStep: group({ retry: stepKinds.retry, timeout: stepKinds.timeout }),
   toolSteps: record,
   messageId: text,
+  silent: flag,
 };
 
 const statuses: readonly unknown[] = ["not-applicable", "approved", "denied", "user-approval"];
@@ -106,16 +150,41 @@ const approvalKind = kind(
 export function checkOptions(options: AgentOptions<ToolSet, unknown>): void {
   const byTool = (one: typeof anything) =>
     group(Object.fromEntries(Object.keys(options.tools ?? {}).map((name) => [name, one])));
+  const refused = Object.entries(refusedOptions).filter(([name]) => name in options);
   const problems = problemsOf(options, {
-    ...Object.fromEntries(settingNames.map((name) => [name, anything])),
+    ...Object.fromEntries([...settingNames, ...refused.map(([name]) => name)].map((name) => [name, anything])),
     ...ownKinds,
+    toolCallConcurrency: count,
     toolSteps: byTool(group(stepKinds)),
     toolApproval: either(callable, byTool(approvalKind)),
   }).map((problem) => problem.text);
+  for (const [name, advice] of refused)
+    problems.push(`unknown option \`${name}\` (only \`streamText\` has it: ${advice})`);
   if (options.messages === undefined && options.prompt === undefined) problems.push("it needs `messages` or `prompt`");
   if (problems.length > 0) throw new TypeError(`runAgent: ${problems.join("; ")}`);
 }
 
+/** For tools of unknown types, the types of `streamText` allow no context. */
+export function contextsOf({ toolsContext, runtimeContext }: Record<"toolsContext" | "runtimeContext", object>) {
+  return { toolsContext, runtimeContext } as Pick<ModelSettings, "toolsContext" | "runtimeContext">;
+}
+
+/** The options for the `streamText` of a model call. That runs no tool, so their concurrency is left out. */
 export function settingsOf(options: ModelSettings): ModelSettings {
-  return Object.fromEntries(settingNames.flatMap((name) => (name in options ? [[name, options[name]]] : [])));
+  const names = settingNames.filter((name) => name !== "toolCallConcurrency");
+  return picked(options, names);
+}
+
+/** The options for the `streamText` of a tool call. */
+export function toolSettingsOf(options: ModelSettings): ModelSettings {
+  return picked(options, toolSettingNames);
+}
+
+function picked(options: ModelSettings, names: readonly (keyof ModelSettings)[]): ModelSettings {
+  return Object.fromEntries(names.flatMap((name) => (name in options ? [[name, options[name]]] : [])));
+}
+
+/** The limit that `timeout` sets for this tool alone. */
+export function toolTimeoutMs(timeout: ModelSettings["timeout"], toolName: string): number | undefined {
+  return typeof timeout === "object" ? (timeout.tools?.[`${toolName}Ms`] ?? timeout.toolMs) : undefined;
 }

@@ -1,39 +1,30 @@
 /**
  * Answers one tool call: asks for its approval, runs it as a step or an activity, and tells the model and the stream how
- * it ended. Whatever the tool throws goes to the model. Only an interruption of the agent is thrown on.
+ * it ended. Whatever the tool throws goes to the model.
+ *
+ * A deployment may change the tools while a run waits. So a call that has begun follows the journal, and not the tool.
  */
-import type { FlexibleSchema, Tool, ToolContent, ToolResultPart, UIMessageChunk } from "ai";
+import type { Tool, UIMessageChunk } from "ai";
 import type { ProcessContext, StepContext } from "../process/context.js";
+import type { OwnContext } from "../process/instance.js";
+import { toBase64 } from "../values/bytes.js";
+import { limitMs } from "../values/duration.js";
 import { Failure, isSlctError } from "../values/errors.js";
-import { toJson } from "../values/json.js";
+import { isRecord } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
+import { activityOf, lacksCode, toolNamed } from "./tool-kinds.js";
 import { askPerson } from "./approval.js";
-import { modelMessagesOf, type Call, type Round } from "./model.js";
+import { inputFor } from "./calls.js";
+import { execute, type Asked } from "./execution.js";
+import { contextCode } from "./model-errors.js";
 import { agentSteps } from "./names.js";
-import { announce, hidden, plain, shown } from "./ui.js";
-
-/** What the model learns of an activity. */
-export interface ActivityToolOptions<Input, Output> {
-  readonly description?: string;
-  readonly inputSchema: FlexibleSchema<Input>;
-  readonly toModelOutput?: Tool<Input, Output>["toModelOutput"];
-}
-
-/** `import` and `require` get the same symbol. */
-const target = Symbol.for("slct.tool");
-
-/**
- * A tool for {@link runAgent} that calls an activity, in any language, or another process.
- * ```ts
- * const scan = activityTool(activity<{ url: string }, string>("ocr", "scan"), { inputSchema: z.object({ url: z.url() }) });
- * ```
- */
-export function activityTool<Input, Output>(
-  activity: ProcessRef<Input, Output>,
-  options: ActivityToolOptions<NoInfer<Input>, NoInfer<Output>>,
-): Tool<Input, Output> {
-  return { ...options, [target]: activity } as unknown as Tool<Input, Output>;
-}
+import { toolTimeoutMs } from "./options.js";
+import { plain, withBytes } from "./plain.js";
+import { checkFits } from "./size.js";
+import { callIn } from "./step-result.js";
+import type { ModelOutput } from "./told.js";
+import type { Outcome } from "./types.js";
+import { announce, hidden, isShort, shown } from "./ui.js";
 
 /**
  * The step in which a tool runs, with its `idempotencyKey`.
@@ -45,89 +36,150 @@ export function stepOf(options: { readonly toolCallId: string }): StepContext {
   return options.step as StepContext;
 }
 
-type AnyTool = Tool<unknown, unknown> & { readonly [target]?: ProcessRef<unknown, unknown> };
-type ModelOutput = ToolResultPart["output"];
-
 /** An error may come after the effect, so the model decides about another call. */
 const noRetry = { never: () => true };
 
-/** Returns the parts for the model's next message, or undefined if the tool has no code here. */
-export async function answerCall(p: ProcessContext, call: Call, round: Round): Promise<ToolContent | undefined> {
-  const { toolCallId, toolName, shownId, error, approval = { approved: true }, providerApprovalId } = call;
-  const result = (output: ModelOutput) => ({ type: "tool-result", toolCallId, toolName, output }) as const;
-  const end = async (output: ModelOutput, chunk: UIMessageChunk) => (await announce(p, [chunk]), [result(output)]);
-  const fail = (value: string) =>
-    end({ type: "error-text", value }, { type: "tool-output-error", toolCallId: shownId, errorText: shown(value) });
-  if (error !== undefined) return fail(error);
+/**
+ * Returns undefined if the tool has no code here.
+ * @throws an interruption of the agent; Failure `tool_context`
+ */
+export async function answerCall(p: ProcessContext, asked: Asked): Promise<Outcome | undefined> {
+  const { options } = asked.round;
+  const { toolCallId, toolName, shownId, error, approval = { approved: true }, providerApprovalId } = asked.call;
+  if (error !== undefined) return failed(p, asked, error);
 
   const isAsked = approval.approved === undefined;
-  const { approved = false, reason } = isAsked ? await askPerson(p, call, round.options.approvalTimeout) : approval;
+  const { approved = false, reason } = isAsked ? await askPerson(p, asked.call, options) : approval;
   const why = reason === undefined ? {} : { reason };
-  const toProvider: ToolContent =
+  const toProvider: Outcome["parts"] =
     providerApprovalId === undefined
       ? []
       : [{ type: "tool-approval-response", approvalId: providerApprovalId, approved, providerExecuted: true, ...why }];
   if (!approved) {
-    if (isAsked) await announce(p, [{ type: "tool-output-denied", toolCallId: shownId }]);
-    return [...toProvider, result({ type: "execution-denied", ...why })];
+    if (isAsked) await announce(p, options, [{ type: "tool-output-denied", toolCallId: shownId }]);
+    const output = { type: "execution-denied", ...why } as const;
+    return { parts: [...toProvider, { type: "tool-result", toolCallId, toolName, output }] };
   }
-  if (toProvider.length > 0) return toProvider;
+  if (toProvider.length > 0) return { parts: toProvider };
 
-  const tool = round.options.tools?.[toolName] as AnyTool;
-  if (tool.execute === undefined && tool[target] === undefined) return undefined;
   let [output, forModel]: [unknown?, ModelOutput?] = [];
   try {
-    output = await runTool(p, tool, call, round);
-    forModel = await modelOutputOf(p, tool, call, output);
+    const running = begin(p as OwnContext, asked);
+    if (running === undefined) return undefined;
+    output = await running;
+    forModel = await modelOutputOf(p as OwnContext, asked, output);
   } catch (thrown) {
     p.signal.throwIfAborted();
     if (!(thrown instanceof Failure) && !isSlctError(thrown, "invalid_value")) throw thrown;
-    return fail(thrown.message);
+    // As in `streamText`, a wrong context ends the agent: the model cannot mend it.
+    if (thrown.code === contextCode && activityOf(toolOf(asked)) === undefined) throw thrown;
+    return failed(p, asked, thrown.message);
   }
-  return end(forModel, { type: "tool-output-available", toolCallId: shownId, output: shown(output ?? null) });
+  const chunk = { type: "tool-output-available", toolCallId: shownId, output: shown(plain(output)) } as const;
+  return ended(p, asked, { chunk, forModel, end: { output } });
 }
 
-function runTool(p: ProcessContext, tool: AnyTool, call: Call, round: Round): PromiseLike<unknown> {
-  const { toolName, input } = call;
-  if (tool[target]) return p.call(tool[target], input);
-  const { toolSteps, toolsContext } = round.options;
-  const run = async (step: StepContext) => {
-    const { signal: abortSignal, idempotencyKey } = step;
-    const context = (toolsContext as Readonly<Record<string, unknown>> | undefined)?.[toolName];
-    const messages = await modelMessagesOf(round);
-    const options = { toolCallId: call.shownId, messages, context, abortSignal, idempotencyKey, step };
-    try {
-      return storable(await lastOf(tool.execute?.(input, options as never)));
-    } catch (thrown) {
-      throw abortSignal.aborted ? abortSignal.reason : thrown;
-    }
+function failed(p: ProcessContext, asked: Asked, error: string): Promise<Outcome> {
+  const chunk = { type: "tool-output-error", toolCallId: asked.call.shownId, errorText: shown(error) } as const;
+  return ended(p, asked, { chunk, forModel: { type: "error-text", value: error }, end: { error } });
+}
+
+interface Ending {
+  readonly chunk: Extract<UIMessageChunk, { type: "tool-output-available" | "tool-output-error" }>;
+  readonly forModel: ModelOutput;
+  readonly end: NonNullable<Outcome["end"]>;
+}
+
+/** A provider gets the metadata of a call back with its result. */
+async function ended(p: ProcessContext, { round, answer, call }: Asked, ending: Ending): Promise<Outcome> {
+  const { chunk, forModel: output, end } = ending;
+  const { toolCallId, toolName } = call;
+  const metadata = call.error === undefined ? callIn(answer, toolCallId)?.providerOptions : undefined;
+  const whole = metadata && { ...chunk, providerMetadata: metadata };
+  await announce(p, round.options, [whole && isShort(whole) ? whole : chunk]);
+  return {
+    parts: [{ type: "tool-result", toolCallId, toolName, output, ...(metadata && { providerOptions: metadata }) }],
+    end,
   };
-  return p.step(agentSteps.tool + toolName, run, { retry: noRetry, ...toolSteps?.[toolName] });
 }
 
-/** A tool may yield preliminary outputs. Only the last one counts. */
-async function lastOf(returned: unknown): Promise<unknown> {
-  if (typeof returned !== "object" || returned === null || !(Symbol.asyncIterator in returned)) return returned;
-  let last: unknown;
-  for await (last of returned as AsyncIterable<unknown>);
-  return last;
+function toolOf({ round, call }: Asked): Tool | undefined {
+  return toolNamed(round.options.tools, call.toolName);
+}
+
+/** Starts the step or the activity. Returns undefined if the call stays open. */
+function begin(p: OwnContext, asked: Asked): PromiseLike<unknown> | undefined {
+  const { options } = asked.round;
+  const { toolName, input, isOpen } = asked.call;
+  const [tool, recorded] = [toolOf(asked), p.recorded()];
+  const asStep = () => {
+    const policy = { retry: noRetry, ...options.toolSteps?.[toolName] };
+    return p.step(agentSteps.tool + toolName, (step) => runTool(asked, step), policy);
+  };
+  if (recorded.nextStep() === agentSteps.tool + toolName) return asStep();
+  const activity = limited(activityOf(tool), toolTimeoutMs(options.timeout, toolName));
+  const replayed = recorded.replayCall(activity);
+  if (replayed) return replayed;
+
+  if (isOpen || lacksCode(tool)) return undefined;
+  return activity ? p.call(activity, input) : asStep();
+}
+
+function limited(activity: ProcessRef<unknown, unknown> | undefined, toolMs: number | undefined): typeof activity {
+  if (activity === undefined || toolMs === undefined) return activity;
+  return toolMs < limitMs(activity.within ?? Infinity) ? { ...activity, within: `${toolMs}ms` } : activity;
+}
+
+async function runTool(asked: Asked, step: StepContext): Promise<unknown> {
+  const tool = toolOf(asked);
+  if (tool?.execute === undefined) {
+    const message = `The tool ${asked.call.toolName} was ${tool ? "changed" : "removed"} before this call could end.`;
+    throw new Failure(message, { code: "tool_changed" });
+  }
+  let output: unknown;
+  try {
+    output = await execute(tool, asked, step);
+  } catch (thrown) {
+    throw step.signal.aborted ? step.signal.reason : thrown;
+  }
+  // Only `toModelOutput` has a use for bytes. The model and the page get base64.
+  return storable(step, withBytes(output, tool.toModelOutput ? (bytes) => bytes : toBase64));
 }
 
 /** A step may return a Map that nobody uses. The model would use it. */
-function storable(output: unknown): unknown {
+async function storable<T>(step: StepContext, output: T): Promise<T> {
   try {
-    toJson(output, "the output of the tool");
+    await checkFits(step, output, "the output of the tool");
     return output;
   } catch (error) {
-    throw new Failure((error as Error).message, { code: "not_durable", maybeDone: true });
+    throw isSlctError(error, "not_durable") ? new Failure(error.message, { code: error.code, maybeDone: true }) : error;
   }
 }
 
 /** `toModelOutput` has its own step, so that its error does not repeat the tool. */
-async function modelOutputOf(p: ProcessContext, tool: AnyTool, call: Call, output: unknown): Promise<ModelOutput> {
-  const { toolCallId, input } = call;
-  if (tool.toModelOutput === undefined)
-    return typeof output === "string" ? { type: "text", value: output } : { type: "json", value: plain(output) };
-  const convert = async () => plain(await tool.toModelOutput?.({ toolCallId, input, output }));
+async function modelOutputOf(p: OwnContext, asked: Asked, output: unknown): Promise<ModelOutput> {
+  const next = p.recorded().nextStep();
+  const converts = next === undefined ? toolOf(asked)?.toModelOutput !== undefined : next === agentSteps.convert;
+  if (!converts) return unconverted(output);
+  const convert = async (step: StepContext) => storable(step, plain(await converted(asked, output)));
   return (await p.step(agentSteps.convert, convert, { retry: noRetry, notes: hidden })) as unknown as ModelOutput;
+}
+
+function unconverted(output: unknown): ModelOutput {
+  return typeof output === "string" ? { type: "text", value: output } : { type: "json", value: plain(output) };
+}
+
+async function converted(asked: Asked, stored: unknown): Promise<ModelOutput> {
+  const [tool, { call }] = [toolOf(asked), asked];
+  if (tool?.toModelOutput === undefined) return unconverted(stored);
+  const input = call.isLossy ? await inputFor(tool, call) : call.input;
+  const made = await tool.toModelOutput({ toolCallId: call.toolCallId, input, output: withBytes(stored, asBuffer) });
+  if (!isRecord(made)) throw new TypeError("toModelOutput has returned no object");
+  return made;
+}
+
+/** The journal does not tell a `Buffer` from a `Uint8Array`, and a `Buffer` is both. */
+function asBuffer(bytes: Uint8Array): Uint8Array {
+  const node = globalThis as { readonly Buffer?: { from(bytes: Uint8Array): Uint8Array } };
+  return node.Buffer?.from(bytes) ?? bytes;
 }

@@ -32,6 +32,7 @@ export {
   mismatchOf,
   mustStop,
   nameOperation,
+  operationAhead,
   passSpawns,
   refusalOf,
   tell,

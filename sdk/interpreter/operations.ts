@@ -6,7 +6,7 @@
  */
 import { readAs } from "../../protocol/format.js";
 import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
-import { labelOf, onlyReceive, type Operation } from "../../protocol/operation.js";
+import { labelOf, onlyReceive, parseLabel, type Operation } from "../../protocol/operation.js";
 import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { shortError } from "../../protocol/shorten.js";
 import { Failure, SlctError } from "../values/errors.js";
@@ -17,7 +17,7 @@ import { freePlace, isTake, notePlace } from "./places.js";
 import { addLoad, makeRoom } from "./portions.js";
 import { isRecorded, type Effect, type Run } from "./run.js";
 import { selectsMax } from "./selects.js";
-import { hasEnded, nextOp, spawnsOf, type Scope } from "./scope.js";
+import { hasEnded, lastOp, nextOp, spawnsOf, type Scope } from "./scope.js";
 import { effectNotes, noteLeft, noteOpen, nowNotes } from "./notes.js";
 
 /** The code does not fit its journal. Without `asked`, it has not asked for anything there. */
@@ -73,6 +73,15 @@ export function mismatchOf(run: Run, named: Named, given?: string): Mismatch | u
   const known = readAs(entry, "effect")?.inputFingerprint;
   if (known === undefined || given === undefined || known === given) return undefined;
   return { op, recorded: `${is} (${known})`, asked: `${is} (${given})` };
+}
+
+/** What the run has asked for before, at a coming operation of the scope. With `distance` 1 that is the next one. */
+export function operationAhead(run: Run, scope: Scope, distance: number): Operation | undefined {
+  const op = lastOp({ ...scope, count: scope.count + distance });
+  const begun = run.mayHaveBegun.steps.get(op);
+  const recorded = run.journal.get(op)?.is ?? run.registered.get(op) ?? run.retries.get(op)?.is;
+  const label = recorded ?? (begun && "is" in begun ? begun.is : undefined);
+  return label === undefined ? undefined : parseLabel(label);
 }
 
 /** The code may build names from the key of its run, and a fork has another key than its original. */

@@ -63,7 +63,8 @@ function begin<Input, Output>(
     return { kind: "spawn", spawn: { ...spawn, id: idOf(op, prefix, retried?.round), data } };
   };
   // A replay can have another reference for the same input, or the input itself.
-  const given = !isKeptReference(own) && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
+  const isComparable = !isKeptReference(own) && !process.isRecorded;
+  const given = isComparable && `input ${fingerprint(JSON.stringify(storedInput(own).input))}`;
   const notes = {
     ...(given && { given }),
     ...(prefix && { keyed: true as const }),

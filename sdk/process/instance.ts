@@ -37,6 +37,7 @@ import { labelOf, type Operation } from "../../protocol/operation.js";
 import type { JournalEntry, ProcessHeaders, StoredInput, WrittenError } from "../../protocol/run.js";
 import type { StandardSchema } from "../values/channel.js";
 import { readError, SlctError } from "../values/errors.js";
+import type { ProcessRef } from "../values/reference.js";
 import type * as web from "../values/web.js";
 import { acceptInput, type RawInput } from "./accepts.js";
 import { causedBy, causesOf } from "./thrown.js";
@@ -53,10 +54,22 @@ export interface OwnContext extends LoopContext {
   readonly request: (name: string) => Requested<unknown, unknown>;
   /** The `p` of another scope of this run. */
   readonly contextOf: (scope: Scope) => OwnContext;
+  readonly recorded: () => Recorded;
   /** An object must answer a message whose handler is still in a loop. */
   readonly leaveLoop: () => void;
   /** Applies a schema to the message that this `p` has just received. A replay receives the accepted one. */
   readonly accept: (schema: StandardSchema, message: RawInput) => Promise<Partial<StoredInput>>;
+}
+
+/** What the journal has at the next operations of a `p`: see recorded.ts. */
+export interface Recorded {
+  /** The name of the step that is the next operation, if it has begun before. */
+  nextStep(): string | undefined;
+  /**
+   * If the next operation is a `p.call` that has begun before, replays it without knowing its workflow or its input.
+   * @param likely what the code would call today
+   */
+  replayCall(likely: Pick<ProcessRef<never, unknown>, "within"> | undefined): PromiseLike<unknown> | undefined;
 }
 
 /** Code in another program, which must be told what the promises of `p` cannot say. */

@@ -35,6 +35,7 @@ import { loopDone, runLoop } from "./loop.js";
 import { checkedItems, defaultConcurrency, fingerprintOf, refusedAfterAbort, runMap } from "./map.js";
 import { mapKinds, notedStepKinds, scopeKinds } from "./options.js";
 import { otherRun } from "./other-runs.js";
+import { recorded } from "./recorded.js";
 import { request } from "./requests.js";
 import { running, waiting } from "./waiting.js";
 
@@ -66,6 +67,7 @@ export function makeContext(scope: Scope, instance: Instance): OwnContext {
     log: instance.settings.log.lines,
     instance,
     contextOf: (other) => makeContext(other, instance),
+    recorded: () => recorded(scope, instance),
     leaveLoop: () => leaveLoop(scope),
     accept: (schema, message) => instance.accept(schema, message, lastOp(scope)),
   };

@@ -80,6 +80,8 @@ export type MessageRef = ProcessRef<never, unknown> & {
   readonly isUnpinned?: true;
   /** The starter does not have its definition. */
   readonly isByName?: true;
+  /** The journal has this start, and the starter no longer knows its input. */
+  readonly isRecorded?: true;
 };
 
 /** What a definition has beyond its reference. */

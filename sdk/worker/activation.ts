@@ -252,6 +252,7 @@ class Activation {
       attempt,
       publish,
       hold,
+      coding: this.#coding,
       runner: this.#runner,
       controller,
       runtime: this.#runtime,

@@ -13,6 +13,7 @@ import {
 } from "../interpreter/for-worker.js";
 import type { Json } from "../../protocol/answers.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
+import type { Coding } from "../values/coding.js";
 import { Failure, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { withGetter } from "../values/getter.js";
@@ -20,6 +21,7 @@ import { topicName } from "../values/topics.js";
 import { intercept } from "../values/intercept.js";
 import { checkPlain, isStoredAsBytes, lostKind, store, toPlainJson, inputOf } from "../values/json.js";
 import type { StepContext } from "../process/context.js";
+import { codingOfStep } from "../process/room.js";
 import type { Runner } from "../process/runner.js";
 import type { Log } from "../process/log.js";
 import type { Subject } from "./logger.js";
@@ -47,6 +49,8 @@ export interface Attempt {
   readonly report: (details: Json) => void;
   readonly lastDetails: Json | undefined;
   readonly publish: Publish;
+  /** How the result will be written. */
+  readonly coding: Coding;
   readonly hold: (ms: number, limit: string | undefined) => void;
 }
 
@@ -121,6 +125,7 @@ async function attemptOnce(step: OpenStep, given: Attempt, log: Log): Promise<St
       headers: { ...runner.run.headers },
       // The worker of a host may still have to upload the result when its function has returned.
       ...(runner.instance.remote && { endLimits: () => limits.end() }),
+      [codingOfStep]: given.coding,
     };
     // Node.js makes the signal when it is first read, which is slow, and most steps do not read it.
     const context = withGetter({ attempt, heartbeat, lastDetails, ...more, log }, "signal", () => controller.signal);

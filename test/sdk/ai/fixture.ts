@@ -10,9 +10,9 @@ import { streamOf } from "./script.js";
 /** Starts `code` as a run that is replayed at every wake-up. The guard must stay silent. */
 export async function started<T>(
   code: (p: ProcessContext) => Promise<T>,
-  more: Pick<WorkerOptions, "activities"> = {},
+  { largeValues, ...more }: Pick<WorkerOptions, "activities"> & { readonly largeValues?: boolean } = {},
 ) {
-  const cluster = createTestCluster({ alwaysReplay: true });
+  const cluster = createTestCluster({ alwaysReplay: true, largeValues });
   const { client } = cluster;
   const logs: string[] = [];
   const log = (...line: unknown[]) => void logs.push(inspect(line, { depth: null }));

@@ -88,6 +88,36 @@ test.each([400, 401])("%i fails at once, and leaves no secret", async (status) =
   expect(await run.traces()).not.toContain("secret");
 });
 
+const fails = (error: object) => streams(`data: ${JSON.stringify({ error: { message: "no", ...error } })}\n\n`);
+
+test.each([
+  [{ type: "invalid_request_error", code: "context_length_exceeded" }, { refused: true }],
+  [{ type: "request_too_large" }, { refused: true }],
+  [{ type: "invalid_request_error", code: "model_not_found" }, undefined],
+  [{ type: "invalid_request_error", code: "invalid_api_key", message: "your secret" }, undefined],
+])("the error %j in a stream is final", async (error, details) => {
+  const run = await against(fails(error));
+  await expect(run.result()).rejects.toMatchObject({ code: "model", details });
+  expect(run.requests).toHaveLength(1);
+  expect(await run.traces()).not.toContain("secret");
+});
+
+test("a rate limit in a stream is retried, whatever its type says", async () => {
+  const run = await against(fails({ type: "invalid_request_error", code: "rate_limit_exceeded" }), says("ok"));
+  expect(await run.result()).toMatchObject({ text: "ok" });
+});
+
+test("a file that the provider package cannot send counts as refused", async () => {
+  const model = createOpenAICompatible({
+    name: "local",
+    baseURL: "http://127.0.0.1",
+    fetch: () => expect.unreachable(),
+  })("m");
+  const content = [{ type: "file", mediaType: "application/zip", data: "AAAA" } as const];
+  const run = await started((p) => runAgent(p, { model, messages: [{ role: "user", content }] }));
+  await expect(run.result()).rejects.toMatchObject({ code: "model", details: { refused: true } });
+});
+
 test("a cancellation closes the connection", async () => {
   let arrived!: (response: ServerResponse) => void;
   const asked = new Promise<ServerResponse>((resolve) => (arrived = resolve));

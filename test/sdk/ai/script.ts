@@ -40,3 +40,11 @@ export function scripted(...answers: readonly (readonly Part[])[]): MockLanguage
 export function streamOf<T>(chunks: T[]): ReadableStream<T> {
   return simulateReadableStream({ chunks, initialDelayInMs: null, chunkDelayInMs: null });
 }
+
+/** What the model got as the results of its last tool calls. */
+export function toldTo({ doStreamCalls }: MockLanguageModelV4): { readonly type: string; readonly value?: unknown }[] {
+  const last = doStreamCalls.at(-1)?.prompt.at(-1);
+  return last?.role === "tool"
+    ? last.content.flatMap((part) => (part.type === "tool-result" ? [part.output] : []))
+    : [];
+}

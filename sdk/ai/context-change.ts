@@ -1,0 +1,73 @@
+/**
+ * How `prepareStep` has changed a context, in a form for the journal.
+ *
+ * A context often has keys and connections. So only changed members are stored, and a member that JSON cannot hold is only
+ * marked as `live`.
+ */
+import { copyOf } from "../values/json.js";
+import { isRecord } from "../values/options.js";
+import { isPlainObject, isStorable } from "./plain.js";
+
+export type ContextChange =
+  | { readonly is: "same" }
+  | { readonly is: "live" }
+  | { readonly is: "value"; readonly value?: unknown }
+  | { readonly is: "object"; readonly members: readonly (readonly [name: string, change: ContextChange])[] };
+
+/** A context as it was. It stays so if `prepareStep` changes the context in place. */
+export interface Snapshot {
+  readonly members?: ReadonlyMap<string, Snapshot>;
+  /** The JSON of the value, or the value itself if it has none. */
+  readonly mark?: unknown;
+}
+
+/** Deeper objects are compared and stored as a whole. */
+const depthMax = 4;
+
+export function snapshotOf(context: unknown, depthLeft = depthMax): Snapshot {
+  if (depthLeft === 0 || !isPlainObject(context)) return { mark: markOf(context) };
+  const members = Object.entries(context).map(([name, member]) => [name, snapshotOf(member, depthLeft - 1)] as const);
+  return { members: new Map(members) };
+}
+
+function markOf(value: unknown): unknown {
+  return isStorable(value) ? JSON.stringify(value) : value;
+}
+
+export function contextChange(before: Snapshot | undefined, after: unknown): ContextChange {
+  if (before?.members && isPlainObject(after)) {
+    const known = before.members;
+    const members = Object.entries(after).map(([name, one]) => [name, contextChange(known.get(name), one)] as const);
+    const isSame = members.length === known.size && members.every(([, change]) => change.is === "same");
+    return isSame ? { is: "same" } : { is: "object", members };
+  }
+  if (before && !before.members && Object.is(before.mark, markOf(after))) return { is: "same" };
+  return isStorable(after) ? { is: "value", value: copyOf(after) } : { is: "live" };
+}
+
+export function needsLive(change: ContextChange | undefined): boolean {
+  return change?.is === "object" ? change.members.some(([, one]) => needsLive(one)) : change?.is === "live";
+}
+
+/** @param live the context that `prepareStep` has returned, if the change {@link needsLive} */
+export function changedContext(change: ContextChange, { before, live }: { before: unknown; live: unknown }): unknown {
+  switch (change.is) {
+    case "same":
+      return before;
+    case "live":
+      return live;
+    case "value":
+      return copyOf(change.value);
+    case "object": {
+      const members = change.members.map(([name, one]) => {
+        const sources = { before: memberOf(before, name), live: memberOf(live, name) };
+        return [name, changedContext(one, sources)] as const;
+      });
+      return Object.fromEntries(members);
+    }
+  }
+}
+
+function memberOf(value: unknown, name: string): unknown {
+  return isRecord(value) ? value[name] : undefined;
+}

@@ -1,0 +1,103 @@
+/**
+ * What the parts of an agent tell each other, and what the journal keeps of a model call.
+ *
+ * Workers of 0.3.0 write and read an {@link Answer} too, so its new members are optional.
+ */
+import type { AssistantModelMessage, FinishReason, Instructions, ModelMessage, ProviderMetadata } from "ai";
+import type { Experimental_SandboxSession, StepResult, ToolContent, ToolSet, UIMessage } from "ai";
+import type { ContextChange } from "./context-change.js";
+import type { MessagesChange } from "./messages-change.js";
+import type { AgentOptions, AgentUsage } from "./options.js";
+
+export type Options = AgentOptions<ToolSet, unknown>;
+export type ResponseMessage = StepResult<ToolSet>["response"]["messages"][number];
+
+/** An agent at one of its model calls. */
+export interface Round {
+  readonly options: Options;
+  /** The messages with which the agent has begun. */
+  readonly chat: readonly (ModelMessage | UIMessage)[];
+  /** The earlier model calls. */
+  readonly past: readonly PastRound[];
+  /** What `prepareStep` has returned on this worker, by the number of the model call. Only steps use it. */
+  readonly live: Map<number, Promise<Live>>;
+}
+
+export interface PastRound {
+  readonly answer: Answer;
+  /** One for each of its calls. */
+  readonly outcomes: readonly Outcome[];
+  /** What it has added to the chat. */
+  readonly messages: readonly ResponseMessage[];
+}
+
+/** The result of the step `model`. */
+export interface Answer {
+  readonly usage: AgentUsage;
+  readonly finishReason: FinishReason;
+  readonly content: Exclude<AssistantModelMessage["content"], string>;
+  /** Calls that the provider has not answered itself. */
+  readonly calls: readonly Call[];
+  /** The provider runs a tool whose result comes with a later call. */
+  readonly isDeferred?: true;
+  readonly output?: unknown;
+  /** Only with `prepareStep`. */
+  readonly prepared?: Prepared;
+  /** Only with `prepareStep`, for its `steps`. */
+  readonly report?: Report;
+}
+
+export interface Call {
+  readonly toolCallId: string;
+  readonly toolName: string;
+  readonly input: unknown;
+  /** The ID in the stream `ui` and in the name of the inbox. */
+  readonly shownId: string;
+  /** Why the call cannot run. */
+  readonly error?: string;
+  /** Set if it needs an approval. Without `approved` a person decides. */
+  readonly approval?: { readonly approved?: boolean; readonly reason?: string };
+  /** Set if the provider runs the tool, and waits for an approval with this ID. */
+  readonly providerApprovalId?: string;
+  /** The tool had no code when the model called it. */
+  readonly isOpen?: true;
+  /** The input as the model has written it, if the tool's schema has to read it again. */
+  readonly rawInput?: unknown;
+  /** The schema has made an input that JSON cannot hold, so `input` only resembles it. */
+  readonly isLossy?: true;
+}
+
+/** How a call has ended. */
+export interface Outcome {
+  /** The parts for the model's next message. */
+  readonly parts: ToolContent;
+  /** Absent if the call was denied, or the provider runs it. */
+  readonly end?: { readonly output: unknown } | { readonly error: string };
+}
+
+/** What `prepareStep` has changed for the tools of its model call, or for later model calls. */
+export interface Prepared {
+  readonly instructions?: Instructions;
+  readonly messages?: MessagesChange;
+  readonly toolsContext?: ContextChange;
+  readonly runtimeContext?: ContextChange;
+  readonly activeTools?: readonly string[];
+  readonly hasSandbox?: true;
+}
+
+/** The results of `prepareStep` that may be more than the journal can hold. */
+export interface Live {
+  readonly toolsContext: unknown;
+  readonly runtimeContext: unknown;
+  readonly sandbox: Experimental_SandboxSession | undefined;
+}
+
+/** The members of a `StepResult` that do not follow from the rest of an {@link Answer}. */
+export interface Report extends Pick<
+  StepResult<ToolSet>,
+  "callId" | "model" | "rawFinishReason" | "usage" | "performance" | "warnings"
+> {
+  readonly sources: StepResult<ToolSet>["sources"];
+  readonly providerMetadata: ProviderMetadata | undefined;
+  readonly response: { readonly id: string; readonly modelId: string; readonly timestamp: string };
+}

@@ -1,0 +1,127 @@
+/** What the options of `runAgent` do where `streamText` has nothing to compare: replays, activities and the stream. */
+import { once } from "node:events";
+import { tool, toolSearch, type ModelMessage, type ToolSet } from "ai";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { activityTool, runAgent, type AgentOptions } from "../../../sdk/ai.js";
+import { activity } from "../../../sdk/sdk.js";
+import { partsOf, started } from "./fixture.js";
+import { call, say, scripted, toldTo } from "./script.js";
+
+const inputSchema = z.object({});
+
+/** The run is replayed after the approval of its second call, so that call and the last model call have only the journal. */
+async function replayed(options: Partial<AgentOptions>) {
+  const contexts: unknown[] = [];
+  const look = tool({ inputSchema, execute: (_, { context }) => (contexts.push(context), "found") });
+  const model = scripted([call("a", "look")], [call("b", "look")], say("ok"));
+  const toolApproval: AgentOptions["toolApproval"] = ({ toolCall }) =>
+    toolCall.toolCallId === "b" ? "user-approval" : "not-applicable";
+  const run = await started((p) =>
+    runAgent<ToolSet>(p, { model, prompt: "hi", tools: { look }, toolApproval, ...options }).then(() => null),
+  );
+  await run.cluster.advance("1 min");
+  await run.client.tell(run.id, "approve-b", true);
+  await run.result();
+  const { Records } = await run.client.getTimeline(run.id, { values: "full" });
+  const stored = JSON.stringify([await run.client.getState(run.id), Records]);
+  return { contexts, model, stored };
+}
+
+test("what prepareStep has changed survives a replay, and the rest is not stored", async () => {
+  let prepared = 0;
+  const history: ModelMessage[] = ["forgotten", "a long history"].map((content) => ({ role: "user", content }));
+  const connection = new Map();
+  const { contexts, model, stored } = await replayed({
+    messages: history,
+    toolsContext: { look: { tenant: "all", key: "a secret", connection } } as never,
+    prepareStep: ({ stepNumber, messages, toolsContext }) => {
+      const look = { ...(toolsContext as { look: object }).look, tenant: `tenant ${++prepared}` };
+      const marked = messages.slice(1).map((one) => ({ ...one, providerOptions: { acme: { cache: true } } }));
+      return stepNumber === 0 ? { toolsContext: { look }, messages: marked, instructions: "Later" } : undefined;
+    },
+  });
+  const context = { tenant: "tenant 1", key: "a secret", connection };
+  expect([prepared, contexts]).toEqual([3, [context, context]]);
+  expect(model.doStreamCalls[2]?.prompt.slice(0, 2)).toMatchObject([
+    { role: "system", content: "Later" },
+    { content: [{ text: "a long history" }], providerOptions: { acme: { cache: true } } },
+  ]);
+  expect(stored).toContain("tenant 1");
+  expect(stored).not.toMatch(/a secret|a long history/);
+});
+
+test("after a replay, prepareStep gives again what JSON cannot hold, and only that", async () => {
+  let made = 0;
+  const { contexts } = await replayed({
+    toolsContext: { look: {} } as never,
+    prepareStep: ({ stepNumber }) =>
+      stepNumber === 0 ? { toolsContext: { look: { stored: ++made, live: new Set([made]) } } } : undefined,
+  });
+  expect(contexts).toEqual([
+    { stored: 1, live: new Set([1]) },
+    { stored: 1, live: new Set([2]) },
+  ]);
+});
+
+test("a tool that a search has found is still offered after a replay", async () => {
+  const look = tool({ inputSchema, deferLoading: true, needsApproval: true, execute: () => "found" });
+  const model = scripted([call("s", "search", { query: "look" })], [call("c", "look")], say("ok"));
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools: { search: toolSearch(), look } }));
+  await run.cluster.advance("1 min");
+  await run.client.tell(run.id, "approve-c", true);
+  await run.result();
+  expect(model.doStreamCalls.map(({ tools }) => tools?.length)).toEqual([1, 2, 2]);
+  expect(toldTo(model)).toEqual([{ type: "text", value: "found" }]);
+});
+
+test.each([
+  ["its step", {}],
+  ["the model's step", { onInputAvailable: () => undefined }],
+])("a context that does not fit in %s ends the agent, and is not shown", async (_, more) => {
+  let runs = 0;
+  const look = tool({ inputSchema, contextSchema: z.object({ tenant: z.string() }), execute: () => ++runs, ...more });
+  const model = scripted([call("c", "look")], say("ok"));
+  const toolsContext = { look: { key: "a secret" } } as never;
+  const run = await started((p) => runAgent(p, { model, prompt: "hi", tools: { look }, toolsContext }));
+  await expect(run.result()).rejects.toMatchObject({ code: "tool_context" });
+  expect([runs, model.doStreamCalls.length, (await run.chunks()).at(-1)?.type]).toEqual([0, 1, "error"]);
+  expect(JSON.stringify([run.logs, await run.client.getState(run.id)])).not.toContain("a secret");
+});
+
+test.each<[NonNullable<AgentOptions["timeout"]>]>([[{ stepMs: 400 }], [400]])(
+  "the timeout %j aborts a tool",
+  async (timeout) => {
+    const look = tool({
+      inputSchema,
+      execute: (_, { abortSignal }) =>
+        once(abortSignal as AbortSignal, "abort").then(() => abortSignal?.throwIfAborted()),
+    });
+    const model = scripted([call("c", "look")], say("ok"));
+    await (await started((p) => runAgent(p, { model, prompt: "hi", tools: { look }, timeout }))).result();
+    expect(toldTo(model)).toEqual([{ type: "error-text", value: expect.stringMatching(/timeout/i) as string }]);
+  },
+);
+
+test("toolMs limits an activity", async () => {
+  const tools = { scan: activityTool(activity<object, string>("ocr", "scan"), { inputSchema }) };
+  const model = scripted([call("c", "scan")], say("ok"));
+  await (await started((p) => runAgent(p, { model, prompt: "hi", tools, timeout: { toolMs: 5000 } }))).result();
+  expect(toldTo(model)).toEqual([{ type: "error-text", value: expect.stringContaining("within 5000ms") as string }]);
+});
+
+test("a silent agent publishes nothing, also if it fails or waits for an approval", async () => {
+  const tools = { refund: tool({ inputSchema, needsApproval: true, execute: () => "paid" }) };
+  const run = await started(async (p) => {
+    const model = scripted([...say("Hidden"), call("c", "refund")], say("a label"));
+    const { text } = await runAgent(p, { model, prompt: "hi", tools, silent: true });
+    await runAgent(p, { model, messages: [], silent: true }).catch(() => undefined);
+    return runAgent(p, { model: scripted(say(`It is ${text}`)), prompt: "hi" });
+  });
+  await run.client.tell(run.id, "approve-c", true);
+  const chunks = await run.chunks();
+  expect(await partsOf(chunks)).toEqual(["step-start", "text It is a label"]);
+  expect(chunks.map(({ type }) => type).join(" ")).toBe(
+    "start start-step text-start text-delta text-end finish-step finish",
+  );
+});
