@@ -69,7 +69,12 @@ export async function toolSettingOf(round: Round, answer: Answer): Promise<ToolS
  * Calls `prepareStep` for an attempt of a model call. Returns what it has returned, and what the journal needs of that.
  * @param own of the `streamText` of this attempt, which resolves the name of a model and answers denied approvals
  */
-export async function prepare(round: Round, start: Start, own: Pick<Start, "model" | "messages">, signal: AbortSignal) {
+export async function prepare(
+  round: Round,
+  start: Start,
+  own: Pick<Start, "model" | "messages">,
+  signal: AbortSignal,
+): Promise<{ readonly overrides: Overrides; readonly prepared: Prepared }> {
   const before = { toolsContext: snapshotOf(start.toolsContext), runtimeContext: snapshotOf(start.runtimeContext) };
   const given = withCopiedMessages({ ...start, model: own.model, messages: own.messages });
   const returned: Overrides = await round.options.prepareStep?.(given);
