@@ -55,6 +55,7 @@ export const tiers: readonly Tier[] = [
         "ai/agent-crash",
         "ai/long-chat",
         "examples/order",
+        "features/large-values",
         "features/limits-crash",
         "limits/rules",
         "limits/seeded",

@@ -139,6 +139,11 @@ function withDate(value: unknown, [key, ...rest]: Path): unknown {
   return value;
 }
 
+/** A replacer for `JSON.stringify`, which would write each byte of a `Uint8Array` as a member. */
+export function withBytes(_: string, value: unknown): unknown {
+  return isStoredAsBytes(value) ? formOf(value) : value;
+}
+
 /** Jest runs tests with a `Date` of their own, so `instanceof` would miss those that Node makes. */
 export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";

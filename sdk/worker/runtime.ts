@@ -13,8 +13,7 @@ import type { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
-import type { Holder } from "./holder.js";
-import type { Logger } from "./logger.js";
+import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
 import { Reports } from "./reports.js";
@@ -56,6 +55,13 @@ interface Kept {
   readonly runner: Runner;
   /** Creation time and seed. A deleted state that is created again is another process. */
   readonly life: string;
+}
+
+/** What {@link Runtime.codingFor} needs of the holder of a run. */
+interface Reader {
+  readonly client?: object | undefined;
+  readonly signal: AbortSignal;
+  readonly subject: Subject;
 }
 
 export class Runtime {
@@ -112,7 +118,7 @@ export class Runtime {
    * How this worker reads and writes the run of a holder.
    * @param isPatient it waits as long as it holds the run, because steps have ended or still run
    */
-  codingFor(holder: Holder, isPatient = false): Coding {
+  codingFor(holder: Reader, isPatient = false): Coding {
     const onRetry = ({ message }: SlctError) =>
       this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
     const { codecs } = this;

@@ -414,3 +414,49 @@ test("a run of 0.3.0 that moves past p.since stores `older`, and a replay reads 
   expect(await dataOf(run.id)).toMatchObject({ version: "2", older: [{ version: "2", at: "0" }] });
   expect(await cluster.complete(run.result())).toBe(false);
 });
+
+test("bytes and a lookalike are stored so, in layouts that a worker of 0.3.0 leaves alone", async () => {
+  const code: Code = async (p, input) => [input, await p.inbox("go")];
+  const input = [new Uint8Array([1, 2, 3]), { $slct: "bytes", base64: "AQID" }];
+  deploy("0.3.0", code);
+  const run = await start("1", input as never);
+  await cluster.client.tell(run.id, "go", null);
+  await cluster.untilQuiescent();
+  expect(await dataOf(run.id)).toMatchObject({
+    slct: 7,
+    turn: 0,
+    input: [
+      { $slct: "bytes", base64: "AQID" },
+      { $slct: "escaped", json: '{"$slct":"bytes","base64":"AQID"}' },
+    ],
+  });
+  expect(await dataOf((await cluster.client.start("job", input)).id)).toMatchObject({ slct: 9, version: "" });
+  deploy("today", code);
+  expect(await cluster.complete(run.result())).toEqual([input, null]);
+});
+
+test("a history of format 1 gives its messages", async () => {
+  const { client, fetch } = cluster;
+  const [chan, text] = ["job/~history/1", (text: string) => ({ type: "text", text })];
+  const message = (id: string, role: string) => ({ id, role, parts: [text(id)] });
+  await client.makeChannel(chan, 10);
+  for (const entry of [
+    { key: "a", messages: [message("1", "user"), message("2", "assistant")], value: text("long") },
+    { key: "unused", after: "a", messages: [message("3", "user")] },
+    {
+      key: "b",
+      after: "a",
+      messages: [message("2", "assistant"), message("4", "user")],
+      continues: true,
+      removed: ["1"],
+    },
+  ])
+    await client.send(chan, entry);
+  const body = JSON.stringify({ Input: { $slct: "history", chan, last: "b", bytes: 200 }, CodeVersion: "1" });
+  await fetch("http://memory/run/job%2F1", { method: "PUT", headers: { "content-type": "application/json" }, body });
+  deploy("today", (_, input) => Promise.resolve(input));
+  expect(await cluster.complete(client.result("job/1"))).toEqual([
+    { id: "2", role: "assistant", parts: ["2", "long", "2"].map(text) },
+    message("4", "user"),
+  ]);
+});
