@@ -4,6 +4,7 @@
  */
 import { convertToModelMessages, getToolName, isToolUIPart } from "ai";
 import type { JSONValue, ModelMessage, Tool, ToolResultPart, ToolSet, UIMessage } from "ai";
+import { plain } from "./plain.js";
 
 export type ModelOutput = ToolResultPart["output"];
 
@@ -43,7 +44,7 @@ export function forPage({ refusedByModel: _refused, ...message }: StoredMessage)
 /** What the model gets of the output of a tool without `toModelOutput`. */
 export function asItIs(output: unknown): ModelOutput {
   if (typeof output === "string") return { type: "text", value: output };
-  return { type: "json", value: JSON.parse(JSON.stringify(output ?? null)) as JSONValue };
+  return { type: "json", value: plain(output) as JSONValue };
 }
 
 /** Tools that give the model what it got in the turn of this message, whatever has been deployed since. */
