@@ -17,7 +17,7 @@ export const beginningLength = 200;
 
 /** What a message advises if a value is too large for the log. */
 export const storeAdvice =
-  "start the nodes with --values-to URL, so that large inputs, results and signals go to a folder or a bucket";
+  "give the nodes --values-to URL, so that large inputs, results and signals go to a folder or a bucket";
 
 // --------------------------------------------------------------------------------------------------------------- forms
 

@@ -6,7 +6,7 @@ import { isBytes, isReference } from "../../protocol/large-values.js";
 import { excerpt, membersOf } from "../data/json.js";
 import { token } from "../data/session.js";
 import { report } from "./dialog.js";
-import { LargeValue, SmallBytes } from "./large-value.js";
+import { LargeValue } from "./large-value.js";
 import { Channel } from "./names.js";
 import { Button, Section } from "./page.js";
 import { moment, number } from "./time.js";
@@ -44,8 +44,7 @@ const textLengthMax = 10_000;
 
 export function Tree({ value }: { value: unknown }) {
   const [shown, setShown] = useState(membersAtOnce);
-  if (isReference(value)) return <LargeValue key={value.$slct} reference={value} />;
-  if (isBytes(value)) return <SmallBytes value={value} />;
+  if (isReference(value) || isBytes(value)) return <LargeValue key={value.$slct} value={value} />;
   const members = membersOf(value);
   if (members.length === 0) return excerpt(value, textLengthMax);
   const more = <Button text={`${number(members.length - shown)} more`} look="quiet" run={() => setShown(2 * shown)} />;

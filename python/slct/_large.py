@@ -23,9 +23,7 @@ BEGINNING_LENGTH = 200
 # An attempt gets a second more for so many bytes: a transfer may be as slow as 4 Mbit/s.
 BYTES_PER_SECOND = 500_000
 
-STORE_ADVICE = (
-    "start the nodes with --values-to URL, so that large inputs, results and signals go to a folder or a bucket"
-)
+STORE_ADVICE = "give the nodes --values-to URL, so that large inputs, results and signals go to a folder or a bucket"
 _BY_PROXY = "a proxy refuses its upload with 413. Raise its limit for /value, such as client_max_body_size of nginx"
 
 

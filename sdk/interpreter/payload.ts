@@ -101,7 +101,7 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
   return { ...part, values: size };
 }
 
-const sizeAdvice = `${storeAdvice}, or keep only their names in the run`;
+const sizeAdvice = `store large values elsewhere, and keep only their names in the run. Or ${storeAdvice}`;
 
 /** Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota. */
 export function isAboutValues({ code, message }: SlctError): boolean {

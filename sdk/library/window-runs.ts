@@ -8,7 +8,7 @@ import type { ProcessContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";
 import { isLimit } from "../values/duration.js";
 import { Failure, writeError } from "../values/errors.js";
-import { withBytes } from "../values/json.js";
+import { bytesReplacer } from "../values/json.js";
 import { isRecord } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
@@ -75,7 +75,7 @@ export function startRun(p: ProcessContext, target: Target, input: unknown, { he
   } catch (error) {
     const { id, name, version } = p.info;
     const notStarted = `a window of ${id} cannot start ${target.name}: ${writeError(error).message}`;
-    spawn(p, { name, version }, { notStarted, events: JSON.stringify(input, withBytes) } satisfies Unstarted);
+    spawn(p, { name, version }, { notStarted, events: JSON.stringify(input, bytesReplacer) } satisfies Unstarted);
   }
 }
 

@@ -14,7 +14,7 @@ import type { OwnContext } from "../process/instance.js";
 import type { Case } from "../values/cases.js";
 import { durationMs, isLimit, type Duration } from "../values/duration.js";
 import { SlctError } from "../values/errors.js";
-import { isKeptReference, withBytes } from "../values/json.js";
+import { bytesReplacer, isKeptReference } from "../values/json.js";
 import { kind, problemsOf, required, timeLimit, type Kinds, type KindsOf } from "../values/options.js";
 import type { ProcessRef } from "../values/reference.js";
 import { failIfUnstarted, isSameTarget, restoredTarget, startRun, storedTarget } from "./window-runs.js";
@@ -286,6 +286,6 @@ function arrivalOf(p: ProcessContext, selected: { readonly tag: string }): Arriv
 
 function sizeWith(event: unknown, { bytes, values }: Size = { bytes: 0, values: 0 }): Size {
   if (isKeptReference(event)) return { bytes: bytes + event.bytes, values };
-  const text = JSON.stringify(event, (name, value: unknown) => (values++, withBytes(name, value)));
+  const text = JSON.stringify(event, (name, value: unknown) => (values++, bytesReplacer(name, value)));
   return { bytes: bytes + encoder.encode(text).length, values };
 }

@@ -1,7 +1,7 @@
 /**
  * `p.map`: a sliding window of branches. Each item is the branch with its own number, so its keys do not depend on timing.
  */
-import { withBytes } from "../values/json.js";
+import { bytesReplacer } from "../values/json.js";
 import { beginMap, completeItem, endMap, endScope, lastOp, mustStop, newScope } from "../interpreter/for-code.js";
 import type { OpenMap, Scope } from "../interpreter/for-code.js";
 import { fingerprint, hashOf } from "../../protocol/fingerprint.js";
@@ -45,7 +45,7 @@ export function fingerprintOf(items: readonly unknown[]): string {
 /** An item is not stored, so it need not be JSON. */
 function textOf(item: unknown): string | undefined {
   try {
-    return JSON.stringify(item, withBytes);
+    return JSON.stringify(item, bytesReplacer);
   } catch {
     return undefined;
   }

@@ -140,7 +140,7 @@ function withDate(value: unknown, [key, ...rest]: Path): unknown {
 }
 
 /** A replacer for `JSON.stringify`, which would write each byte of a `Uint8Array` as a member. */
-export function withBytes(_: string, value: unknown): unknown {
+export function bytesReplacer(_: string, value: unknown): unknown {
   return isStoredAsBytes(value) ? formOf(value) : value;
 }
 

@@ -13,6 +13,7 @@ import type { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
+import type * as web from "../values/web.js";
 import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
 import { readBytesMaxOf, Registry, type Runnable } from "./registry.js";
@@ -60,7 +61,7 @@ interface Kept {
 /** What {@link Runtime.codingFor} needs of the holder of a run. */
 interface Reader {
   readonly client?: object | undefined;
-  readonly signal: AbortSignal;
+  readonly signal: web.AbortSignal;
   readonly subject: Subject;
 }
 

@@ -1,9 +1,13 @@
 /** Large values and bytes on each way into and out of a run. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { readSummary, startSummary, summarize } from "../../../examples/large-values.js";
 import { scheduler, schedules } from "../../../sdk/schedules.js";
 import { activity, batch, debounce, encrypted, implement, object, typed, workflow } from "../../../sdk/sdk.js";
 import type { ProcessContext, WorkerOptions } from "../../../sdk/sdk.js";
 import { createTestCluster, type TestClusterOptions } from "../../../testkit/testing.js";
+import { scratch } from "../../deploy/files.js";
 import { failureOf } from "../cluster-fixture.js";
 
 const mebibyte = 1024 * 1024;
@@ -151,6 +155,16 @@ describe.each([
     await run.settle("fail", { value: bytes(7) });
     expect([await cluster.complete(run.result()), made]).toEqual([brief([text("i"), text("m"), bytes(7)]), 1]);
   });
+});
+
+test("the example of the manual", async () => {
+  const { cluster, client, deploy } = stage();
+  const file = join(scratch(), "scan");
+  writeFileSync(file, text("s", 5));
+  deploy({ workflows: [summarize] });
+  await startSummary(client, file);
+  await cluster.untilQuiescent();
+  expect(brief(await readSummary(client))).toBe(brief(text("s", 0.5)));
 });
 
 test("a limit takes its key from a large input, also of a start by name", async () => {

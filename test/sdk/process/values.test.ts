@@ -39,7 +39,7 @@ describe("refused", () => {
     ["a Set in a list", [new Set()], /a Set/],
     ["a Promise that lacks an await", { total: Promise.resolve(1) }, /a Promise/],
     ["a regular expression", { pattern: /x/ }, /a RegExp/],
-    ["bytes", { photo: new Uint8Array(3) }, /a Uint8Array/],
+    ["numbers in a typed array", { photo: new Uint16Array(3) }, /a Uint16Array/],
     ["NaN", { share: 0 / 0 }, /NaN \(at "share"\)/],
     ["Infinity", 1 / 0, /Infinity/],
     ["an invalid date", { at: new Date(NaN) }, /an invalid Date/],
