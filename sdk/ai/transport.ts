@@ -86,7 +86,7 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
       abortSignal?.addEventListener("abort", () => reject(abortSignal.reason as Error));
       posted.then(resolve, reject);
     });
-    if (post.action === "ask") await this.#finishAnswers(options, messages);
+    if (post.action === "ask") await this.#finishAnswer(options, options.messages);
     return this.#answer(options, post.turn, from);
   }
 
@@ -123,14 +123,15 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
 
   /**
    * A new message has ended the answer before it, which the page may still show with its buttons. The stream of a transport
-   * can only change the new answer, so this changes the page's own object. The next chunk makes the page show that.
+   * can only change the new answer, so this changes the page's own list. The next chunk makes the page show that. The answer
+   * becomes a new object, because React does not draw a memoized component again for the same one.
    */
-  async #finishAnswers(call: Call, messages: readonly UIMessage[]): Promise<void> {
+  async #finishAnswer(call: Call, messages: readonly UIMessage[]): Promise<void> {
     const last = messages.findLast(({ role }) => role === "assistant");
     if (last === undefined || !isUnfinished(last)) return;
     try {
       const { parts } = await this.#json<UIMessage>(call, `?answer=${encodeURIComponent(turnOfAnswer(last.id))}`);
-      Reflect.set(last, "parts", parts);
+      Reflect.set(messages, messages.indexOf(last), { ...last, parts });
     } catch (error) {
       // The old turn may be deleted by now.
       if (!(error instanceof Refused)) throw error;
