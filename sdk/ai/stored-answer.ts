@@ -16,7 +16,7 @@ import { restore } from "../values/json.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { agentSteps, readsHistories } from "./names.js";
 import { answerId } from "./posts.js";
-import { asItIs, type ModelOutput, type StoredMessage } from "./told.js";
+import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js";
 
 export interface Reader {
   readonly client: Client;
@@ -32,8 +32,6 @@ export interface Shown {
   readonly hasFailedCall: boolean;
 }
 
-/** What the stream has in place of a long output. */
-const note = /^Too long to show: \d+ characters\.$/;
 /** With these statuses a provider objects to the content of a request. */
 const refusalCodes: readonly unknown[] = ["400", "413", "415", "422"];
 
@@ -106,7 +104,7 @@ async function toldIn(
   shown: unknown,
 ): Promise<ModelOutput | undefined> {
   const isConverted = stepNameIn(entry.is) === agentSteps.convert;
-  if (!isConverted && !(typeof shown === "string" && note.test(shown))) return undefined;
+  if (!isConverted && !isNote(shown)) return undefined;
   const whole: unknown = await read(codingOf(access, { signal }), entry as unknown as Json);
   const stored = (whole as { readonly data?: Stored }).data ?? (whole as Stored);
   if (stored.value === undefined) return undefined;

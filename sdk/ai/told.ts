@@ -47,6 +47,11 @@ export function asItIs(output: unknown): ModelOutput {
   return { type: "json", value: plain(output) as JSONValue };
 }
 
+/** Whether this is what the stream has in place of a long output. */
+export function isNote(output: unknown): boolean {
+  return typeof output === "string" && /^Too long to show: \d+ characters\.$/.test(output);
+}
+
 /** Tools that give the model what it got in the turn of this message, whatever has been deployed since. */
 function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
   const told = new Map(parts.flatMap((part) => (isToolUIPart(part) ? [[part.toolCallId, toldOf(part)]] : [])));
@@ -55,7 +60,7 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
       try {
         return told.get(call.toolCallId) ?? (await tool?.toModelOutput?.(call as never)) ?? asItIs(call.output);
       } catch {
-        // The output is of an older version of the tool, or it is the note that stands for a long one.
+        // The output is of an older version of the tool.
         return asItIs(call.output);
       }
     },
@@ -64,8 +69,10 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
   return Object.fromEntries(names.map((name) => [name, { ...tools[name], ...again(tools[name]) }])) as ToolSet;
 }
 
+/** A chat may have only the note of a long output. `toModelOutput` would take it for the output, and tell something false. */
 function toldOf(part: StoredPart): ModelOutput | undefined {
-  return part.toldToModel;
+  const output = isToolUIPart(part) ? part.output : undefined;
+  return part.toldToModel ?? (isNote(output) ? asItIs(output) : undefined);
 }
 
 /**
