@@ -27,6 +27,8 @@ interface Input {
 const copiedBytesMax = 4 * 1024;
 /** So much fits into a request, and into the commits of a run, without a store for large values. */
 const unstoredBytesMax = 3 * 1024 * 1024;
+/** A chat that must fit into a request keeps long outputs only up to this size. That leaves room for further turns. */
+const crampedBytesMax = 2 * 1024 * 1024;
 /** The history is a value. The outputs of tools leave room in it for the messages of the user. */
 const answersBytesMax = valueBytesMax - 8 * 1024 * 1024;
 
@@ -79,7 +81,12 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const needsJournal = link === undefined || shown.announcers.size > 0 || shown.hasFailedCall;
   const journal = needsJournal ? await journalOf(chat, seen) : [];
   const bytesBefore = link?.bytes ?? sizeOf(before ?? []);
-  const answer = await fitted(chat, await storedAnswer(chat, shown, journal), answersBytesMax - bytesBefore);
+  const hasNewWorker = link !== undefined || hasWorkerForHistories(journal);
+  const told = await storedAnswer(chat, shown, journal);
+  // Without what the model was told, the answer has only notes in place of long outputs.
+  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || (hasNewWorker && (await canGrow(chat)));
+  const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
+  const answer = await fitted(chat, kept, answersBytesMax - bytesBefore);
   const question = stored(message);
   const edit: Edit = { added: [answer, question], removed };
   const bytes = bytesBefore + sizeOf(edit.added);
@@ -92,11 +99,18 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const size = sizeOf(messages);
   if (size > valueBytesMax)
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
-  const isWorthIt = size > (link || hasWorkerForHistories(journal) ? copiedBytesMax : unstoredBytesMax);
+  const isWorthIt = size > (hasNewWorker ? copiedBytesMax : unstoredBytesMax);
   if (!isWorthIt || isCalled || !(await access.requester.has("endedOwners", { signal }))) return { messages };
   const end = { ...(link ?? (await newHistory(access, prefixOf(chat), last.runId, { signal }))), bytes: size };
   const rest = link ? edit : { added: messages, removed: [] };
   return { messages: [question], link: await extendHistory(access, end, rest, { signal }) };
+}
+
+/** Whether the nodes can take a chat that does not fit into a request: as a history, or as one large value. */
+function canGrow({ access, options, signal }: Chat): Promise<boolean> {
+  return options.callback === undefined
+    ? access.requester.has("endedOwners", { signal })
+    : access.store.exists({ signal });
 }
 
 function stored(message: UIMessage): Message {
