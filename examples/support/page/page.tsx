@@ -63,11 +63,6 @@ async function send(text: string): Promise<void> {
   if (isBusy() || text.trim() === "") return;
   document.querySelector("form")?.reset();
   focusInput();
-  // A new message cancels an answer that waits for an approval. This page shows that first.
-  if (chat.lastMessage?.parts.some((part) => isToolUIPart(part) && part.state === "approval-requested")) {
-    await transport.stop(id);
-    await chat.resumeStream();
-  }
   await chat.sendMessage({ text });
 }
 
