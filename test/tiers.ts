@@ -100,7 +100,7 @@ export const tiers: readonly Tier[] = [
     name: "integrations:isolated",
     runs: "isolated",
     paths: [
-      ...below("e2e", "clients/python-workflows", "services/", "stories/", "console/", "chat/page"),
+      ...below("e2e", "clients/python-workflows", "services/", "stories/", "console/", "chat/page", "chat/react"),
       ...below("e2e/clients", "bash-worker", "browser", "foreign-page", "receivers"),
       ...below("deploy", "monitoring", "readers"),
     ],
@@ -118,6 +118,7 @@ export const tiers: readonly Tier[] = [
       ...["deploy/git-install", "e2e/disasters/lost-nodes", "e2e/cli/day", "e2e/sdk/tutorial"],
       ...below("e2e", "compatibility/programs", "released", "backup", "snapshot", "batch", "bench", "cli/values"),
       ...below("e2e", "sdk/sdk", "tokens", "tokens-switched-on", "tls", "chat/transport", "files", "systems/"),
+      "e2e/chat/upgrade",
       ...["deploy/nodes", "api/backup", "cluster/store/store", "sdk/client/endpoints", "sdk/commonjs"],
       ...below("e2e/cli", "advice", "dev", "errors", "jobs", "messages", "runs", "search", "states", "verbs", "why"),
       ...below("e2e/sdk", "leftovers", "places", "renewals", "sdk-backend"),

@@ -61,7 +61,7 @@ async function pageFiles(): Promise<Map<string, { text: string; type: string }>>
 }
 
 /** Between node:http and `Request` and `Response`. Frameworks such as Next.js and Hono do this for you. */
-async function adapt(
+export async function adapt(
   route: (request: Request) => Promise<Response>,
   incoming: IncomingMessage,
   outgoing: ServerResponse,

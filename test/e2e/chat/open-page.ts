@@ -6,8 +6,12 @@ import { DurableChatTransport, type DurableChatTransportOptions } from "../../..
 export class Chat extends AbstractChat<UIMessage> {}
 
 /** What a page does when it loads. */
-export async function openPage(id: string, options: DurableChatTransportOptions, { resumes = true } = {}) {
-  const transport = new DurableChatTransport(options);
+export async function openPage(
+  id: string,
+  options: DurableChatTransportOptions,
+  { resumes = true, Transport = DurableChatTransport } = {},
+) {
+  const transport = new Transport(options);
   const state: ChatState<UIMessage> = {
     ...{ status: "ready", error: undefined, messages: await transport.load(id), snapshot: structuredClone },
     pushMessage: (message) => void state.messages.push(message),

@@ -1,17 +1,17 @@
 /**
  * The example's page in Chromium, with a real node, while workers and the web server get `kill -9` and the page reloads.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
+import type { UIMessage } from "ai";
 import axe from "axe-core";
 import { chromium, type Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
-import { createClient } from "../../../sdk/client.js";
-import { builtFile } from "../../../src/cli/local/project.js";
+import { runAgent } from "../../../sdk/ai.js";
+import { createClient, worker as startWorker, workflow } from "../../../sdk/sdk.js";
+import { say as words, scripted } from "../../sdk/ai/script.js";
 import { chromiumPath } from "../clients/chromium.js";
 import { press, screens } from "../console/visit.js";
 import { TestCluster, waitFor } from "../harness.js";
+import { start } from "./programs.js";
 
 const question = "<b>Refund</b> order 1042";
 const lookUp = [question, "Let me look up order 1042.", "Look up order 1042 done"];
@@ -43,17 +43,17 @@ test("an answer survives kills during a stream, a tool call and an approval, and
   await shows(page, [question, "Let me look up"]);
   await page.reload();
   await shows(page, [question, "Let me look up"]);
-  expect(await streaming.kill()).toEqual(["model"]);
+  expect(await kill(streaming)).toEqual(["model"]);
 
   const calling = worker("trackParcel");
   await shows(page, [...lookUp, "Track the parcel of order 1042 running"]);
-  expect(await calling.kill()).toEqual(["model", "lookUpOrder", "trackParcel"]);
+  expect(await kill(calling)).toEqual(["model", "lookUpOrder", "trackParcel"]);
   await web.kill();
 
   webServer(address.port);
   const waiting = worker();
   await shows(page, asking);
-  expect(await waiting.kill()).toEqual(["trackParcel", "model"]);
+  expect(await kill(waiting)).toEqual(["trackParcel", "model"]);
   await page.reload();
   await shows(page, asking);
   await checkLooks(page);
@@ -67,26 +67,35 @@ test("an answer survives kills during a stream, a tool call and an approval, and
   await page.getByRole("button", { name: "Send" }).waitFor();
   await page.reload();
   await shows(page, [...refunded, "Hello", "I am a"]);
-  expect(await last.kill()).toEqual(["refund", "model", "model", "aborted"]);
+  expect(await kill(last)).toEqual(["refund", "model", "model", "aborted"]);
   const { Runs } = await createClient(api).listRuns();
   expect(Runs.map(({ Status }) => Status)).toEqual(["completed", "cancelled"]);
 }, 120_000);
 
-function start(program: string, args: readonly string[], env = {}) {
-  const child = spawn(process.execPath, [builtFile(program), ...args], {
-    env: { ...process.env, MODEL: "", ...env },
-    stdio: ["pipe", "pipe", "inherit"],
+test("a message ends an approval that no worker can end", async () => {
+  const cluster = await TestCluster.open(1);
+  onTestFinished(() => cluster.close());
+  const { api } = cluster.member("n1");
+  const web = start("examples/run.js", ["support", "web", api], { PORT: "0" });
+  const first = start("test/e2e/chat/gated-worker.js", [api]);
+  const page = await openPage();
+  await page.goto(await waitFor("the address", () => /http\S+/.exec(web.lines.join())?.[0]));
+  await say(page, question);
+  await shows(page, asking);
+  await first.kill();
+
+  const next = workflow("support", { version: 2 }, async (p, messages: UIMessage[]) => {
+    await runAgent(p, { model: scripted(words("Welcome.")), messages });
   });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  const lines: string[] = [];
-  createInterface({ input: child.stdout }).on("line", (line) => lines.push(line));
-  /** @returns the calls that it has begun */
-  const kill = async () => {
-    child.kill("SIGKILL");
-    await once(child, "close");
-    return lines.filter((line) => !line.startsWith("word "));
-  };
-  return { lines, kill };
+  const running = startWorker({ workflows: [next], endpoints: [api], warn: () => undefined });
+  onTestFinished(() => running.stop());
+  await say(page, "Hello");
+  await shows(page, [...offer, "Refund order 1042 denied", "Hello", "Welcome."]);
+}, 120_000);
+
+/** @returns the calls that the worker has begun */
+async function kill(worker: ReturnType<typeof start>): Promise<string[]> {
+  return (await worker.kill()).filter((line) => !line.startsWith("word "));
 }
 
 async function openPage(): Promise<Page> {
