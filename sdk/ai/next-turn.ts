@@ -5,7 +5,7 @@ import type { UIMessage } from "ai";
 import type { Json } from "../../protocol/answers.js";
 import { edited, type Edit, type HistoryLink, type Message } from "../../protocol/history.js";
 import { valueBytesMax } from "../../protocol/large-values.js";
-import { extendHistory, historyOption, newHistory } from "../client/histories.js";
+import { extendHistory, historyOption, journalOf, newHistory } from "../client/histories.js";
 import { isSlctError } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
@@ -13,7 +13,7 @@ import { sizeOf, sizeText } from "../values/size.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
 import type { Ask } from "./posts.js";
-import { hasWorkerForHistories, journalOf, shownAnswer, storedAnswer } from "./stored-answer.js";
+import { hasWorkerForHistories, shownAnswer, storedAnswer } from "./stored-answer.js";
 import type { StoredMessage, StoredPart } from "./told.js";
 import { endTurn, linkOf, messagesOf, numberText, prefixOf, turnsMax, turnsOf, type Chat } from "./turns.js";
 
@@ -79,7 +79,7 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const before = link ? undefined : await messagesOf(chat, seen);
   const shown = await shownAnswer(chat, last);
   const needsJournal = link === undefined || shown.announcers.size > 0 || shown.hasFailedCall;
-  const journal = needsJournal ? await journalOf(chat, seen) : [];
+  const journal = needsJournal ? await journalOf(access, seen, { signal }) : [];
   const bytesBefore = link?.bytes ?? sizeOf(before ?? []);
   const hasNewWorker = link !== undefined || hasWorkerForHistories(journal);
   const told = await storedAnswer(chat, shown, journal);

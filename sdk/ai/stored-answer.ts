@@ -4,14 +4,12 @@
  */
 import { isToolUIPart, readUIMessageStream, type UIMessage, type UIMessageChunk } from "ai";
 import type { Json } from "../../protocol/answers.js";
+import { errorOf, readAs } from "../../protocol/format.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import type { JournalEntry, Stored } from "../../protocol/run.js";
-import type { Seen } from "../../protocol/summary.js";
-import { journalPages } from "../../runs/states.js";
 import type { Client } from "../client.js";
-import { codingOf, serviceOf, type Access } from "../client/access.js";
+import { codingOf, type Access } from "../client/access.js";
 import { read } from "../values/coding.js";
-import { unless } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { agentSteps, readsHistories } from "./names.js";
@@ -57,22 +55,8 @@ export async function shownAnswer({ client, signal }: Reader, turn: Turn): Promi
   return { message, announcers, hasFailedCall };
 }
 
-/**
- * The entries of the journal, with references in place of large values. It lacks the first one, which may be a copy of the
- * whole input, and is never the result of a model or a tool.
- */
-export async function journalOf({ access, signal }: Reader, { state, run }: Seen): Promise<JournalEntry[]> {
-  const entries = [...(run?.journal ?? [])];
-  const readAll = async () => {
-    for await (const page of journalPages(serviceOf(access, { signal }), state, 1)) entries.push(...page);
-  };
-  // A run that goes on can drop entries meanwhile.
-  await readAll().catch(unless("version_mismatch"));
-  return entries;
-}
-
 export function hasWorkerForHistories(journal: readonly JournalEntry[]): boolean {
-  const isMark = (entry: JournalEntry) => "value" in entry && entry.value === readsHistories;
+  const isMark = (entry: JournalEntry) => readAs(entry, "step")?.result?.value === readsHistories;
   return journal.some((entry) => stepNameIn(entry.is) === agentSteps.ui && isMark(entry));
 }
 
@@ -112,6 +96,6 @@ async function toldIn(
 }
 
 function isRefusal(entry: JournalEntry | undefined): boolean {
-  const { code, details } = (entry && "error" in entry && entry.error) || {};
+  const { code, details } = (entry && errorOf(entry)) ?? {};
   return refusalCodes.includes(code) || (details as { readonly refused?: boolean } | undefined)?.refused === true;
 }

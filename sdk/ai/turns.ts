@@ -9,9 +9,9 @@ import type { Json, StateOut } from "../../protocol/answers.js";
 import { isHistoryLink, type HistoryLink, type Message } from "../../protocol/history.js";
 import { returnedIn } from "../../protocol/run.js";
 import { isEnd, type Seen } from "../../protocol/summary.js";
-import { seeRun, withInput } from "../../runs/states.js";
 import type { StartOptions } from "../client.js";
-import { codingOf, serviceOf } from "../client/access.js";
+import { codingOf } from "../client/access.js";
+import { seeTurn } from "../client/histories.js";
 import { read } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import { restore } from "../values/json.js";
@@ -41,7 +41,7 @@ const lookMs = 2000;
 export async function readChat(chat: Chat): Promise<ChatOut> {
   const last = (await turnsOf(chat)).at(-1);
   if (last === undefined) return { turn: null, messages: [] };
-  const value = await messagesOf(chat, await seeTurn(chat, last));
+  const value = await messagesOf(chat, await seeTurn(chat.access, last.runId, { signal: chat.signal }));
   return { turn: last.name, messages: (restore({ value }) as StoredMessage[]).map(forPage) };
 }
 
@@ -89,8 +89,8 @@ export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> 
  * itself, so that its compensations run.
  */
 export async function endTurn(chat: Chat, turn: Turn): Promise<Seen> {
-  const { client, signal } = chat;
-  if (turn.hasEnded) return seeTurn(chat, turn);
+  const { client, access, signal } = chat;
+  if (turn.hasEnded) return seeTurn(access, turn.runId, { signal });
   await stop(chat, turn);
   for (let waitedMs = 0; waitedMs < stopMsMax; waitedMs += lookMs) {
     const { Status } = await client.getRun(turn.runId, { until: "ended", wait: lookMs, values: "none", signal });
@@ -99,22 +99,13 @@ export async function endTurn(chat: Chat, turn: Turn): Promise<Seen> {
     await client.terminate(turn.runId, "the chat has a new message", { signal });
     break;
   }
-  return seeTurn(chat, turn);
+  return seeTurn(access, turn.runId, { signal });
 }
 
 /** The list of workers still has one that has just stopped, so this asks whether another one has given the run back. */
 function isStuck({ Status, LastDetails }: StateOut): boolean {
   const code = Status === "pending" && returnedIn(LastDetails)?.code;
   return Status === "paused" || code === "no_version" || code === "code_changed";
-}
-
-/** The run of a turn, with its input as it is stored. */
-async function seeTurn({ access, signal }: Chat, { runId }: Turn): Promise<Seen> {
-  const service = serviceOf(access, { signal });
-  const look = async () => withInput(service, await seeRun(service, runId));
-  const seen = await look();
-  // Its worker may just have moved the input.
-  return seen.run?.none ? look() : seen;
 }
 
 export function linkOf({ run }: Seen): HistoryLink | undefined {

@@ -1,9 +1,13 @@
 /**
- * The requests about the history of a chat. protocol/history.ts has the format.
+ * The requests about the history of a chat, and about the stored form of its turns. protocol/history.ts has the
+ * format.
  */
 import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../protocol/history.js";
 import { channelPath } from "../../protocol/paths.js";
+import type { JournalEntry } from "../../protocol/run.js";
+import type { Seen } from "../../protocol/summary.js";
 import { historyPage } from "../../runs/history.js";
+import { journalPages, seeRun, withInput } from "../../runs/states.js";
 import { write } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import type { ReadPage } from "../values/histories.js";
@@ -54,4 +58,27 @@ export async function extendHistory(
     key = entry.key;
   }
   return { $slct: "history", chan, last: key ?? "", bytes };
+}
+
+/** The run of a turn, with its input as it is stored. */
+export async function seeTurn(access: Access, runId: string, options: CallOptions): Promise<Seen> {
+  const service = serviceOf(access, options);
+  const look = async () => withInput(service, await seeRun(service, runId));
+  const seen = await look();
+  // Its worker may just have moved the input.
+  return seen.run?.none ? look() : seen;
+}
+
+/**
+ * The entries of the journal, with references in place of large values. It lacks the first one, which may be a copy of the
+ * whole input, and is never the result of a model or a tool.
+ */
+export async function journalOf(access: Access, { state, run }: Seen, options: CallOptions): Promise<JournalEntry[]> {
+  const entries = [...(run?.journal ?? [])];
+  const readAll = async () => {
+    for await (const page of journalPages(serviceOf(access, options), state, 1)) entries.push(...page);
+  };
+  // A run that goes on can drop entries meanwhile.
+  await readAll().catch(unless("version_mismatch"));
+  return entries;
 }
