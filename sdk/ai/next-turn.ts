@@ -14,7 +14,7 @@ import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
 import type { Ask } from "./posts.js";
 import { hasWorkerForHistories, shownAnswer, storedAnswer } from "./stored-answer.js";
-import type { StoredMessage, StoredPart } from "./told.js";
+import { shownPart, type StoredMessage, type StoredPart } from "./told.js";
 import { endTurn, linkOf, messagesOf, numberText, prefixOf, turnsMax, turnsOf, type Chat } from "./turns.js";
 
 /** The input of a turn. With a link, `messages` has only the new one. */
@@ -133,9 +133,8 @@ async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft
 
 function noteFor(part: StoredPart, bytes: number): StoredPart {
   const text = `This has ${sizeText(bytes)}, which is too much to keep in the chat.`;
-  const { toldToModel: _told, ...shown } = part;
   const isTool = "toolCallId" in part && part.state === "output-available";
-  if (isTool && sizeOf(shown as Json) <= unstoredBytesMax)
+  if (isTool && sizeOf(shownPart(part) as Json) <= unstoredBytesMax)
     return { ...part, toldToModel: { type: "text", value: text } };
   return { type: "text", text };
 }

@@ -37,8 +37,16 @@ export async function forModel(chat: readonly (ModelMessage | UIMessage)[], tool
 }
 
 /** The message as a page gets it. */
-export function forPage({ refusedByModel: _refused, ...message }: StoredMessage): UIMessage {
-  return { ...message, parts: message.parts.map(({ toldToModel: _told, ...part }) => part) };
+export function forPage(stored: StoredMessage): UIMessage {
+  const message = { ...stored, parts: stored.parts.map(shownPart) };
+  delete message.refusedByModel;
+  return message;
+}
+
+export function shownPart(stored: StoredPart): UIMessage["parts"][number] {
+  const part = { ...stored };
+  delete part.toldToModel;
+  return part;
 }
 
 /** What the model gets of the output of a tool without `toModelOutput`. */
@@ -58,7 +66,7 @@ function tellingAgain({ parts }: StoredMessage, tools: ToolSet): ToolSet {
   const again = (tool: ToolSet[string] | undefined): Pick<Tool, "toModelOutput"> => ({
     async toModelOutput(call) {
       try {
-        return told.get(call.toolCallId) ?? (await tool?.toModelOutput?.(call as never)) ?? asItIs(call.output);
+        return told.get(call.toolCallId) ?? (await tool?.toModelOutput?.(call)) ?? asItIs(call.output);
       } catch {
         // The output is of an older version of the tool.
         return asItIs(call.output);

@@ -5,7 +5,6 @@ import { createInterface } from "node:readline";
 import { onTestFinished } from "vitest";
 import { builtFile } from "../../../src/cli/local/project.js";
 import { waitFor } from "../harness.js";
-import type { Release } from "./release.js";
 import type { Event } from "./shop-worker.js";
 
 export function start(program: string, args: readonly string[], env = {}) {
@@ -26,7 +25,7 @@ export function start(program: string, args: readonly string[], env = {}) {
   return { lines, kill, stdin: child.stdin };
 }
 
-export function startWorker(endpoint: string, { release = "today" as Release, version = 1 } = {}) {
+export function startWorker(endpoint: string, { release = "today", version = 1 } = {}) {
   const { lines, kill, stdin } = start("test/e2e/chat/shop-worker.js", [endpoint, release, String(version)]);
   // The other lines are the log of the worker.
   const events = () => lines.filter((line) => /^["[]/.test(line)).map((line) => JSON.parse(line) as Event);
@@ -40,7 +39,7 @@ export function startWorker(endpoint: string, { release = "today" as Release, ve
   };
 }
 
-export async function startWeb(endpoint: string, { release = "today" as Release, port = "0", script = "" } = {}) {
+export async function startWeb(endpoint: string, { release = "today", port = "0", script = "" } = {}) {
   const { lines, kill } = start("test/e2e/chat/shop-web.js", [endpoint, release, port, script]);
   return { kill, port: await waitFor("the port of the web server", () => lines[0]) };
 }

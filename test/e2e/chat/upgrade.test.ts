@@ -89,9 +89,8 @@ test.each<Piece>(["node", "worker"])(
     await shop.upgrade("web");
     const page = shop.pages.ada;
     for (const text of ["Ada", "!dump", "!dump", "!dump", "Thanks"]) {
-      void page.sendMessage({ text });
-      await waitFor("the question", () => partsOf(page).at(-1) !== "Done.");
-      await waitFor("the answer", () => hasEnded(page, "Done."));
+      await page.sendMessage({ text });
+      expect(hasEnded(page, "Done.")).toBe(true);
     }
     await expect.poll(() => shop.lastRequest("Ada")?.at(-1)).toBe("user: Thanks");
     expect(shop.lastRequest("Ada")?.at(-3)).toBe("tool: Too long to show: 1650002 characters.");
