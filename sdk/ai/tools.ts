@@ -22,7 +22,7 @@ import { toolTimeoutMs } from "./options.js";
 import { plain, withBytes } from "./plain.js";
 import { checkFits } from "./size.js";
 import { callIn } from "./step-result.js";
-import type { ModelOutput } from "./told.js";
+import { asItIs, type ModelOutput } from "./told.js";
 import type { Outcome } from "./types.js";
 import { announce, hidden, isShort, shown } from "./ui.js";
 
@@ -95,8 +95,9 @@ async function ended(p: ProcessContext, { round, answer, call }: Asked, ending: 
   const { chunk, forModel: output, end } = ending;
   const { toolCallId, toolName } = call;
   const metadata = call.error === undefined ? callIn(answer, toolCallId)?.providerOptions : undefined;
+  const step = { name: agentSteps.ui, parallel: answer.calls.length };
   const whole = metadata && { ...chunk, providerMetadata: metadata };
-  await announce(p, round.options, [whole && isShort(whole) ? whole : chunk]);
+  await announce(p, round.options, [whole && isShort(whole) ? whole : chunk], step);
   return {
     parts: [{ type: "tool-result", toolCallId, toolName, output, ...(metadata && { providerOptions: metadata }) }],
     end,
@@ -160,18 +161,14 @@ async function storable<T>(step: StepContext, output: T): Promise<T> {
 async function modelOutputOf(p: OwnContext, asked: Asked, output: unknown): Promise<ModelOutput> {
   const next = p.recorded().nextStep();
   const converts = next === undefined ? toolOf(asked)?.toModelOutput !== undefined : next === agentSteps.convert;
-  if (!converts) return unconverted(output);
+  if (!converts) return asItIs(output);
   const convert = async (step: StepContext) => storable(step, plain(await converted(asked, output)));
   return (await p.step(agentSteps.convert, convert, { retry: noRetry, notes: hidden })) as unknown as ModelOutput;
 }
 
-function unconverted(output: unknown): ModelOutput {
-  return typeof output === "string" ? { type: "text", value: output } : { type: "json", value: plain(output) };
-}
-
 async function converted(asked: Asked, stored: unknown): Promise<ModelOutput> {
   const [tool, { call }] = [toolOf(asked), asked];
-  if (tool?.toModelOutput === undefined) return unconverted(stored);
+  if (tool?.toModelOutput === undefined) return asItIs(stored);
   const input = call.isLossy ? await inputFor(tool, call) : call.input;
   const made = await tool.toModelOutput({ toolCallId: call.toolCallId, input, output: withBytes(stored, asBuffer) });
   if (!isRecord(made)) throw new TypeError("toModelOutput has returned no object");

@@ -5,8 +5,10 @@
  * already, and has a step of its own: see {@link announce}.
  */
 import type { UIMessageChunk } from "ai";
+import type { Json } from "../../protocol/answers.js";
 import type { StepNotes } from "../../protocol/run.js";
 import type { ProcessContext, StepContext } from "../process/context.js";
+import { survey } from "../values/size.js";
 import { agentSteps, pieceType, readsHistories } from "./names.js";
 import { plain } from "./plain.js";
 import type { Options } from "./types.js";
@@ -18,19 +20,32 @@ const shownLengthMax = 256 * 1024;
 const chunkLengthMax = 512 * 1024;
 /** As a string in JSON, a piece has at most twice as many. */
 const pieceLengthMax = 128 * 1024;
+/**
+ * The service takes 50,000 JSON values in a commit, or one for each 6 characters. The chunks of parallel calls can share a
+ * commit with each other, and with the results of their tools.
+ */
+const valuesMax = { alone: 45_000, together: 20_000, perCharacter: 1 / 6 } as const;
+
+interface Announcing {
+  readonly name: string;
+  /** For the timeline. Without it, the timeline leaves the step out. */
+  readonly result?: unknown;
+  /** How many steps may announce at the same time. Default 1. */
+  readonly parallel?: number;
+}
 
 /**
  * Publishes chunks exactly once. A silent agent has the step too, so a deployment can change `silent` under open runs.
- * @param step its name, and a result for the timeline. Without a result, the timeline leaves it out
  */
 export async function announce(
   p: ProcessContext,
   { silent }: Options,
   chunks: readonly UIMessageChunk[],
-  step: { readonly name: string; readonly result?: unknown } = { name: agentSteps.ui },
+  step: Announcing = { name: agentSteps.ui },
 ): Promise<void> {
   const run = ({ publish }: StepContext): unknown => {
-    for (const chunk of silent ? [] : chunks) void publish(stream, plain(chunk), { withResult: true });
+    const values = silent ? [] : chunks.flatMap((chunk) => valuesOf(chunk, step.parallel));
+    for (const value of values) void publish(stream, value, { withResult: true });
     return "result" in step ? step.result : readsHistories;
   };
   await p.step(step.name, run, "result" in step ? {} : { notes: hidden });
@@ -44,10 +59,16 @@ export function hidden(): StepNotes {
 /** Publishes a chunk of a model call. It waits only if the model is far ahead of the service. */
 export async function write({ publish }: StepContext, { silent }: Options, chunk: UIMessageChunk): Promise<void> {
   if (silent) return;
+  for (const value of valuesOf(chunk)) await publish(stream, value, { buffered: true });
+}
+
+/** The chunk itself, or its pieces if the service could refuse it. */
+function valuesOf(chunk: UIMessageChunk, parallel = 1): Json[] {
   const json = plain(chunk);
   const text = JSON.stringify(json);
-  for (const value of text.length > chunkLengthMax ? piecesOf(text) : [json])
-    await publish(stream, value, { buffered: true });
+  const share = parallel > 1 ? valuesMax.together / parallel : valuesMax.alone;
+  const isDense = survey(json).values > Math.max(share, text.length * valuesMax.perCharacter);
+  return isDense || text.length > chunkLengthMax ? [...piecesOf(text)] : [json];
 }
 
 function* piecesOf(text: string) {

@@ -6,7 +6,7 @@ import type { Json } from "../../protocol/answers.js";
 import { inlineBytesMax, storeAdvice, valueBytesMax } from "../../protocol/large-values.js";
 import { utf8Length } from "../values/bytes.js";
 import type { Coding } from "../values/coding.js";
-import { sizeOf, sizeText } from "../values/size.js";
+import { inlineValuesMax, sizeOf, sizeText, survey } from "../values/size.js";
 import type { StepContext } from "./context.js";
 
 /** The member of a step's context that tells how its result is written. `import` and `require` get the same symbol. */
@@ -30,7 +30,7 @@ export async function excessOf(step: StepContext, result: Json): Promise<Excess 
   const { store, codecs, options = {} } = (step as StepContext & { readonly [codingOfStep]: Coding })[codingOfStep];
   const text = JSON.stringify(result);
   const bytes = utf8Length(text);
-  const isLarge = bytes > inlineBytesMax;
+  const isLarge = bytes > inlineBytesMax || survey(result).values > inlineValuesMax;
   if (isLarge && (await store?.exists(options))) return excessOfBytes(sizeOf(result, text), valueBytesMax);
 
   // The service does not read what a codec has written.
@@ -48,11 +48,6 @@ function excessOfBytes(bytes: number, bytesMax: number): Excess | undefined {
 
 function excessOfValues(result: Json, bytes: number): Excess | undefined {
   const countMax = loggedValuesMax.count * (1 + Math.floor(bytes / loggedValuesMax.perBytes));
-  const count = countOf(result);
+  const count = survey(result).values;
   return count > countMax ? { text: `has ${count} JSON values, and at most ${countMax} can be stored` } : undefined;
-}
-
-function countOf(value: Json): number {
-  if (typeof value !== "object" || value === null) return 1;
-  return Object.values(value).reduce((sum: number, member) => sum + countOf(member), 1);
 }

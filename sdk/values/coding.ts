@@ -18,7 +18,7 @@ import { utf8Length } from "./bytes.js";
 import { decode, encode, type Codec, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
-import { survey } from "./size.js";
+import { inlineValuesMax, survey } from "./size.js";
 import type { TransferOptions, ValueStore } from "./value-store.js";
 
 export interface Coding {
@@ -97,10 +97,13 @@ export async function withReferences<T>(
   for (const { value, isLoopState } of valuesIn(stored, places)) {
     const link = histories?.linkOf(value);
     if (link) references.set(value, link);
-    if (references.has(value) || survey(value).bytesMax <= inlineBytesMax) continue;
+    const { bytesMax, values } = survey(value);
+    if (references.has(value) || bytesMax <= inlineBytesMax) continue;
     const text = JSON.stringify(value);
     // The journal stores changes of a shorter state of a loop, and a node could not apply them to a reference.
-    const isLarge = isLoopState ? text.length > changedLengthMax : utf8Length(text) > inlineBytesMax;
+    const isLarge = isLoopState
+      ? text.length > changedLengthMax
+      : utf8Length(text) > inlineBytesMax || values > inlineValuesMax;
     const { options = {} } = coding;
     if (isLarge && (await store.exists(options))) references.set(value, await store.put(value, text, codec, options));
   }

@@ -9,6 +9,8 @@ import { isSlctError, SlctError } from "./errors.js";
 export interface Survey {
   /** No JSON text of the value has more bytes. It is much cheaper than that text. */
   bytesMax: number;
+  /** The JSON values in it. */
+  values: number;
   /** The bytes that base64 adds to that text. */
   base64Bytes: number;
   /** It has bytes or a reference, which workers of 0.3.0 would take for plain objects. */
@@ -21,7 +23,14 @@ const characterBytesMax = 6;
 const otherBytesMax = 25;
 const mebibyte = 1024 * 1024;
 
-export function survey(value: Json | undefined, found: Survey = { bytesMax: 0, base64Bytes: 0, hasNewForm: false }) {
+/** The service takes 50,000 JSON values for each 256 KiB of a request. A value with more than these goes to the store. */
+export const inlineValuesMax = 40_000;
+
+export function survey(
+  value: Json | undefined,
+  found: Survey = { bytesMax: 0, values: 0, base64Bytes: 0, hasNewForm: false },
+): Survey {
+  found.values += 1;
   found.bytesMax += otherBytesMax + (typeof value === "string" ? value.length * characterBytesMax : 0);
   if (typeof value !== "object" || value === null) return found;
   if (Array.isArray(value)) {
