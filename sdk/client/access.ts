@@ -58,7 +58,7 @@ export function storesOf(client: object | undefined): Pick<Coding, "store" | "hi
 }
 
 export function codingOf({ codecs, store, histories }: Access, { signal, timeoutMs, onRetry }: CallOptions): Coding {
-  return { codecs, store, histories, options: { signal, timeoutMs, onRetry } };
+  return { codecs, store, histories, recent: new Map(), options: { signal, timeoutMs, onRetry } };
 }
 
 /**

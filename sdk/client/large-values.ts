@@ -116,7 +116,7 @@ export function largeValueCalls(store: ValueStore, codecs: Codecs) {
      * @throws SlctError `bad_answer` if the store lacks it or has damaged it, or if its codec is missing
      */
     async getValue<T = Json>(shown: Json | undefined, options: CallOptions = {}): Promise<T> {
-      const value = isReference(shown) ? await store.get(shown, codecs, options) : shown;
+      const value = isReference(shown) ? await store.get(shown, { codecs, options }) : shown;
       return (value === undefined ? undefined : restore({ value })) as T;
     },
   };

@@ -136,7 +136,8 @@ function starts(access: Access) {
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
       const write = ifEnded === "restart" ? restart : create;
       const created = await sending(`the input of ${id}`, data.input, async () => {
-        const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, codingOf(access, limits))));
+        const coding = codingOf(access, limits);
+        const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
         return write(serviceOf(access, limits), id, { ...state, Spawn: others });
       });
       if (!created && request !== undefined) await checkRequest(id, request);

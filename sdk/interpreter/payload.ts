@@ -2,7 +2,6 @@
  * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
  * the service can tell what is too much.
  */
-import { storeAdvice } from "../../protocol/large-values.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import { runOf, type JournalEntry } from "../../protocol/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
@@ -101,7 +100,9 @@ export function fullestPart(commit: Commit): Part & { readonly values: number } 
   return { ...part, values: size };
 }
 
-const sizeAdvice = `store large values elsewhere, and keep only their names in the run. Or ${storeAdvice}`;
+/** The worker cannot tell here whether the nodes have that option, or whether it would help. */
+const storeNote = "Only inputs, results and signals can be large values, if the nodes have --values-to URL";
+const sizeAdvice = `store large values elsewhere, and keep only their names in the run. ${storeNote}`;
 
 /** Whether the service has refused a request for the JSON values in it, and not for the length of a list or for a quota. */
 export function isAboutValues({ code, message }: SlctError): boolean {

@@ -19,13 +19,14 @@ import { decode, encode, type Codec, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import type { Histories } from "./histories.js";
 import { inlineValuesMax, survey } from "./size.js";
-import type { TransferOptions, ValueStore } from "./value-store.js";
+import type { RecentValues, TransferOptions, ValueStore } from "./value-store.js";
 
 export interface Coding {
   readonly codecs: Codecs;
   /** Undefined without a client. Large values then stay where they are. */
   readonly store?: ValueStore | undefined;
   readonly histories?: Histories | undefined;
+  readonly recent?: RecentValues | undefined;
   readonly options?: TransferOptions;
   /** A larger value is not read, and its reference stays. Only a host sets it. */
   readonly readBytesMax?: number | undefined;
@@ -104,8 +105,9 @@ export async function withReferences<T>(
     const isLarge = isLoopState
       ? text.length > changedLengthMax
       : utf8Length(text) > inlineBytesMax || values > inlineValuesMax;
-    const { options = {} } = coding;
-    if (isLarge && (await store.exists(options))) references.set(value, await store.put(value, text, codec, options));
+    const { options = {}, recent } = coding;
+    if (!isLarge || !(await store.exists(options))) continue;
+    references.set(value, await store.put(value, text, { codecs: codec ? [codec] : [], options, recent }));
   }
   return replaced(stored, places, references);
 }
@@ -120,7 +122,7 @@ async function withValues<T>(coding: Coding, stored: T, places: Places): Promise
         "unknown_process",
         "it has a large value: give `serve` endpoints, and `replay` a client, to read it",
       );
-    const found = isReference(value) ? store.get(value, codecs, options) : histories.get(value, codecs, options);
+    const found = isReference(value) ? store.get(value, coding) : histories.get(value, codecs, options);
     values.set(value, await found);
   }
   return replaced(stored, places, values);

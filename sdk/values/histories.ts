@@ -56,7 +56,7 @@ export class Histories {
   async get(link: HistoryLink, codecs: Codecs, options: TransferOptions): Promise<Message[]> {
     const source: HistorySource = {
       page: (from) => this.#readPage({ chan: link.chan, from }, codecs, options),
-      value: (reference) => this.#store.get(reference, codecs, options),
+      value: (reference) => this.#store.get(reference, { codecs, options }),
     };
     let known = this.#take(link.chan);
     let messages = known && (await readOn(known, link, source));

@@ -144,6 +144,13 @@ export function bytesReplacer(_: string, value: unknown): unknown {
   return isStoredAsBytes(value) ? formOf(value) : value;
 }
 
+/** For JSON from outside, in which a reference is only an object. */
+export function withBytesRevived(json: Json): unknown {
+  const text = JSON.stringify(json);
+  if (!text.includes('"$slct"')) return json;
+  return JSON.parse(text, (_, value: unknown) => (isBytes(value) ? fromBase64(value.base64) : value));
+}
+
 /** Jest runs tests with a `Date` of their own, so `instanceof` would miss those that Node makes. */
 export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";

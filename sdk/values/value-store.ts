@@ -1,11 +1,12 @@
 /**
- * Puts one value into the store of the nodes, and gets one from there. A value that has just been put or got is not
- * uploaded again: a result often goes on to a child, an activity, and the end of its run.
+ * Puts one value into the store of the nodes, and gets one from there. A value that one run has just put or got is not
+ * uploaded again: a result often goes on to a child, an activity, and the end of its run. Other runs upload their own,
+ * because that object may be deleted or lost by then.
  */
 import type { Json } from "../../protocol/answers.js";
 import { beginningLength, isBytes, parseKey, type Bytes, type Reference } from "../../protocol/large-values.js";
 import { fromBase64, sha256, toBase64 } from "./bytes.js";
-import { codecNamed, type Codec, type Codecs } from "./codec.js";
+import { codecNamed, type Codecs } from "./codec.js";
 import { SlctError } from "./errors.js";
 import { wellFormed } from "./excerpt.js";
 import { checkSize, sizeOf } from "./size.js";
@@ -26,9 +27,14 @@ export interface ValueRoutes {
   download(reference: Pick<Reference, "$slct" | "bytes">, options: TransferOptions): Promise<Uint8Array>;
 }
 
-interface Recent {
-  readonly reference: Promise<Reference>;
-  readonly atMs: number;
+/** What one run, or one call of a client, has put or got: by the codec and the hash of the value, the oldest first. */
+export type RecentValues = Map<string, { readonly reference: Promise<Reference>; readonly atMs: number }>;
+
+/** The parts of a `Coding` that a transfer needs. */
+export interface Transfer {
+  readonly codecs: Codecs;
+  readonly options?: TransferOptions;
+  readonly recent?: RecentValues | undefined;
 }
 
 /** A reference is used again for so long. A sweep keeps a value for much longer after it has last seen it. */
@@ -38,8 +44,6 @@ const recentMax = 1000;
 export class ValueStore {
   readonly #routes: ValueRoutes;
   readonly #nowMs: () => number;
-  /** By the codec and the hash of the value, the oldest first. */
-  readonly #recent = new Map<string, Recent>();
 
   constructor(routes: ValueRoutes, nowMs: () => number) {
     this.#routes = routes;
@@ -50,16 +54,16 @@ export class ValueStore {
     return this.#routes.hasStore(options);
   }
 
-  /** @param text the JSON of `value` @throws SlctError `too_large`, and errors of requests */
-  async put(value: Json, text: string, codec: Codec | undefined, options: TransferOptions): Promise<Reference> {
+  /** The first codec encodes it. @param text the JSON of `value` @throws SlctError `too_large`, and errors of requests */
+  async put(value: Json, text: string, { codecs: [codec], options = {}, recent }: Transfer): Promise<Reference> {
     checkSize(sizeOf(value, text));
     const binary = codec === undefined && isBytes(value);
     const plain = binary ? fromBase64(value.base64) : new TextEncoder().encode(text);
     const hash = await sha256(plain);
     const name = nameOf({ codec: codec?.name, binary }, hash);
-    const recent = this.#recent.get(name);
+    const last = recent?.get(name);
     // The other call may have had another signal or less patience, so its failure is not this one's.
-    const known = recent && this.#nowMs() - recent.atMs < recentMsMax && (await recent.reference.catch(() => false));
+    const known = last && this.#nowMs() - last.atMs < recentMsMax && (await last.reference.catch(() => false));
     if (typeof known === "object") return known;
     const upload = async (): Promise<Reference> => {
       const bytes = codec ? await codec.encode(text) : plain;
@@ -67,11 +71,11 @@ export class ValueStore {
       const form = codec ? { codec: codec.name } : binary ? { binary } : { begins: beginningOf(text) };
       return { $slct, bytes: bytes.length, ...form };
     };
-    return this.#remember(name, upload());
+    return this.#remember(recent, name, upload());
   }
 
   /** @throws SlctError `bad_answer` if the object is damaged or no codec reads it; errors of requests */
-  async get(reference: Reference, codecs: Codecs, options: TransferOptions): Promise<Json> {
+  async get(reference: Reference, { codecs, options = {}, recent }: Transfer): Promise<Json> {
     const { $slct: key, binary } = reference;
     const codec = reference.codec === undefined ? undefined : codecNamed(codecs, reference.codec);
     const bytes = await this.#routes.download(reference, options);
@@ -82,7 +86,7 @@ export class ValueStore {
       const text = codec ? await codec.decode(bytes) : binary ? undefined : new TextDecoder().decode(bytes);
       const value = text === undefined ? bytesOf(bytes) : (JSON.parse(text) as Json);
       const plainHash = codec ? await sha256(new TextEncoder().encode(text)) : hash;
-      void this.#remember(nameOf(reference, plainHash), Promise.resolve(reference));
+      void this.#remember(recent, nameOf(reference, plainHash), Promise.resolve(reference));
       return value;
     } catch (cause) {
       const details = codec ? { Codec: codec.name } : {};
@@ -91,11 +95,12 @@ export class ValueStore {
     }
   }
 
-  #remember(name: string, reference: Promise<Reference>): Promise<Reference> {
-    this.#recent.delete(name);
-    this.#recent.set(name, { reference, atMs: this.#nowMs() });
-    const [oldest] = this.#recent.keys();
-    if (this.#recent.size > recentMax && oldest !== undefined) this.#recent.delete(oldest);
+  #remember(recent: RecentValues | undefined, name: string, reference: Promise<Reference>): Promise<Reference> {
+    if (recent === undefined) return reference;
+    recent.delete(name);
+    recent.set(name, { reference, atMs: this.#nowMs() });
+    const [oldest] = recent.keys();
+    if (recent.size > recentMax && oldest !== undefined) recent.delete(oldest);
     return reference;
   }
 }

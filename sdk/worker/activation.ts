@@ -81,6 +81,7 @@ export async function activate(state: StateOut, holder: Holder, runtime: Runtime
   const outbox = await openOutbox(state.ID, admitted.data, holder);
   const runner =
     runtime.take(state.ID, life, data.turn) ?? (await open(admitted.state, admitted.data, holder, runtime));
+  runtime.shareValues(holder, runner);
   // A run without a version has got one now.
   if (data.version === "") holder.subject = subjectOf(state.ID, runner.run.origin.process.version);
   return new Activation({ outbox, ...admitted }, runner, holder, runtime).run(life);

@@ -11,6 +11,7 @@ import { checked } from "../values/channel.js";
 import { systemClock } from "../client/clock.js";
 import { durationMs, type Duration } from "../values/duration.js";
 import { Failure, isSlctError, SlctError } from "../values/errors.js";
+import { bytesReplacer, withBytesRevived } from "../values/json.js";
 import { processId, type ProcessRef } from "../values/reference.js";
 import { external, type MessageRef } from "../values/start.js";
 import { clientOf, type Connection } from "./connection.js";
@@ -125,7 +126,8 @@ function waitOf({ headers }: Request, { searchParams }: URL, fallback: Duration)
 }
 
 /** @throws SlctError `invalid_value` */
-async function inputOf(body: Json, { accepts: schema }: Handlers[string]): Promise<Json> {
+async function inputOf(json: Json, { accepts: schema }: Handlers[string]): Promise<Json> {
+  const body = withBytesRevived(json) as Json;
   return schema === undefined ? body : ((await checked(schema, body, { what: "the input" })) as Json);
 }
 
@@ -143,7 +145,8 @@ async function bodyOf(request: Request): Promise<Json> {
 /** The result, or 202 with the path where it will be. */
 async function answer(client: Client, { id, location }: Called, wait: number, signal: AbortSignal): Promise<Response> {
   try {
-    return Response.json((await client.result(id, { wait, signal })) ?? null);
+    const text = JSON.stringify((await client.result(id, { wait, signal })) ?? null, bytesReplacer);
+    return new Response(text, { headers: { "content-type": "application/json" } });
   } catch (error) {
     if (!isSlctError(error, "not_ready")) throw error;
     const { Status } = error.details;

@@ -13,6 +13,7 @@ import type { Runner } from "../process/runner.js";
 import type { Settings } from "../process/settings.js";
 import type { Interceptor } from "../process/interceptor.js";
 import { Experience } from "../session/experience.js";
+import type { RecentValues } from "../values/value-store.js";
 import type * as web from "../values/web.js";
 import type { Logger, Subject } from "./logger.js";
 import type { MetricsRegister } from "./metrics.js";
@@ -83,6 +84,7 @@ export class Runtime {
   /** The oldest first. */
   readonly #kept = new Map<string, Kept>();
   readonly #keptMax: number;
+  readonly #recent = new WeakMap<Reader | Runner, RecentValues>();
   readonly #readBytesMax: (id: string) => number | undefined;
 
   /** @param worker the name under which it holds runs */
@@ -124,10 +126,24 @@ export class Runtime {
       this.warn(`run ${holder.subject.processId} waits for the store of large values: ${message}`, `store ${message}`);
     const { codecs } = this;
     const readBytesMax = this.#readBytesMax(holder.subject.processId);
-    return withGetter({ codecs, ...storesOf(holder.client), readBytesMax }, "options", () => ({
+    const recent = this.#recentOf(holder);
+    return withGetter({ codecs, ...storesOf(holder.client), readBytesMax, recent }, "options", () => ({
       signal: holder.signal,
       ...(isPatient && { timeoutMs: Infinity, onRetry }),
     }));
+  }
+
+  /** A run that stays in memory does not download its large values again, so its next holder must learn their keys. */
+  shareValues(holder: Reader, runner: Runner): void {
+    const recent = this.#recentOf(holder);
+    for (const [name, known] of this.#recent.get(runner) ?? []) if (!recent.has(name)) recent.set(name, known);
+    this.#recent.set(runner, recent);
+  }
+
+  #recentOf(holder: Reader): RecentValues {
+    const recent = this.#recent.get(holder) ?? (new Map() as RecentValues);
+    this.#recent.set(holder, recent);
+    return recent;
   }
 
   keep(id: string, runner: Runner, life: string): void {

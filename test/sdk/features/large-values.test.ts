@@ -63,13 +63,14 @@ describe.each([
   test("a signal, a request, its answer, a promise and the first signal of a run are large", async () => {
     const { cluster, client, deploy, sent } = stage({}, coding);
     const requests = { swap: { input: typed<string>(), output: typed<Uint8Array>() } };
-    const desk = workflow("desk", { version: 1, requests, vars: typed<{ token: string }>() }, async (p) => {
-      const signals = [await p.inbox("note"), await p.inbox("note")];
+    const signals = { note: typed<unknown>() };
+    const desk = workflow("desk", { version: 1, signals, requests, vars: typed<{ token: string }>() }, async (p) => {
+      const notes = [await p.inbox("note"), await p.inbox("note")];
       const asked = await p.request("swap");
       asked.reply(bytes(3));
       const promise = p.promise();
       p.vars.token = promise.id;
-      return brief([signals, asked.value, await promise]);
+      return brief([notes, asked.value, await promise]);
     });
     deploy({ workflows: [desk] });
     await client.startAndTell(desk, undefined, "note", text("a"), { id: "1" });
@@ -165,6 +166,26 @@ test("the example of the manual", async () => {
   await startSummary(client, file);
   await cluster.untilQuiescent();
   expect(brief(await readSummary(client))).toBe(brief(text("s", 0.5)));
+});
+
+test("runs with the same values upload their own, and a run that stays in memory uploads each once", async () => {
+  const { cluster, client, deploy, sent } = stage({ alwaysReplay: false });
+  const job = workflow("job", { version: 1 }, async (p, _: string) => {
+    const made = await p.step("make", () => text("m", 0.5));
+    await p.sleep("1m");
+    return made;
+  });
+  deploy({ workflows: [job] });
+  for (const uploads of [2, 4]) {
+    await cluster.complete((await client.start(job, text("i", 0.5))).result());
+    expect(sent.uploads).toBe(uploads);
+  }
+});
+
+test("a short list with too many items for a request goes to the store", async () => {
+  const { cluster, client, deploy } = stage();
+  deploy({ workflows: [echo] });
+  expect(await cluster.complete((await client.start(echo, Array(60_000).fill(1))).result())).toHaveLength(60_000);
 });
 
 test("a limit takes its key from a large input, also of a start by name", async () => {

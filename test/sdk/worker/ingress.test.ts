@@ -50,6 +50,7 @@ const mail = service(
   { version: 1 },
   {
     welcome: accepts(address, async (p, { to }) => p.step("send", () => `${sent.push(to)} sent`)),
+    reverse: (_, bytes: Uint8Array) => Promise.resolve(bytes.toReversed()),
     ping: async (p) => (await p.sleep("1h"), "pong"),
     digest: async (p, n: number) => Number(await p.call(account.of("alice").add, n)) + 1,
   },
@@ -98,6 +99,11 @@ describe("R4 a handler is called by HTTP", () => {
     expect(await post("/account/alice/add", 5)).toMatchObject({ status: 200, body: 5 });
     expect(await post("/account/b%2Fob/add", 7)).toMatchObject({ status: 200, body: 7 });
     expect(await post("/account/alice/add", 1)).toMatchObject({ status: 200, body: 6 });
+  });
+
+  test("with bytes, in their form for JSON", async () => {
+    const { body } = await post("/mail/reverse", { $slct: "bytes", base64: "AQID" });
+    expect(body).toEqual({ $slct: "bytes", base64: "AwIB" });
   });
 
   test("W42 R6 once under one idempotency key, for each handler of each key", async () => {
