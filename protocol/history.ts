@@ -14,6 +14,8 @@ export type HistoryLink = {
   readonly chan: string;
   /** The key of the entry. */
   readonly last: string;
+  /** How many entries the channel had with this one, unless two turns were being started at once. */
+  readonly count: number;
   /** The messages have at most this size. */
   readonly bytes: number;
 };

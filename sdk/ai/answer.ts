@@ -6,8 +6,8 @@
 import type { UIMessageChunk } from "ai";
 import { inboxChannel } from "../../protocol/names.js";
 import type { RunOut } from "../../protocol/runs.js";
-import type { Client } from "../client.js";
-import { Chunks, type Turn } from "./chunks.js";
+import type { Client, Published } from "../client.js";
+import { Chunks, withoutVoid, type Turn } from "./chunks.js";
 import { approvalInbox } from "./names.js";
 import type { Asking } from "./progress.js";
 
@@ -17,6 +17,9 @@ export interface Piece {
   readonly blockers: readonly Asking[];
 }
 
+type Value = Published<UIMessageChunk>;
+
+export const stopReason = "stopped by the user";
 /** The error of a run may have details that are not for the user. */
 const failed = "The answer has failed.";
 const paused = "The answer is held up by a fault on the server.";
@@ -26,12 +29,12 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
   const left = new AbortController();
   const signal = AbortSignal.any([given, left.signal]);
   const chunks = new Chunks(turn);
-  const values = client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal });
+  const values = valuesOf(client, turn, signal);
   const halted = client.getRun(turn.runId, { until: "ended", wait: Infinity, values: "none", signal });
   halted.catch(() => undefined);
   try {
     yield { chunk: chunks.first, blockers: [] };
-    for (let count = 0; ; count++) {
+    for (let count = 0; ;) {
       const arrived = new AbortController();
       const { blockers } = chunks;
       const next = await Promise.race([
@@ -43,15 +46,33 @@ export async function* follow(client: Client, turn: Turn, given: AbortSignal): A
       if (next === "blocked") return;
       if (next === "paused") return void (yield { chunk: { type: "error", errorText: paused }, blockers: [] });
       if (next.done) break;
+      count = next.value.offset + 1;
       const chunk = chunks.next(next.value.value);
       if (chunk) yield { chunk, blockers: chunks.blockers };
     }
-    const { Status } = await halted;
-    const hasFailed = Status === "failed" || Status === "terminated";
+    const run = await halted;
+    // A limit cancels the run that it drops or replaces.
+    const isDropped = run.Status === "cancelled" && countOf(run) === 0 && run.Error?.Message !== stopReason;
+    const hasFailed = run.Status === "failed" || run.Status === "terminated" || isDropped;
     for (const chunk of chunks.last(hasFailed ? failed : undefined)) yield { chunk, blockers: [] };
   } finally {
     left.abort();
   }
+}
+
+/** What the stream has now, without what is void. */
+export async function publishedSoFar(client: Client, { runId }: Turn, signal: AbortSignal): Promise<Value[]> {
+  const values: Value[] = [];
+  for await (const value of client.subscribe<UIMessageChunk>(runId, "ui", { signal, follow: false }))
+    values.push(value);
+  return withoutVoid(values);
+}
+
+async function* valuesOf(client: Client, turn: Turn, signal: AbortSignal): AsyncGenerator<Value> {
+  const values = await publishedSoFar(client, turn, signal);
+  yield* values;
+  const { offset = -1, run } = values.at(-1) ?? {};
+  yield* client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal, from: offset + 1, run });
 }
 
 export const inboxOf = ({ toolCallId }: Asking) => approvalInbox + toolCallId;

@@ -2,6 +2,7 @@
  * Turns the values of the stream `ui` into the chunks that a page gets: one message that always has a proper end. No I/O.
  */
 import type { UIMessageChunk } from "ai";
+import { supersedes, type Provenance } from "../../protocol/streams.js";
 import { pieceType } from "./names.js";
 import { answerId } from "./posts.js";
 import { Progress, type Asking } from "./progress.js";
@@ -14,6 +15,23 @@ export interface Turn {
   readonly hasEnded: boolean;
   /** It follows the ID of each approval, because a model may give its calls the same IDs in every turn. */
   readonly approvalSuffix: string;
+}
+
+/**
+ * Drops what a retry or a reset of the run has made void. An attempt that begins with `reset-step` takes back its
+ * predecessor by itself, and a page may have read that already, so both stay.
+ */
+export function withoutVoid<T extends Provenance & { readonly value: UIMessageChunk }>(values: readonly T[]): T[] {
+  const attempts = new Map<string, number>();
+  let kept: T[] = [];
+  for (const later of values) {
+    const isAgain = later.attempt > (attempts.get(later.step) ?? Infinity) && later.value.type !== "reset-step";
+    // Workers of 0.2.0 name no step.
+    if (later.step !== "" && (isAgain || later.voids)) kept = kept.filter((earlier) => !supersedes(later, earlier));
+    attempts.set(later.step, later.attempt);
+    kept.push(later);
+  }
+  return kept;
 }
 
 export class Chunks {

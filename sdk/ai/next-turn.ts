@@ -4,15 +4,16 @@
 import type { UIMessage } from "ai";
 import type { Json } from "../../protocol/answers.js";
 import { edited, type Edit, type HistoryLink, type Message } from "../../protocol/history.js";
-import { valueBytesMax } from "../../protocol/large-values.js";
-import { extendHistory, historyOption, journalOf, newHistory } from "../client/histories.js";
+import { valueBytesMax, type Escaped } from "../../protocol/large-values.js";
+import type { Seen } from "../../protocol/summary.js";
+import { extendHistory, historyOption, isAtEnd, journalOf, newHistory } from "../client/histories.js";
 import { isSlctError } from "../values/errors.js";
 import { restore, store } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
-import { sizeOf, sizeText } from "../values/size.js";
+import { sizeOf, sizeText, survey } from "../values/size.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
-import type { Ask } from "./posts.js";
+import { noTurn, type Ask } from "./posts.js";
 import { hasWorkerForHistories, shownAnswer, storedAnswer } from "./stored-answer.js";
 import { shownPart, type StoredMessage, type StoredPart } from "./told.js";
 import { endTurn, linkOf, messagesOf, numberText, prefixOf, turnsMax, turnsOf, type Chat } from "./turns.js";
@@ -32,6 +33,9 @@ const crampedBytesMax = 2 * 1024 * 1024;
 /** The history is a value. The outputs of tools leave room in it for the messages of the user. */
 const answersBytesMax = valueBytesMax - 8 * 1024 * 1024;
 
+/** A request may have one JSON value for each 6 characters, and 64 levels. */
+const [partValuesMax, charactersOfValue, partDepthMax] = [1000, 6, 50];
+
 /** Starts a turn, once for each name. */
 export async function ask(chat: Chat, post: Ask): Promise<void> {
   const { client, workflow, key, signal } = chat;
@@ -40,7 +44,7 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
   const last = await lastSeen(chat, post.seen);
   if (last === "outdated") {
     if (await hasStarted()) return;
-    throw new Refusal(409, "This chat has messages that this page does not show. Load it again.");
+    throw new Refusal(409, "This page does not show the chat as it is now. Load it again.");
   }
   const number = (last?.number ?? 0) + 1;
   if (number > turnsMax) throw new Refusal(413, `A chat can have at most ${turnsMax} turns. Begin a new one.`);
@@ -64,12 +68,12 @@ export async function ask(chat: Chat, post: Ask): Promise<void> {
 async function lastSeen(chat: Chat, seen: Ask["seen"]): Promise<Turn | "outdated" | undefined> {
   const { client, signal } = chat;
   for (const name of seen ?? []) {
-    const [turn] = await turnsOf(chat, { turn: name });
+    const [turn] = name === noTurn ? [] : await turnsOf(chat, { turn: name });
     if (turn === undefined) continue;
     return (await client.hasState(prefixOf(chat) + numberText(turn.number + 1), { signal })) ? "outdated" : turn;
   }
   const last = (await turnsOf(chat)).at(-1);
-  return last !== undefined && seen !== undefined ? "outdated" : last;
+  return seen === undefined || (last === undefined && seen.includes(noTurn)) ? last : "outdated";
 }
 
 async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask): Promise<Input> {
@@ -77,22 +81,14 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
   const seen = await endTurn(chat, last);
   const link = linkOf(seen);
   const before = link ? undefined : await messagesOf(chat, seen);
-  const shown = await shownAnswer(chat, last);
-  const needsJournal = link === undefined || shown.announcers.size > 0 || shown.hasFailedCall;
-  const journal = needsJournal ? await journalOf(access, seen, { signal }) : [];
   const bytesBefore = link?.bytes ?? sizeOf(before ?? []);
-  const hasNewWorker = link !== undefined || hasWorkerForHistories(journal);
-  const told = await storedAnswer(chat, shown, journal);
-  // Without what the model was told, the answer has only notes in place of long outputs.
-  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || (hasNewWorker && (await canGrow(chat)));
-  const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
-  const answer = await fitted(chat, kept, answersBytesMax - bytesBefore);
+  const { answer, hasNewWorker } = await answerOf(chat, last, seen, bytesBefore);
   const question = stored(message);
   const edit: Edit = { added: [answer, question], removed };
   const bytes = bytesBefore + sizeOf(edit.added);
   // A callback may go to a program that cannot read from the service.
   const isCalled = chat.options.callback !== undefined;
-  if (link && bytes <= valueBytesMax && !isCalled)
+  if (link && bytes <= valueBytesMax && !isCalled && (await isAtEnd(access, link, { signal })))
     return { messages: [question], link: await extendHistory(access, { ...link, bytes }, edit, { signal }) };
 
   const messages = edited(before ?? (await messagesOf(chat, seen)), edit);
@@ -101,9 +97,23 @@ async function inputAfter(chat: Chat, last: Turn, { message, removed = [] }: Ask
     throw new Refusal(413, `A chat can have at most ${sizeText(valueBytesMax)}. Remove messages, or begin a new one.`);
   const isWorthIt = size > (hasNewWorker ? copiedBytesMax : unstoredBytesMax);
   if (!isWorthIt || isCalled || !(await access.requester.has("endedOwners", { signal }))) return { messages };
-  const end = { ...(link ?? (await newHistory(access, prefixOf(chat), last.runId, { signal }))), bytes: size };
-  const rest = link ? edit : { added: messages, removed: [] };
-  return { messages: [question], link: await extendHistory(access, end, rest, { signal }) };
+  const end = { ...(await newHistory(access, prefixOf(chat), last.runId, { signal })), bytes: size };
+  return { messages: [question], link: await extendHistory(access, end, { added: messages, removed: [] }, { signal }) };
+}
+
+/** The answer of a turn as the chat keeps it, and whether its worker could read a history. */
+async function answerOf(chat: Chat, turn: Turn, seen: Seen, bytesBefore: number) {
+  const { access, signal } = chat;
+  const hasLink = linkOf(seen) !== undefined;
+  const shown = await shownAnswer(chat, turn);
+  const isPlain = hasLink && seen.status === "completed" && !shown.needsJournal;
+  const journal = isPlain ? [] : await journalOf(access, seen, { signal });
+  const hasNewWorker = hasLink || hasWorkerForHistories(journal);
+  const told = await storedAnswer(chat, shown, journal);
+  // Without what the model was told, the answer has only notes in place of long outputs.
+  const hasRoom = bytesBefore + sizeOf(stored(told)) <= crampedBytesMax || (hasNewWorker && (await canGrow(chat)));
+  const kept = hasRoom ? told : { ...told, parts: shown.message.parts };
+  return { answer: await fitted(chat, kept, answersBytesMax - bytesBefore), hasNewWorker };
 }
 
 /** Whether the nodes can take a chat that does not fit into a request: as a history, or as one large value. */
@@ -125,10 +135,23 @@ async function fitted({ access, signal }: Chat, answer: StoredMessage, bytesLeft
     const bytes = sizeOf(part);
     const isStorable = bytes <= unstoredBytesMax || (await access.store.exists({ signal }));
     const fits = bytes <= copiedBytesMax || (bytes <= bytesLeft && isStorable);
-    kept.push(fits ? part : (noteFor(part as StoredPart, bytes) as Json));
+    kept.push(fits ? lightened(part) : (noteFor(part as StoredPart, bytes) as Json));
     bytesLeft -= fits ? bytes : 0;
   }
   return { ...head, parts: kept };
+}
+
+/** The service limits the number and the depth of the JSON values in a request. As text, a part has one value. */
+function lightened(part: Json): Json {
+  const json = JSON.stringify(part);
+  const { values, hasNewForm } = survey(part);
+  const isHeavy = values > Math.max(partValuesMax, json.length / charactersOfValue) || depthOf(part) > partDepthMax;
+  return isHeavy && !hasNewForm ? ({ $slct: "escaped", json } satisfies Escaped) : part;
+}
+
+function depthOf(value: Json): number {
+  if (typeof value !== "object" || value === null) return 0;
+  return 1 + Object.values(value).reduce((deepest: number, member) => Math.max(deepest, depthOf(member)), 0);
 }
 
 function noteFor(part: StoredPart, bytes: number): StoredPart {

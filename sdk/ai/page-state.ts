@@ -3,7 +3,7 @@
  * has removed. No I/O. It runs in a browser.
  */
 import type { UIMessage } from "ai";
-import { answerId, isAnswerId, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.js";
+import { answerId, isAnswerId, noTurn, seenMax, turnOfAnswer, type Ask, type ChatOut } from "./posts.js";
 
 export class PageState {
   /** The turns that may be the last, the newest first. Undefined until the server has told one. */
@@ -11,15 +11,18 @@ export class PageState {
   /** The messages that the page has shown, and those that it has only loaded. */
   #shown: ReadonlySet<string> = new Set();
   #loaded: readonly string[] = [];
+  /** The last turn, until the page has read its answer, and the ID of the message that this page has asked in it. */
+  #cut: string | undefined;
+  #question: string | undefined;
 
   /** Null if the chat has none. Undefined if that is not known. */
   get lastTurn(): string | null | undefined {
-    return this.#seen && (this.#seen[0] ?? null);
+    return this.#seen && (this.#seen[0] || null);
   }
 
   /** @param isForPage the application gets the messages */
   onLoad({ turn, messages }: ChatOut, isForPage: boolean): void {
-    this.#seen = turn === null ? [] : [turn];
+    this.#seen = [turn ?? noTurn];
     if (!isForPage) return;
     this.#shown = new Set();
     this.#loaded = messages.map(({ id }) => id);
@@ -27,7 +30,25 @@ export class PageState {
 
   /** The page has begun to show the answer of this turn. */
   onAnswer(turn: string): void {
+    this.#cut = turn;
     this.#shown = new Set([...this.#shown, answerId(turn)]);
+  }
+
+  /** The page has read that answer to its end, or to its requests for approval. */
+  onEnd(turn: string): void {
+    if (this.#cut === turn) this.#cut = undefined;
+  }
+
+  /**
+   * The turn before the new message, if the page may lack something of its answer and the user has not removed that.
+   * @param messages those of the page, with the new one at their end
+   */
+  behindIn(messages: readonly UIMessage[]): string | undefined {
+    const last = messages.findLast(({ role }) => role === "assistant");
+    if (last !== undefined && (isUnfinished(last) || last.id === answerId(this.#cut ?? "")))
+      return turnOfAnswer(last.id);
+    const lacksAnswer = this.#cut !== undefined && !this.#shown.has(answerId(this.#cut));
+    return lacksAnswer && messages.at(-2)?.id === this.#question ? this.#cut : undefined;
   }
 
   /** @param messages those of the page, with the new one at their end */
@@ -37,12 +58,15 @@ export class PageState {
     const first = this.#loaded.findIndex((id) => ids.has(id));
     const known = new Set([...this.#loaded.slice(Math.max(first, 0)), ...this.#shown]);
     const removed = [...known].filter((id) => !ids.has(id));
-    return { seen: this.#seen ?? lastAnswerIn(messages), ...(removed.length > 0 && { removed }) };
+    // A page that shows no earlier message need not know that its chat has expired.
+    const seen = this.#seen && messages.length === 1 ? [...this.#seen.slice(1 - seenMax), noTurn] : this.#seen;
+    return { seen: seen ?? lastAnswerIn(messages), ...(removed.length > 0 && { removed }) };
   }
 
   /** The server has started the turn. */
   onStarted(turn: string, messages: readonly UIMessage[]): void {
     this.#seen = [turn];
+    [this.#cut, this.#question] = [turn, messages.at(-1)?.id];
     this.#shown = new Set(messages.map(({ id }) => id));
     this.#loaded = [];
   }
@@ -57,11 +81,11 @@ export class PageState {
 /** For a page whose messages come from elsewhere, such as its server's HTML. A later question may have started a turn. */
 function lastAnswerIn(messages: readonly UIMessage[]): string[] | undefined {
   const before = messages.at(-2);
-  return before !== undefined && isAnswerId(before.id) ? [turnOfAnswer(before.id)] : undefined;
+  return before !== undefined && isAnswerId(before.id) ? [turnOfAnswer(before.id), noTurn] : undefined;
 }
 
 /** Whether the page shows something of this answer as under way. */
-export function isUnfinished({ id, parts }: UIMessage): boolean {
+function isUnfinished({ id, parts }: UIMessage): boolean {
   const isOpen = (part: UIMessage["parts"][number]) =>
     "state" in part && part.state !== undefined && part.state !== "done" && !part.state.startsWith("output-");
   return isAnswerId(id) && parts.some(isOpen);

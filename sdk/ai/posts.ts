@@ -38,6 +38,8 @@ export interface Ask {
   readonly removed?: readonly string[] | undefined;
 }
 
+/** In {@link Ask.seen}: the chat may have no turn. */
+export const noTurn = "";
 /** The most turns in {@link Ask.seen}. */
 export const seenMax = 16;
 

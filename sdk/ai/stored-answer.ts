@@ -11,10 +11,12 @@ import type { Client } from "../client.js";
 import { codingOf, type Access } from "../client/access.js";
 import { read } from "../values/coding.js";
 import { restore } from "../values/json.js";
+import { publishedSoFar } from "./answer.js";
 import { Chunks, type Turn } from "./chunks.js";
 import { agentSteps, readsHistories } from "./names.js";
 import { answerId } from "./posts.js";
 import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js";
+import type { Answer } from "./types.js";
 
 export interface Reader {
   readonly client: Client;
@@ -26,20 +28,22 @@ export interface Shown {
   readonly message: UIMessage;
   /** By the ID of a tool call, the step that has published its output. */
   readonly announcers: ReadonlyMap<string, string>;
-  /** A model call has failed for good. */
-  readonly hasFailedCall: boolean;
+  /** It has an output, an approval or an error, of which the journal may say more. */
+  readonly needsJournal: boolean;
 }
 
 /** With these statuses a provider objects to the content of a request. */
 const refusalCodes: readonly unknown[] = ["400", "413", "415", "422"];
+/** Some providers use them for an account without money too. */
+const aboutAccount = /\b(credits?|billing|balance|quota|payment)\b/i;
 
 /** The answer as far as it is published now, with an end for all that is open in it. */
 export async function shownAnswer({ client, signal }: Reader, turn: Turn): Promise<Shown> {
   const chunks = new Chunks(turn);
   const [all, announcers] = [[chunks.first], new Map<string, string>()];
-  let hasFailedCall = false;
-  for await (const { value, step } of client.subscribe<UIMessageChunk>(turn.runId, "ui", { signal, follow: false })) {
-    if (value.type === "error" || value.type === "finish") hasFailedCall = value.type === "error";
+  let hasMore = false;
+  for (const { value, step } of await publishedSoFar(client, turn, signal)) {
+    hasMore ||= value.type === "error" || value.type === "tool-approval-request";
     const chunk = chunks.next(value);
     if (chunk) all.push(chunk);
     if (chunk?.type === "tool-output-available") announcers.set(chunk.toolCallId, step);
@@ -52,7 +56,7 @@ export async function shownAnswer({ client, signal }: Reader, turn: Turn): Promi
   });
   let message: UIMessage = { id: answerId(turn.name), role: "assistant", parts: [] };
   for await (message of readUIMessageStream({ stream }));
-  return { message, announcers, hasFailedCall };
+  return { message, announcers, needsJournal: hasMore || announcers.size > 0 };
 }
 
 export function hasWorkerForHistories(journal: readonly JournalEntry[]): boolean {
@@ -61,17 +65,25 @@ export function hasWorkerForHistories(journal: readonly JournalEntry[]): boolean
 }
 
 export async function storedAnswer(reader: Reader, shown: Shown, journal: JournalEntry[]): Promise<StoredMessage> {
-  const { message, announcers, hasFailedCall } = shown;
+  const { message, announcers } = shown;
   const byOp = new Map(journal.map((entry) => [entry.op, entry]));
+  const modelCalls = journal.filter(({ is }) => stepNameIn(is) === agentSteps.model);
+  const approvals = new Map(modelCalls.flatMap(providerApprovalsIn));
   const parts: StoredMessage["parts"] = [];
   for (const part of message.parts) {
     const hasOutput = isToolUIPart(part) && part.state === "output-available" && !part.providerExecuted;
     const source = hasOutput && byOp.get(opBefore(announcers.get(part.toolCallId) ?? ""));
     const toldToModel = source && (await toldIn(reader, source, part.output));
-    parts.push(toldToModel ? { ...part, toldToModel } : part);
+    const approvalOfModel = isToolUIPart(part) ? approvals.get(part.toolCallId) : undefined;
+    parts.push({ ...part, ...(toldToModel && { toldToModel }), ...(approvalOfModel && { approvalOfModel }) });
   }
-  const lastCall = journal.findLast(({ is }) => stepNameIn(is) === agentSteps.model);
-  return { ...message, parts, ...(hasFailedCall && isRefusal(lastCall) && { refusedByModel: true }) };
+  return { ...message, parts, ...(isRefusal(modelCalls.at(-1)) && { refusedByModel: true }) };
+}
+
+/** By the ID of a call, the ID under which the provider has asked for its approval. */
+function providerApprovalsIn(entry: JournalEntry): [string, string | undefined][] {
+  const { calls = [] } = (readAs(entry, "step")?.result?.value ?? {}) as Partial<Answer>;
+  return calls.map(({ shownId, providerApprovalId }) => [shownId, providerApprovalId]);
 }
 
 function opBefore(op: string): string {
@@ -96,6 +108,7 @@ async function toldIn(
 }
 
 function isRefusal(entry: JournalEntry | undefined): boolean {
-  const { code, details } = (entry && errorOf(entry)) ?? {};
+  const { code, details, message = "" } = (entry && errorOf(entry)) ?? {};
+  if (aboutAccount.test(message)) return false;
   return refusalCodes.includes(code) || (details as { readonly refused?: boolean } | undefined)?.refused === true;
 }

@@ -1,9 +1,10 @@
 /**
- * Turns the messages of a chat into what the model gets. A stored answer is what the page has shown, with two members that
+ * Turns the messages of a chat into what the model gets. A stored answer is what the page has shown, with members that
  * say where the model has seen something else.
  */
 import { convertToModelMessages, getToolName, isToolUIPart } from "ai";
 import type { JSONValue, ModelMessage, Tool, ToolResultPart, ToolSet, UIMessage } from "ai";
+import { isRecord } from "../values/options.js";
 import { plain } from "./plain.js";
 
 export type ModelOutput = ToolResultPart["output"];
@@ -11,6 +12,8 @@ export type ModelOutput = ToolResultPart["output"];
 export type StoredPart = UIMessage["parts"][number] & {
   /** Of a tool call: what the model got, if that is not the output itself. */
   readonly toldToModel?: ModelOutput;
+  /** Of a call that the provider runs: the ID under which it has asked for the approval. */
+  readonly approvalOfModel?: string;
 };
 
 export interface StoredMessage extends UIMessage {
@@ -30,7 +33,10 @@ const refusedOutput: ModelOutput = {
 export async function forModel(chat: readonly (ModelMessage | UIMessage)[], tools: ToolSet): Promise<ModelMessage[]> {
   const converted = withoutRefused(chat).map(async (message) =>
     "parts" in message
-      ? convertToModelMessages([message], { tools: tellingAgain(message, tools), ignoreIncompleteToolCalls: true })
+      ? convertToModelMessages([asMade(message)], {
+          tools: tellingAgain(message, tools),
+          ignoreIncompleteToolCalls: true,
+        })
       : [message],
   );
   return (await Promise.all(converted)).flat();
@@ -46,6 +52,7 @@ export function forPage(stored: StoredMessage): UIMessage {
 export function shownPart(stored: StoredPart): UIMessage["parts"][number] {
   const part = { ...stored };
   delete part.toldToModel;
+  delete part.approvalOfModel;
   return part;
 }
 
@@ -83,32 +90,52 @@ function toldOf(part: StoredPart): ModelOutput | undefined {
   return part.toldToModel ?? (isNote(output) ? asItIs(output) : undefined);
 }
 
+/** The parts as the model has made them. The page has other IDs of approvals, and the text of an input that is no JSON. */
+function asMade(message: StoredMessage): StoredMessage {
+  const madeOf = (part: StoredPart): StoredPart => {
+    if (!isToolUIPart(part)) return part;
+    const { approval, approvalOfModel: id } = part as StoredPart & typeof part;
+    const isMalformed = part.state === "output-error" && !isRecord(part.input);
+    const changes = { ...(isMalformed && { input: {} }), ...(approval && id && { approval: { ...approval, id } }) };
+    return { ...part, ...changes } as StoredPart;
+  };
+  return { ...message, parts: message.parts.map(madeOf) };
+}
+
 /**
  * Leaves out what was new in a request that the model has refused: all that followed its last words. Otherwise one file
- * that it cannot read would fail every later turn.
+ * that it cannot read would fail every later turn. After a second refusal in a row, its last answer is the suspect.
  */
 function withoutRefused(chat: readonly (ModelMessage | StoredMessage)[]): (ModelMessage | StoredMessage)[] {
   const kept: (ModelMessage | StoredMessage)[] = [];
-  let isRefused = false;
+  let refusals = 0;
   for (const message of chat.toReversed()) {
     if (!("parts" in message) || message.role === "system") {
       kept.push(message);
       continue;
     }
-    isRefused ||= message.refusedByModel === true;
-    if (isRefused && message.role === "user") continue;
-    const lastWords = message.parts.findLastIndex(({ type }) => type !== "step-start");
-    const lastStep = message.parts.findLastIndex(({ type }, at) => type === "step-start" && at < lastWords);
-    const parts = message.parts.map((part, at) => (isRefused && at > lastStep ? withoutLargeOutput(part) : part));
-    kept.push({ ...message, parts });
-    if (lastWords >= 0) isRefused = false;
+    if (message.refusedByModel) refusals += 1;
+    if (refusals > 0 && message.role === "user") continue;
+    kept.push(refusals === 0 ? message : { ...message, parts: withoutSuspects(message.parts, refusals) });
+    if (message.parts.some(({ type }) => type !== "step-start")) refusals = 0;
   }
   return kept.reverse();
 }
 
-function withoutLargeOutput(part: StoredPart): StoredPart {
-  if (!isToolUIPart(part) || part.state !== "output-available" || part.providerExecuted) return part;
-  const told = toldOf(part) ?? asItIs(part.output);
-  const isHarmless = told.type !== "content" && JSON.stringify(told).length <= harmlessLengthMax;
-  return isHarmless ? part : { ...part, toldToModel: refusedOutput };
+/** The calls of tools stay, so that the model knows what they have done. */
+function withoutSuspects(parts: readonly StoredPart[], refusals: number): StoredPart[] {
+  if (refusals > 1) return parts.filter(({ type }) => type !== "text" && type !== "file").map(withoutOutput);
+  const lastWords = parts.findLastIndex(({ type }) => type !== "step-start");
+  const lastStep = parts.findLastIndex(({ type }, at) => type === "step-start" && at < lastWords);
+  return parts.map((part, at) => (at > lastStep && !isHarmless(part) ? withoutOutput(part) : part));
+}
+
+function isHarmless(part: StoredPart): boolean {
+  const told = toldOf(part) ?? asItIs(isToolUIPart(part) ? part.output : null);
+  return told.type !== "content" && JSON.stringify(told).length <= harmlessLengthMax;
+}
+
+function withoutOutput(part: StoredPart): StoredPart {
+  const hasOutput = isToolUIPart(part) && part.state === "output-available" && !part.providerExecuted;
+  return hasOutput ? { ...part, toldToModel: refusedOutput } : part;
 }

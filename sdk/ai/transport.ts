@@ -4,7 +4,7 @@
  * It runs in a browser, so it imports only types from `ai`, and nothing from the rest of the SDK.
  */
 import type { ChatRequestOptions, ChatTransport, UIMessage, UIMessageChunk } from "ai";
-import { isUnfinished, PageState } from "./page-state.js";
+import { PageState } from "./page-state.js";
 import { keepAliveMs, lastEvent, turnOfAnswer, type ChatOut, type Decision, type Post } from "./posts.js";
 
 /** Options of a {@link DurableChatTransport}. */
@@ -17,6 +17,13 @@ export interface DurableChatTransportOptions {
   readonly outageMsMax?: number;
   /** `stop` of `useChat` also cancels the answer. A reload or a closed tab still does not. Default false. */
   readonly stopsModel?: boolean;
+}
+
+interface Posted {
+  /** The offset in the answer at which the page reads on. */
+  readonly from: number;
+  /** The turn before, if the page lacks something of its answer. */
+  readonly behind?: string | undefined;
 }
 
 interface OpenChat {
@@ -82,11 +89,11 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     const posted = chat.posted.then(() => this.#post({ chatId, headers }, post, messages));
     chat.posted = posted.catch(() => undefined);
     this.#stopAtAbort(options, () => posted.then(() => post.turn));
-    const { from } = await new Promise<{ from: number }>((resolve, reject) => {
+    const { from, behind } = await new Promise<Posted>((resolve, reject) => {
       abortSignal?.addEventListener("abort", () => reject(abortSignal.reason as Error));
       posted.then(resolve, reject);
     });
-    if (post.action === "ask") await this.#finishAnswer(options, options.messages);
+    if (behind !== undefined) await this.#finishAnswer(options, behind, options.messages);
     return this.#answer(options, post.turn, from);
   }
 
@@ -107,14 +114,15 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
     return chat;
   }
 
-  async #post(call: Call, post: Post, messages: readonly UIMessage[]): Promise<{ from: number }> {
+  async #post(call: Call, post: Post, messages: readonly UIMessage[]): Promise<Posted> {
     if (post.action !== "ask") return this.#json(call, "", post);
     const { state } = this.#chat(call.chatId);
     const ask = { ...post, ...state.claimsOf(messages) };
     try {
-      const response = await this.#json<{ from: number }>(call, "", ask);
+      const { from } = await this.#json<Posted>(call, "", ask);
+      const behind = state.behindIn(messages);
       state.onStarted(post.turn, messages);
-      return response;
+      return { from, behind };
     } catch (error) {
       if (!(error instanceof Refused)) state.onUnknown(ask);
       throw error;
@@ -126,12 +134,13 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
    * can only change the new answer, so this changes the page's own list. The next chunk makes the page show that. The answer
    * becomes a new object, because React does not draw a memoized component again for the same one.
    */
-  async #finishAnswer(call: Call, messages: readonly UIMessage[]): Promise<void> {
-    const last = messages.findLast(({ role }) => role === "assistant");
-    if (last === undefined || !isUnfinished(last)) return;
+  async #finishAnswer(call: Call, turn: string, messages: readonly UIMessage[]): Promise<void> {
     try {
-      const { parts } = await this.#json<UIMessage>(call, `?answer=${encodeURIComponent(turnOfAnswer(last.id))}`);
-      Reflect.set(messages, messages.indexOf(last), { ...last, parts });
+      const answer = await this.#json<UIMessage>(call, `?answer=${encodeURIComponent(turn)}`);
+      const at = messages.findIndex(({ id }) => id === answer.id);
+      if (at >= 0) Reflect.set(messages, at, { ...messages[at], parts: answer.parts });
+      else if (answer.parts.length > 0 && Object.isExtensible(messages))
+        (messages as UIMessage[]).splice(-1, 0, answer);
     } catch (error) {
       // The old turn may be deleted by now.
       if (!(error instanceof Refused)) throw error;
@@ -173,6 +182,7 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
   }
 
   #answer(call: Call, turn: string, from: number): ReadableStream<UIMessageChunk> {
+    const { state } = this.#chat(call.chatId);
     const cancelled = new AbortController();
     const abortSignal = AbortSignal.any([cancelled.signal, ...(call.abortSignal ? [call.abortSignal] : [])]);
     const read = (chunks: ReadableStreamDefaultController<UIMessageChunk>) =>
@@ -181,10 +191,13 @@ export class DurableChatTransport<Message extends UIMessage = UIMessage> impleme
         for await (const line of linesOf(response, onProgress)) {
           if (!line.startsWith("data: ")) continue;
           const data = line.slice("data: ".length);
-          if (data === lastEvent) return chunks.close();
+          if (data === lastEvent) {
+            state.onEnd(turn);
+            return chunks.close();
+          }
           chunks.enqueue(JSON.parse(data) as UIMessageChunk);
           from += 1;
-          if (from === 1) this.#chat(call.chatId).state.onAnswer(turn);
+          if (from === 1) state.onAnswer(turn);
         }
         throw new Error("the connection has closed before the end of the answer");
       });

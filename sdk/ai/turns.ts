@@ -16,7 +16,7 @@ import { read } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import { restore } from "../values/json.js";
 import type { ProcessRef } from "../values/reference.js";
-import { follow, inboxOf, waitsFor } from "./answer.js";
+import { follow, inboxOf, stopReason, waitsFor } from "./answer.js";
 import { Refusal } from "./asks.js";
 import type { Turn } from "./chunks.js";
 import type { ChatOut, Decision } from "./posts.js";
@@ -81,7 +81,7 @@ export async function decide({ client, signal }: Chat, turn: Turn, decisions: re
 }
 
 export async function stop({ client, signal }: Chat, turn: Turn): Promise<void> {
-  await client.cancel(turn.runId, "stopped by the user", { signal });
+  await client.cancel(turn.runId, stopReason, { signal });
 }
 
 /**

@@ -2,12 +2,13 @@
  * The requests about the history of a chat, and about the stored form of its turns. protocol/history.ts has the
  * format.
  */
+import type { BufferOut } from "../../protocol/answers.js";
 import { entriesOf, type Edit, type HistoryEntry, type HistoryLink } from "../../protocol/history.js";
 import { channelPath } from "../../protocol/paths.js";
 import type { JournalEntry } from "../../protocol/run.js";
 import type { Seen } from "../../protocol/summary.js";
 import { historyPage } from "../../runs/history.js";
-import { journalPages, seeRun, withInput } from "../../runs/states.js";
+import { get, journalPages, seeRun, withInput } from "../../runs/states.js";
 import { write } from "../values/coding.js";
 import { unless } from "../values/errors.js";
 import type { ReadPage } from "../values/histories.js";
@@ -28,7 +29,7 @@ export function pageReader(access: () => Access): ReadPage {
 }
 
 /** The history that an edit continues. A new one has no entry yet. */
-export type HistoryEnd = Pick<HistoryLink, "chan" | "bytes"> & { readonly last?: string };
+export type HistoryEnd = Pick<HistoryLink, "chan" | "count" | "bytes"> & { readonly last?: string };
 
 /** @param owner a run that keeps the history until a run with its link has started */
 export async function newHistory(
@@ -40,24 +41,35 @@ export async function newHistory(
   const chan = `${prefix}~history/${access.newSeed()}`;
   const body = { Buffer: entriesMax, Owner: owner };
   await serviceOf(access, options).request({ method: "PUT", path: channelPath(chan), body });
-  return { chan, bytes: 0 };
+  return { chan, count: 0, bytes: 0 };
+}
+
+/**
+ * Whether the link has the last entry of its history. If not, a later turn may have been deleted. A new run with the ID of
+ * that turn must not own the channel: the service would take it for a remnant of the deleted run, and empty it.
+ */
+export async function isAtEnd(access: Access, { chan, count }: HistoryLink, options: CallOptions): Promise<boolean> {
+  const query = { from: entriesMax };
+  const { Values } = await get<BufferOut>(serviceOf(access, options), channelPath(chan, "/buffer"), query);
+  return Values === count;
 }
 
 /** @throws SlctError `too_large`, and errors of requests */
 export async function extendHistory(
   access: Access,
-  { chan, last, bytes }: HistoryEnd,
+  { chan, last, count, bytes }: HistoryEnd,
   edit: Edit,
   options: CallOptions,
 ): Promise<HistoryLink> {
   let key = last;
-  for (const content of entriesOf(edit)) {
+  const contents = entriesOf(edit);
+  for (const content of contents) {
     const entry: HistoryEntry = { key: access.newSeed(), ...(key !== undefined && { after: key }), ...content };
     const body = { Data: await write(codingOf(access, options), entry) };
     await serviceOf(access, options).request({ method: "POST", path: channelPath(chan, "/send"), body });
     key = entry.key;
   }
-  return { $slct: "history", chan, last: key ?? "", bytes };
+  return { $slct: "history", chan, last: key ?? "", count: count + contents.length, bytes };
 }
 
 /** The run of a turn, with its input as it is stored. */

@@ -36,10 +36,12 @@ interface Setting extends Pick<ClientOptions, "codec" | "fetch"> {
   /** Whether the model responds to this request with the status 400. */
   readonly refuses?: (request: string) => boolean;
   readonly words?: readonly string[];
+  /** A silent call of the model comes first. */
+  readonly classifies?: boolean;
 }
 
 /** The model calls the tools that a message names after a `!`, all with the same IDs in each turn. */
-function app({ cluster = plain, agent, refuses, words = ["Done."], worker: more, ...own }: Setting = {}) {
+function app({ cluster = plain, agent, refuses, words = ["Done."], classifies, worker: more, ...own }: Setting = {}) {
   const requests: string[] = [];
   const model = new MockLanguageModelV4({
     doStream({ prompt }) {
@@ -49,7 +51,7 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], worker: more,
         throw new APICallError({ message: "no", url: "", requestBodyValues: {}, statusCode: 400 });
       const last = prompt.at(-1);
       const names = last?.role === "user" ? (JSON.stringify(last.content).match(/(?<=!)\w+/g) ?? []) : [];
-      const calls: Part[] = names.map((name, n) => call(`call_${n}`, name));
+      const calls: Part[] = names.map((name, n) => call(`call_${n}`, name, name === "malformed" ? '{"n":' : {}));
       const parts = calls.length > 0 ? [...calls, finish("tool-calls")] : [...say(...words), finish("stop")];
       return Promise.resolve({ stream: streamOf(parts) });
     },
@@ -61,6 +63,7 @@ function app({ cluster = plain, agent, refuses, words = ["Done."], worker: more,
     const chat = workflow("chat", { version }, async (p, messages: UIMessage[]) => {
       inputs.push(messages);
       if (JSON.stringify(messages.at(-1)).includes("a bug")) throw new TypeError("a bug");
+      if (classifies) await runAgent(p, { model, messages, prompt: "Classify this.", silent: true });
       return (await runAgent(p, { model, messages, ...changed })).text;
     });
     const processes = [chat, ...(more?.processes ?? [])];
@@ -155,6 +158,65 @@ test("what the model has refused stays in the chat, and out of later requests", 
   expect(partsOf(await open())).toEqual(partsOf(page));
 });
 
+test("a refused short output, a refusal in a silent call and a malformed call stay out of later requests", async () => {
+  const tools = { dump: tool({ inputSchema, execute: () => "poison" }) };
+  const refuses = (request: string) => request.includes("poison") || request.includes('"input":"');
+  const { open, requests } = app({ agent: { tools }, refuses, classifies: true });
+  const page = await open();
+  for (const text of ["poison", "!malformed", "!dump", "And?"]) await page.sendMessage({ text });
+  expect(page.error).toBeDefined();
+  await page.sendMessage({ text: "Are you there?" });
+  expect(partsOf(page).at(-1)).toBe("Done.");
+  expect(requests.at(-1)).toMatch(/!malformed.*"input":\{\}.*!dump.*its output is left out/);
+});
+
+test("outputs with very many JSON values reach the page and later turns without a store", async () => {
+  const digits = tool({ inputSchema, execute: () => Array.from({ length: 30_000 }, (_, n) => n % 10) });
+  const { open, requests } = app({ agent: { tools: { digits } } });
+  const page = await open();
+  for (const text of ["!digits !digits !digits", "Thanks"]) await page.sendMessage({ text });
+  expect([page.error, requests.at(-1)?.split("7,8,9]").length]).toEqual([undefined, 4]);
+  expect((await open()).messages).toEqual(page.messages);
+});
+
+test("a chat continues after its last turn was reset or deleted, and notices that it has expired", async () => {
+  const answer = long("word", 2400);
+  const { client, open, inputs } = app({ words: [answer] });
+  const first = await open();
+  for (const text of ["one", "two", "three", "four"]) await first.sendMessage({ text });
+  await client.deleteState("chat/ada/0004", { force: true });
+  for (const step of ["model", "start"]) {
+    await client.reset("chat/ada/0003", step);
+    await client.result("chat/ada/0003");
+  }
+  const page = await open();
+  await page.sendMessage({ text: "five" });
+  expect(partsOf(page)).toEqual(["one", "two", "three", "five"].flatMap((text) => [text, answer]));
+  expect(inputs.at(-1)).toEqual(page.messages.slice(0, -1));
+
+  for (const turn of [1, 2, 3, 4]) await client.deleteState(`chat/ada/000${turn}`, { force: true });
+  await page.sendMessage({ text: "six" });
+  expect(page.error?.message).toContain("Load it again");
+  page.messages = [];
+  await page.sendMessage({ text: "seven" });
+  expect(partsOf(page)).toEqual(["seven", answer]);
+});
+
+test("a page that has stopped reading before the first word gets that answer with its next message", async () => {
+  const { client, open, fetch: real } = app();
+  const fetch = async (url: string, init: RequestInit) => {
+    const response = await real(url, init);
+    if (typeof init.body === "string" && init.body.includes('"text":"one"')) void page.stop();
+    return response;
+  };
+  const page = await open({ fetch });
+  await page.sendMessage({ text: "one" });
+  expect(partsOf(page)).toEqual(["one"]);
+  await client.result("chat/ada/0001");
+  await page.sendMessage({ text: "two" });
+  expect(partsOf(page)).toEqual(["one", "Done.", "two", "Done."]);
+});
+
 test("the next message starts after a bug, and after a deployment that has left an approval without a worker", async () => {
   const agent = { tools: { pay: tool({ inputSchema, execute: () => "paid" }) }, toolApproval: () => "user-approval" };
   const { open, statuses, running, deploy } = app({ agent: agent as never });
@@ -192,7 +254,7 @@ test("the server follows what a page removes, and refuses a page that has not se
 
   for (const act of [() => old.regenerate(), () => old.sendMessage({ text: "late" })]) {
     await act();
-    expect(old.error?.message).toBe("This chat has messages that this page does not show. Load it again.");
+    expect(old.error?.message).toBe("This page does not show the chat as it is now. Load it again.");
   }
   const end = await open();
   end.messages = end.messages.slice(-2);

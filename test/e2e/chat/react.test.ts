@@ -121,7 +121,7 @@ test("an approval outlasts a new worker of its version, and gives way to a messa
 }, 120_000);
 
 test("an outdated tab is refused, and recovers by loading the chat or by a reload", async () => {
-  const refusal = "This chat has messages that this page does not show. Load it again.";
+  const refusal = "This page does not show the chat as it is now. Load it again.";
   const worker = startWorker(api);
   const web = await startWeb(api, { script });
   const [left, right] = await Promise.all([openTab(web, "tabs"), openTab(web, "tabs")]);

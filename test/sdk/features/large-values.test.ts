@@ -73,7 +73,7 @@ describe.each([
       return brief([notes, asked.value, await promise]);
     });
     deploy({ workflows: [desk] });
-    await client.startAndTell(desk, undefined, "note", text("a"), { id: "1" });
+    await client.startAndTell(desk, null, "note", text("a"), { id: "1" });
     const run = client.run(desk, "1");
     await client.tell(run.id, "note", { scan: bytes(4) });
     expect(brief(await cluster.complete(run.ask("swap", text("q"))))).toBe(brief(bytes(3)));
@@ -101,10 +101,10 @@ describe.each([
 
   test("the state of a loop grows past the size of a commit and shrinks, and a fork continues with it", async () => {
     const { cluster, client, deploy } = stage({}, coding);
-    const grow = workflow("grow", { version: 1 }, (p) =>
+    const grow = workflow("grow", { version: 1, signals: { word: typed<string>() } }, (p) =>
       p.loop<string[], unknown>([], async (pages, p) => {
         await p.step("ask", () => undefined);
-        const word = await p.inbox<string>("word");
+        const word = await p.inbox("word");
         if (word === "end") return p.done(brief(pages));
         return word === "drop" ? pages.slice(-1) : [...pages, text(word, 1.25)];
       }),
