@@ -46,7 +46,7 @@ export const tiers: readonly Tier[] = [
     runs: "background",
     paths: [
       ...below("sdk", "takeover/everywhere", "programs/programs", "takeover/takeover"),
-      ...["raft/seeds", "select/seeds", "sim/seeds", "e2e/sim"],
+      ...["bench/counts", "raft/seeds", "select/seeds", "sim/seeds", "e2e/sim"],
       ...below("scenarios", "faults", "partitions"),
       ...below("cluster/log", "log-crash", "log-failed-write"),
       ...below(

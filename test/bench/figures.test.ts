@@ -72,7 +72,7 @@ describe("targets", () => {
   test("of workflows are judged only with a peer", () => {
     const rows = (values: Figure["values"]) => judgedRows([of("workflows", "W1 one step, c=64, 3 nodes", values)]);
     expect(rows({ perSecond: 200 })).toEqual([]);
-    expect(rows({ ratio: 2, peerPerSecond: 100 })).toEqual([expect.stringMatching(/W1, 3 nodes.*missed by 20 %/)]);
+    expect(rows({ ratio: 2.4, peerPerSecond: 100 })).toEqual([expect.stringMatching(/W1, 3 nodes.*missed by 20 %/)]);
   });
 });
 

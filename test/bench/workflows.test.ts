@@ -3,20 +3,40 @@ import { WrongAnswer } from "../../tools/bench/load/workload.js";
 import { parseOptions } from "../../tools/bench/options.js";
 import { growth } from "../../tools/bench/runs/kept-runs.js";
 import { multiples } from "../../tools/bench/runs/workflows.js";
-import { advance, type Engine } from "../../tools/bench/workflows/engine.js";
+import {
+  advance,
+  childPageLength,
+  stepPageLength,
+  type Engine,
+  type Input,
+} from "../../tools/bench/workflows/engine.js";
 import { measureRound } from "../../tools/bench/workflows/round.js";
 import { workflowLoads } from "../../tools/bench/workflows/workloads.js";
 
 /** An engine in memory that applies each step and each signal `times` times. */
 function engine(times: number): Engine {
   const after = (seed: number, steps: number) => Array.from({ length: steps * times }).reduce<number>(advance, seed);
+  const each = (_: string, { seed, count }: Input) =>
+    Promise.resolve(Array.from({ length: count }, (_, n) => after(seed + n, 1)));
+  const inPages =
+    (length: number) =>
+    (_: string, { seed, count }: Input) =>
+      Promise.resolve(after(seed, count) + count * times * length);
+  const queued = new Map<string, number>();
   return {
     nodePids: [],
     workerPid: process.pid,
     failed: new Promise(() => undefined),
     stop: () => Promise.resolve(),
     chain: (_, { seed, count }) => Promise.resolve(after(seed, count)),
-    fanOut: (_, { seed, count }) => Promise.resolve(Array.from({ length: count }, (_, n) => after(seed + n, 1))),
+    fanOut: each,
+    atOnce: each,
+    inTurn: inPages(childPageLength),
+    paged: inPages(stepPageLength),
+    queue: {
+      add: (id, seed) => Promise.resolve(queued.set(id, after(seed, 1))),
+      result: (id) => Promise.resolve(queued.get(id)),
+    },
     signalled: (_, { seed, signal }) => Promise.resolve(seed + signal * times),
   };
 }

@@ -212,5 +212,5 @@ function positive(flag: string, text: string): number {
 }
 
 export function isChosen(name: string, only: readonly string[]): boolean {
-  return only.length === 0 || only.some((part) => name.includes(part));
+  return only.length === 0 || only.some((part) => name.includes(/^W\d+$/.test(part) ? `${part} ` : part));
 }

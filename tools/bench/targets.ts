@@ -43,7 +43,7 @@ const workflowTargets = [1, 3].map(nodesText).flatMap((where) =>
 
 const targets: Readonly<Record<string, Target>> = {
   ...Object.fromEntries(workflowTargets),
-  W7: {
+  M1: {
     measure: "memory of a node at a million finished runs of ten steps, against half a million",
     figure: "kept finished runs, 1 node, each of 1000000",
     bounds: [limit("heapRatio", "× the heap", "", 1.1), limit("ownRatio", "× the anonymous RSS", "", 1.1)],

@@ -1,9 +1,17 @@
 /** The measured workflows in DBOS: `node dbos-worker.js HOME`, where HOME has its package. A failed run ends this process. */
-import { advance, type Input, type Programs } from "../workflows/engine.js";
+import {
+  advance,
+  childPageLength,
+  pageAfter,
+  pagedResult,
+  queueConcurrency,
+  stepPageLength,
+} from "../workflows/engine.js";
+import type { Input, Page, Programs, Queue } from "../workflows/engine.js";
 import { packagesIn } from "./packages.js";
 
 export interface Order {
-  readonly program: keyof Programs;
+  readonly program: Exclude<keyof Programs, "queue"> | keyof Queue;
   readonly id: string;
   readonly input: unknown;
 }
@@ -23,7 +31,12 @@ interface Sdk {
   setConfig(config: object): void;
   launch(): Promise<void>;
   registerWorkflow<I>(body: Workflow<I>, options: { name: string }): Workflow<I>;
-  startWorkflow<I>(workflow: Workflow<I>, options?: { workflowID: string }): (input: I) => Promise<Handle>;
+  startWorkflow<I>(
+    workflow: Workflow<I>,
+    options?: { workflowID: string; queueName?: string },
+  ): (input: I) => Promise<Handle>;
+  registerQueue(name: string, options: { globalConcurrency: number; minPollingIntervalMs: number }): Promise<unknown>;
+  getResult(id: string, options: { pollingIntervalMs: number }): Promise<unknown>;
   runStep<T>(body: () => Promise<T>, options: { name: string }): Promise<T>;
   send(id: string, value: number, topic: string): Promise<void>;
   recv(topic: string): Promise<number>;
@@ -54,7 +67,25 @@ const fanOut = define("fanOut", async ({ seed, count }: Input) => {
 
 const signalled = define("signalled", async (seed: number) => seed + (await dbos.recv("signal")));
 
-const programs: Programs = {
+const pageStep = (value: number, length: number) =>
+  dbos.runStep(() => Promise.resolve(pageAfter(value, length)), { name: "page" });
+const page = define("page", (value: number) => pageStep(value, childPageLength));
+const inTurn = define("inTurn", (input: Input) => pagedResult(input, (value) => page(value) as Promise<Page>));
+const paged = define("paged", (input: Input) => pagedResult(input, (value) => pageStep(value, stepPageLength)));
+const atOnce = define("atOnce", ({ seed, count }: Input) =>
+  Promise.all(Array.from({ length: count }, (_, n) => step(seed + n))),
+);
+
+/** DBOS polls a queue, and the result of a run in it, every second by default. That would be all that is measured. */
+const pollMs = 10;
+
+const programs: Programs & Queue = {
+  inTurn: (id, input) => start(inTurn, id, input).then((run) => run.getResult()),
+  atOnce: (id, input) => start(atOnce, id, input).then((run) => run.getResult()),
+  paged: (id, input) => start(paged, id, input).then((run) => run.getResult()),
+  add: async (id, seed) =>
+    void (await dbos.startWorkflow(chain, { workflowID: id, queueName: "queue" })({ seed, count: 1 })),
+  result: (id) => dbos.getResult(id, { pollingIntervalMs: 10 * pollMs }),
   chain: (id, input) => start(chain, id, input).then((run) => run.getResult()),
   fanOut: (id, input) => start(fanOut, id, input).then((run) => run.getResult()),
   signalled: async (id, { seed, signal }) => {
@@ -74,7 +105,12 @@ dbos.setConfig({
   logLevel: "error",
 });
 await dbos.launch();
+let registered: Promise<unknown> | undefined;
 process.on("message", ({ program, id, input }: Order) => {
-  void programs[program](id, input as never).then((result) => process.send?.({ id, result } satisfies Answer));
+  // The polls for the queue begin with its first run, so that they cost the earlier workloads nothing.
+  if (program === "add")
+    registered ??= dbos.registerQueue("queue", { globalConcurrency: queueConcurrency, minPollingIntervalMs: pollMs });
+  const run = () => programs[program](id, input as never);
+  void (registered?.then(run) ?? run()).then((result) => process.send?.({ id, result } satisfies Answer));
 });
 process.send?.("ready");

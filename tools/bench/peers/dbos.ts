@@ -3,7 +3,7 @@
  * IPC. That is the fastest way with DBOS: runs from its client would wait in a queue that the worker polls.
  */
 import { resolve } from "node:path";
-import type { Engine, Programs } from "../workflows/engine.js";
+import type { Engine } from "../workflows/engine.js";
 import { startWorker } from "../workflows/worker-process.js";
 import type { Answer, Order } from "./dbos-worker.js";
 import { install } from "./packages.js";
@@ -22,7 +22,7 @@ export async function openDbos({ dir, cache }: { readonly dir: string; readonly 
     waiting.get(id)?.(result);
     waiting.delete(id);
   });
-  const remote = (program: keyof Programs) => (id: string, input: unknown) =>
+  const remote = (program: Order["program"]) => (id: string, input?: unknown) =>
     new Promise((answer) => {
       waiting.set(id, answer);
       worker.child.send({ program, id, input } satisfies Order);
@@ -35,5 +35,9 @@ export async function openDbos({ dir, cache }: { readonly dir: string; readonly 
     chain: remote("chain"),
     fanOut: remote("fanOut"),
     signalled: remote("signalled"),
+    inTurn: remote("inTurn"),
+    atOnce: remote("atOnce"),
+    paged: remote("paged"),
+    queue: { add: remote("add"), result: remote("result") },
   };
 }

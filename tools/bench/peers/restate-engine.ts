@@ -26,13 +26,18 @@ export async function openRestateEngine(options: RestateOptions): Promise<Engine
     // The handle is a proxy that takes `then` for the name of a handler, so a promise must not resolve with it.
     return { handle };
   };
+  const run = (name: string) => (id: string, input: unknown) =>
+    start({ name }, id, input).then(({ handle }) => handle.workflowAttach());
   return {
     nodePids: restate.pids,
     workerPid: restate.service.workerPid,
     failed: restate.service.failed,
     stop: () => restate.stop(),
-    chain: (id, input) => start({ name: "chain" }, id, input).then(({ handle }) => handle.workflowAttach()),
-    fanOut: (id, input) => start({ name: "fanOut" }, id, input).then(({ handle }) => handle.workflowAttach()),
+    chain: run("chain"),
+    fanOut: run("fanOut"),
+    inTurn: run("inTurn"),
+    atOnce: run("atOnce"),
+    paged: run("paged"),
     signalled: async (id, { seed, signal }) => {
       const { handle } = await start({ name: "signalled" }, id, seed);
       await handle.signal(signal);

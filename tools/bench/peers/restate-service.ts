@@ -5,7 +5,15 @@
  */
 import { createServer } from "node:http2";
 import { loopback } from "../../../src/cli/local/free-ports.js";
-import { advance, type Input } from "../workflows/engine.js";
+import {
+  advance,
+  childPageLength,
+  pageAfter,
+  pagedResult,
+  stepPageLength,
+  type Input,
+  type Page,
+} from "../workflows/engine.js";
 import { packagesIn } from "./packages.js";
 
 interface Context {
@@ -16,7 +24,7 @@ interface Context {
   set(name: string, value: unknown): void;
   run<T>(name: string, body: () => T): Promise<T>;
   promise(name: string): Promise<number> & { resolve(value: number): Promise<void> };
-  workflowClient(workflow: { readonly name: string }, id: string): { run(input: Input): Promise<unknown> };
+  workflowClient(workflow: { readonly name: string }, id: string): { run(input: unknown): Promise<unknown> };
 }
 
 type Handler = (context: Context, input: { readonly key: string; readonly data?: string }) => Promise<unknown>;
@@ -72,6 +80,25 @@ const workflows = {
       const calls = Array.from({ length: count }, (_, n) => child(n).run({ seed: seed + n, count: 1 }));
       return await sdk.RestatePromise.all(calls);
     },
+  },
+  page: {
+    run: (context: Context, value: number) => context.run("page", () => pageAfter(value, childPageLength)),
+  },
+  inTurn: {
+    run: (context: Context, input: Input) => {
+      const child = (value: number) => context.workflowClient({ name: "page" }, `${context.key}.${value}`);
+      return pagedResult(input, (value) => child(value).run(value) as Promise<Page>);
+    },
+  },
+  atOnce: {
+    run: async (context: Context, { seed, count }: Input) => {
+      const steps = Array.from({ length: count }, (_, n) => context.run("advance", () => advance(seed + n)));
+      return await sdk.RestatePromise.all(steps);
+    },
+  },
+  paged: {
+    run: (context: Context, input: Input) =>
+      pagedResult(input, (value) => context.run("page", () => pageAfter(value, stepPageLength))),
   },
   signalled: {
     run: async (context: Context, seed: number) => seed + (await context.promise("signal")),

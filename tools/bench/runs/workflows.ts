@@ -99,7 +99,7 @@ export function rowsOf({ connections, only }: BenchOptions): Row[] {
 
 /** Reports the round with the median rate of each workload. */
 async function measureAndStop(engine: Engine, options: BenchOptions, report: Report): Promise<void> {
-  const rows = rowsOf(options);
+  const rows = rowsOf(options).filter(({ load }) => engine.queue !== undefined || !load.needsQueue);
   try {
     for (const { load, connections } of rows) {
       const seconds = options.warmupSeconds / rows.length;

@@ -1,6 +1,14 @@
 /** The measured workflows in slct's SDK, with default options. `Programs` in engine.ts says what they do. */
 import { process as durable } from "../../../sdk/sdk.js";
-import { advance, type Input } from "./engine.js";
+import {
+  advance,
+  childPageLength,
+  pageAfter,
+  pagedResult,
+  queueConcurrency,
+  stepPageLength,
+  type Input,
+} from "./engine.js";
 
 export const chain = durable("chain", { version: 1 }, async (p, { seed, count }: Input) => {
   let value = seed;
@@ -17,3 +25,25 @@ export const signalled = durable("signalled", { version: 1 }, async (p, seed: nu
   const { value } = await p.select({ signal: p.inbox<number>("signal") });
   return seed + value;
 });
+
+const page = durable("page", { version: 1 }, (p, value: number) =>
+  p.step("page", () => pageAfter(value, childPageLength)),
+);
+
+export const inTurn = durable("inTurn", { version: 1 }, (p, input: Input) =>
+  pagedResult(input, (value) => p.call(page, value)),
+);
+
+export const atOnce = durable("atOnce", { version: 1 }, (p, { seed, count }: Input) =>
+  Promise.all(Array.from({ length: count }, (_, n) => p.step("advance", () => advance(seed + n)))),
+);
+
+export const paged = durable("paged", { version: 1 }, (p, input: Input) =>
+  pagedResult(input, (value) => p.step("page", () => pageAfter(value, stepPageLength))),
+);
+
+export const queued = durable("queued", { version: 1, concurrency: queueConcurrency }, (p, seed: number) =>
+  p.step("advance", () => advance(seed)),
+);
+
+export const workflows = [chain, fanOut, signalled, page, inTurn, atOnce, paged, queued];

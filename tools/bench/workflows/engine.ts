@@ -14,7 +14,25 @@ export interface Programs {
   fanOut(id: string, input: Input): Promise<unknown>;
   /** Sends `signal` once the start is acknowledged. The run waits for it, and returns its sum with the seed. */
   signalled(id: string, input: { readonly seed: number; readonly signal: number }): Promise<unknown>;
+  /** Calls `count` children one after the other. Each returns a page of {@link childPageLength}: see {@link pagedResult}. */
+  inTurn(id: string, input: Input): Promise<unknown>;
+  /** Step `n` advances `seed + n`. All run at once, and the result lists theirs. */
+  atOnce(id: string, input: Input): Promise<unknown>;
+  /** As {@link inTurn}, with steps that return pages of {@link stepPageLength}. */
+  paged(id: string, input: Input): Promise<unknown>;
+  /** Absent if the engine has no such limit. */
+  readonly queue?: Queue;
 }
+
+/** Chains of one step, of which at most {@link queueConcurrency} run at a time. */
+export interface Queue {
+  /** Resolves when the start is acknowledged. */
+  add(id: string, seed: number): Promise<unknown>;
+  result(id: string): Promise<unknown>;
+}
+
+export const queueConcurrency = 100;
+export const [childPageLength, stepPageLength] = [1000, 16_000];
 
 export interface Engine extends Programs {
   readonly nodePids: readonly number[];
@@ -29,4 +47,31 @@ export interface Engine extends Programs {
 /** Park and Miller's generator. Its period is long, so a missing or doubled step gives another result. */
 export function advance(value: number): number {
   return (value * 16_807) % 2_147_483_647;
+}
+
+export interface Page {
+  readonly value: number;
+  readonly text: string;
+}
+
+/** Random digits, so that a page compresses as little as hex does, and no two pages in a row have the same text. */
+const book = (() => {
+  let value = 1;
+  return Array.from({ length: 150_000 }, () => (value = advance(value)).toString(16).padStart(8, "0")).join("");
+})();
+
+/** The page that follows `value`. */
+export function pageAfter(value: number, length: number): Page {
+  const start = advance(value) % (book.length - length);
+  return { value: advance(value), text: book.slice(start, start + length) };
+}
+
+/** Gets `count` pages in turn. @returns the last value plus the length of all texts */
+export async function pagedResult({ seed, count }: Input, next: (value: number) => PromiseLike<Page>): Promise<number> {
+  let [value, length] = [seed, 0];
+  for (let left = count; left > 0; left--) {
+    const page = await next(value);
+    [value, length] = [page.value, length + page.text.length];
+  }
+  return value + length;
 }

@@ -7,7 +7,9 @@ import asyncio
 import os
 import sys
 import threading
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from itertools import accumulate
 
 import slct
 
@@ -18,9 +20,36 @@ class Input:
     count: int
 
 
+@dataclass
+class Page:
+    value: int
+    text: str
+
+
+def after(value: int) -> int:
+    return value * 16_807 % 2_147_483_647
+
+
+BOOK = "".join(f"{value:08x}" for value in accumulate(range(149_999), lambda last, _: after(last), initial=after(1)))
+
+
 @slct.step
 async def advance(value: int) -> int:
-    return value * 16_807 % 2_147_483_647
+    return after(value)
+
+
+@slct.step
+async def page_after(value: int, length: int) -> Page:
+    start = after(value) % (len(BOOK) - length)
+    return Page(after(value), BOOK[start : start + length])
+
+
+async def paged_result(given: Input, next_page: Callable[[int], Awaitable[Page]]) -> int:
+    value, length = given.seed, 0
+    for _ in range(given.count):
+        found = await next_page(value)
+        value, length = found.value, length + len(found.text)
+    return value + length
 
 
 @slct.workflow(version=1)
@@ -41,10 +70,36 @@ async def signalled(seed: int) -> int:
     return seed + await slct.inbox("signal", int)
 
 
+@slct.workflow(version=1)
+async def page(value: int) -> Page:
+    return await page_after(value, 1000)
+
+
+@slct.workflow(version=1, name="inTurn")
+async def in_turn(given: Input) -> int:
+    return await paged_result(given, lambda value: slct.call(page, value))
+
+
+@slct.workflow(version=1, name="atOnce")
+async def at_once(given: Input) -> list[int]:
+    return await asyncio.gather(*(advance(given.seed + n) for n in range(given.count)))
+
+
+@slct.workflow(version=1)
+async def paged(given: Input) -> int:
+    return await paged_result(given, lambda value: page_after(value, 16_000))
+
+
+@slct.workflow(version=1, concurrency=100)
+async def queued(seed: int) -> int:
+    return await advance(seed)
+
+
 def end_with_parent() -> None:
     os.read(0, 1)
     os._exit(0)
 
 
 threading.Thread(target=end_with_parent, daemon=True).start()
-slct.Worker(slct.Client(sys.argv[1:]), workflows=[chain, fan_out, signalled]).run()
+WORKFLOWS = [chain, fan_out, signalled, page, in_turn, at_once, paged, queued]
+slct.Worker(slct.Client(sys.argv[1:]), workflows=WORKFLOWS).run()

@@ -1,10 +1,11 @@
 /** slct as a workflow engine: a client in this process and a worker in another, for a cluster that already runs. */
 import { createClient, type Client } from "../../../sdk/client.js";
+import type { ProcessRef } from "../../../sdk/values/reference.js";
 import { sum } from "../load/statistics.js";
 import { metric } from "../load/usage.js";
 import type { SlctCluster } from "../slct.js";
-import { chain, fanOut, signalled } from "./definitions.js";
-import type { Engine } from "./engine.js";
+import { atOnce, chain, fanOut, inTurn, paged, queued, signalled } from "./definitions.js";
+import type { Engine, Input, Programs } from "./engine.js";
 import { startPythonWorker } from "./python-worker.js";
 import { startWorker } from "./worker-process.js";
 
@@ -26,8 +27,20 @@ export async function openSlct(cluster: SlctCluster, python?: string): Promise<S
     failed,
     stop,
     counters: async () => countersOf(await cluster.metricTexts()),
-    chain: (id, input) => client.start(chain, input, { id }).then((run) => client.result(run)),
-    fanOut: (id, input) => client.start(fanOut, input, { id }).then((run) => client.result(run)),
+    ...programsOf(client),
+  };
+}
+
+export function programsOf(client: Client): Programs {
+  const run = (workflow: ProcessRef<Input, unknown>) => (id: string, input: Input) =>
+    client.start(workflow, input, { id }).then((started) => client.result(started));
+  return {
+    chain: run(chain),
+    fanOut: run(fanOut),
+    inTurn: run(inTurn),
+    atOnce: run(atOnce),
+    paged: run(paged),
+    queue: { add: (id, seed) => client.start(queued, seed, { id }), result: (id) => client.result(`queued/${id}`) },
     signalled: async (id, { seed, signal }) => {
       const run = await client.start(signalled, seed, { id });
       await client.tell(run.id, "signal", signal);

@@ -1,7 +1,7 @@
 /** The measured worker, with default options: `node slct-worker.js ENDPOINT…`. */
 import { worker } from "../../../sdk/sdk.js";
-import { chain, fanOut, signalled } from "./definitions.js";
+import { workflows } from "./definitions.js";
 
 process.once("disconnect", () => process.exit());
-worker({ processes: [chain, fanOut, signalled], endpoints: process.argv.slice(2) });
+worker({ workflows, endpoints: process.argv.slice(2) });
 process.send?.("ready");

@@ -1,7 +1,7 @@
 /** The workloads of workflows. Each computes the result that a run must have, and compares it. */
 import { isDeepStrictEqual } from "node:util";
 import { expectAnswer, freshPrefix } from "../load/workload.js";
-import { advance, type Programs } from "./engine.js";
+import { advance, childPageLength, pageAfter, pagedResult, stepPageLength, type Programs } from "./engine.js";
 
 /** One run, from its start to its result. @throws WrongAnswer */
 export type Run = (programs: Programs) => Promise<void>;
@@ -14,22 +14,51 @@ export interface WorkflowLoad {
   readonly unitsPerRun: number;
   /** Only one run is active at a time. */
   readonly isAlone?: true;
+  /** An engine without a queue is not measured. */
+  readonly needsQueue?: true;
   /** The target, as a multiple of the speed of the faster peer. */
   readonly aim: number;
   readonly run: Run;
-  /** Replaces a run that is too long for the warm-up. */
+  /** A tenth of a run that is too long for the warm-up. */
   readonly warmup?: Run;
 }
 
-export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 2, ...steps(10) };
+const callsAtOnce = 64;
+
+export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 2.5, ...steps(10) };
 
 export const workflowLoads: readonly WorkflowLoad[] = [
-  { label: "W1", name: "one step", aim: 2.5, ...steps(1), unit: "run" },
+  { label: "W1", name: "one step", aim: 3, ...steps(1), unit: "run" },
   tenSteps,
-  { label: "W3", name: "single run", aim: 1, isAlone: true, ...steps(10) },
-  { label: "W4", name: "signal", aim: 2, unit: "run", unitsPerRun: 1, run: signalled },
-  { label: "W5", name: "children", aim: 1, isAlone: true, unit: "child", unitsPerRun: 100, run: fanOut(100) },
-  { label: "W6", name: "long run", aim: 1, isAlone: true, ...steps(2000), warmup: chain(200) },
+  { label: "W3", name: "single run", aim: 1.3, isAlone: true, ...steps(10) },
+  { label: "W4", name: "signal", aim: 3, unit: "run", unitsPerRun: 1, run: signalled },
+  { label: "W5", name: "children", aim: 2, isAlone: true, unit: "child", unitsPerRun: 100, run: fanOut(100) },
+  { label: "W6", name: "long run", aim: 1.2, isAlone: true, ...steps(2000), warmup: chain(200) },
+  {
+    ...{ label: "W7", name: "children in turn", aim: 1.5, isAlone: true, unit: "child", unitsPerRun: 200 },
+    run: inPages("inTurn", 200, childPageLength),
+  },
+  {
+    label: "W8",
+    name: "steps at once",
+    aim: 5,
+    isAlone: true,
+    unit: "step",
+    unitsPerRun: 1000,
+    run: fanOut(1000, "atOnce"),
+  },
+  {
+    ...{ label: "W9", name: "queue", aim: 1, isAlone: true, needsQueue: true, unit: "run", unitsPerRun: 5000 },
+    ...{ run: queue(5000), warmup: queue(500) },
+  },
+  {
+    label: "W10",
+    name: "large steps",
+    aim: 1,
+    unit: "step",
+    unitsPerRun: 10,
+    run: inPages("paged", 10, stepPageLength),
+  },
 ];
 
 /** The name of a figure: `W1 one step, c=64, 3 nodes`. */
@@ -56,12 +85,42 @@ function chain(count: number): Run {
   };
 }
 
-function fanOut(count: number): Run {
+function fanOut(count: number, program: "fanOut" | "atOnce" = "fanOut"): Run {
   return (programs) => {
     const seed = ++seeds;
     const wanted = Array.from({ length: count }, (_, n) => advance(seed + n));
-    return check(wanted, (id) => programs.fanOut(id, { seed, count }));
+    return check(wanted, (id) => programs[program](id, { seed, count }));
   };
+}
+
+function inPages(program: "inTurn" | "paged", count: number, length: number): Run {
+  return async (programs) => {
+    const input = { seed: ++seeds, count };
+    const wanted = await pagedResult(input, (value) => Promise.resolve(pageAfter(value, length)));
+    return check(wanted, (id) => programs[program](id, input));
+  };
+}
+
+/** Starts all runs, and then reads all results, each with {@link callsAtOnce} calls at a time. */
+function queue(count: number): Run {
+  return async ({ queue }) => {
+    if (queue === undefined) throw new Error("this engine has no queue");
+    const prefix = freshPrefix("run");
+    const runs = Array.from({ length: count }, (_, n) => ({ id: `${prefix}${n}`, seed: ++seeds }));
+    await forAll(runs, ({ id, seed }) => queue.add(id, seed));
+    await forAll(runs, async ({ id, seed }) => {
+      const result = await queue.result(id);
+      expectAnswer(result === advance(seed), id, JSON.stringify(result));
+    });
+  };
+}
+
+async function forAll<T>(items: readonly T[], call: (item: T) => Promise<unknown>): Promise<void> {
+  const left = items.values();
+  const loop = async () => {
+    for (const item of left) await call(item);
+  };
+  await Promise.all(Array.from({ length: callsAtOnce }, loop));
 }
 
 function signalled(programs: Programs): Promise<void> {
