@@ -106,8 +106,10 @@ export class EntryIndex {
   }
 }
 
-/** A small entry takes several times its bytes: it has two objects, and keeps the buffer that it is a part of. */
+/** A small entry takes several times its bytes, because it has two objects. */
 export const recentEntriesMax = 16_384;
+/** Small entries are copied into buffers of this size. */
+const slabBytes = 64 * 1024;
 
 /** The newest entries, up to a number and a size. Followers that keep up get them from here, not from the disk. */
 export class RecentEntries {
@@ -116,6 +118,8 @@ export class RecentEntries {
   /** Position of the first entry that is still held. */
   #head = 0;
   #bytes = 0;
+  /** What is free of the newest slab. */
+  #slab = Buffer.alloc(0);
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -134,7 +138,7 @@ export class RecentEntries {
     const keep = first === undefined ? 0 : Math.max(0, added.index - first.index);
     for (const entry of this.#entries.splice(this.#head + keep)) this.#bytes -= entry.data.length;
     for (const entry of entries) {
-      this.#entries.push(entry);
+      this.#entries.push({ ...entry, data: this.#kept(entry.data) });
       this.#bytes += entry.data.length;
     }
     while (this.#bytes > this.#bytesMax || this.#entries.length - this.#head > recentEntriesMax) this.#dropFirst();
@@ -148,6 +152,17 @@ export class RecentEntries {
     this.#entries = [];
     this.#head = 0;
     this.#bytes = 0;
+  }
+
+  /** An entry is a part of the encoder's buffer or of a frame, and would keep all of that in memory. */
+  #kept(data: Uint8Array): Uint8Array {
+    if (2 * data.length >= data.buffer.byteLength) return data;
+    const isSmall = data.length <= slabBytes / 8;
+    if (isSmall && data.length > this.#slab.length) this.#slab = Buffer.allocUnsafeSlow(slabBytes);
+    const copy = isSmall ? this.#slab.subarray(0, data.length) : Buffer.allocUnsafeSlow(data.length);
+    if (isSmall) this.#slab = this.#slab.subarray(data.length);
+    copy.set(data);
+    return copy;
   }
 
   #dropFirst(): void {

@@ -237,3 +237,16 @@ test("only a limited number of small entries stays in memory", () => {
   expect(recent.get(first - 1)).toBeUndefined();
   for (const index of [first, last]) expect(recent.get(index)).toEqual({ index, term: 1, data });
 });
+
+test("recent entries keep little more memory than their bytes, also if they are parts of large buffers", () => {
+  const recent = new RecentEntries(Infinity);
+  const sizes = Array.from({ length: 2000 }, (_, n) => (n % 100 === 0 ? 20_000 : 100));
+  for (const [index, size] of sizes.entries())
+    recent.append([{ index, term: 1, data: Buffer.alloc(50_000, index).subarray(7, 7 + size) }]);
+  const kept = sizes.map((_, index) => recent.get(index)?.data ?? Buffer.alloc(0));
+  expect(kept.every((data, index) => Buffer.alloc(sizes[index] ?? 0, index).equals(data))).toBe(true);
+  const sum = (numbers: number[]) => numbers.reduce((total, one) => total + one);
+  expect(sum([...new Set(kept.map(({ buffer }) => buffer))].map((one) => one.byteLength))).toBeLessThan(
+    1.2 * sum(sizes),
+  );
+});
