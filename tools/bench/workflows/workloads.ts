@@ -106,7 +106,7 @@ function queue(count: number): Run {
   return async ({ queue }) => {
     if (queue === undefined) throw new Error("this engine has no queue");
     const prefix = freshPrefix("run");
-    const runs = Array.from({ length: count }, (_, n) => ({ id: `${prefix}${n}`, seed: ++seeds }));
+    const runs = Array.from({ length: count }, (_, n) => ({ id: `${prefix}q${n}`, seed: ++seeds }));
     await forAll(runs, ({ id, seed }) => queue.add(id, seed));
     await forAll(runs, async ({ id, seed }) => {
       const result = await queue.result(id);
