@@ -14,6 +14,8 @@ from ._request import Answer, Call, Namespace, Request, given
 MEBIBYTE = 1024 * 1024
 # A value of more bytes goes to the store, if the nodes have one.
 INLINE_BYTES_MAX = 256 * 1024
+# The service takes 50,000 JSON values for each 256 KiB of a request. A value with more than these goes to the store.
+INLINE_VALUES_MAX = 40_000
 # The journal stores only the changes of a shorter state of a loop, so that stays out of the store.
 INLINE_STATE_BYTES_MAX = 3 * MEBIBYTE
 # Bytes and a single string count as they are, and not as JSON has them.
@@ -62,7 +64,9 @@ def pack(value: object, path: str, what: str | None = None, inline_bytes_max: in
         return write_bytes(value) if size * 4 <= inline_bytes_max * 3 else _large(what, size, bytes(value), True)
     wire = encode_with_forms(value, path)
     content = to_json(wire)
-    if len(content) <= inline_bytes_max:
+    is_state = inline_bytes_max == INLINE_STATE_BYTES_MAX
+    is_dense = not is_state and not isinstance(wire, str) and content.count(b",") > INLINE_VALUES_MAX
+    if len(content) <= inline_bytes_max and not is_dense:
         return wire
     # Escapes can make the JSON of a string much longer than the string.
     size = len(content) if len(content) > OBJECT_BYTES_MAX else _size_of(wire, content)

@@ -27,6 +27,20 @@ PAUSE_MAX = 2.0
 RECENT_AGE_MAX = 600
 RECENT_MAX = 1000
 
+# What one run has put or got, by hash and form, the oldest first. A result often goes on to a child, an activity,
+# and the end of its run. Other runs upload their own, because that object may be deleted or lost by then.
+Recent = dict[tuple[str, bool], tuple[float, dict[str, Any]]]
+
+
+def _remember(recent: Recent | None, reference: dict[str, Any]) -> None:
+    if recent is None:
+        return
+    name = hash_in(reference), bool(reference.get("binary"))
+    recent.pop(name, None)
+    recent[name] = time.monotonic(), reference
+    if len(recent) > RECENT_MAX:
+        del recent[next(iter(recent))]
+
 
 def is_lasting(error: SlctError) -> bool:
     """Whether another try would fail in the same way."""
@@ -36,44 +50,36 @@ def is_lasting(error: SlctError) -> bool:
 class Transfers:
     """Each method tries until it succeeds or is cancelled, and raises only an error that lasts."""
 
-    def __init__(self, transport: Transport, namespace: Namespace, *, reuses_references: bool = True) -> None:
+    def __init__(self, transport: Transport, namespace: Namespace) -> None:
         self._transport = transport
         self._namespace = namespace
-        self._reuses_references = reuses_references
         self._turns = asyncio.Semaphore(TRANSFERS_MAX)
-        # By hash and form, the oldest first: a result often goes on to a child, an activity, and the end of its run.
-        self._recent: dict[tuple[str, bool], tuple[float, dict[str, Any]]] = {}
         self._has_warned = False
 
-    async def put(self, large: Large, gives_up: Callable[[], bool] = lambda: False) -> Any:
+    async def put(
+        self, large: Large, gives_up: Callable[[], bool] = lambda: False, recent: Recent | None = None
+    ) -> Any:
         """Returns the reference, or the JSON of the value if the nodes have no store.
 
         `gives_up` is asked after each failure. If it returns true, that failure is raised.
         """
-        at, reference = self._recent.get((large.sha256, large.is_binary), (0, None))
-        if self._reuses_references and reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
+        at, reference = (recent or {}).get((large.sha256, large.is_binary), (0, None))
+        if reference is not None and time.monotonic() - at < RECENT_AGE_MAX:
             return reference
         reference = await self._patiently(lambda: upload(self._namespace, large), gives_up)
         if reference is None:
             return large.inline()
-        self._remember(reference)
+        _remember(recent, reference)
         return reference
 
-    async def get(self, wire: Any) -> Any:
+    async def get(self, wire: Any, recent: Recent | None = None) -> Any:
         """The value that this JSON of the service stands for."""
-        return revive(wire, {one[MARK]: await self._download(one) for one in references_in(wire)})
+        return revive(wire, {one[MARK]: await self._download(one, recent) for one in references_in(wire)})
 
-    async def _download(self, reference: dict[str, Any]) -> Any:
+    async def _download(self, reference: dict[str, Any], recent: Recent | None) -> Any:
         value = await self._patiently(lambda: download(reference), lambda: False)
-        self._remember(reference)
+        _remember(recent, reference)
         return value
-
-    def _remember(self, reference: dict[str, Any]) -> None:
-        name = hash_in(reference), bool(reference.get("binary"))
-        self._recent.pop(name, None)
-        self._recent[name] = time.monotonic(), reference
-        if len(self._recent) > RECENT_MAX:
-            del self._recent[next(iter(self._recent))]
 
     async def _patiently(self, begin: Callable[[], Call[T]], gives_up: Callable[[], bool]) -> T:
         pause = PAUSE_FIRST

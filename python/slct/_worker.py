@@ -43,8 +43,6 @@ STARTUP_MAX = 5
 class Worker:
     """Executes workflows, activities, or both."""
 
-    _reuses_references = True
-
     def __init__(
         self,
         client: Client | AsyncClient,
@@ -155,7 +153,7 @@ class Worker:
         host = re.sub("[^!-~]", "_", socket.gethostname())[:100]
         name = f"{self._name or f'{host}:{os.getpid()}'}#{secrets.token_hex(4)}"
         requests = Requests(self._client._namespace, name, self._lease or LEASE)
-        transfers = Transfers(transport, self._client._namespace, reuses_references=self._reuses_references)
+        transfers = Transfers(transport, self._client._namespace)
         parts: list[Session | Service] = (
             [] if self._setup is None else [Service(self._setup, name, self._grace, transfers)]
         )

@@ -72,7 +72,7 @@ def test_pydantic_still_has_bytes_as_text_where_it_can():
 
 @pytest.mark.parametrize(
     "value",
-    [TEXT, BINARY, b"\x00\xff", {"parts": [BINARY, *LOOKALIKES]}, *LOOKALIKES],
+    [TEXT, BINARY, b"\x00\xff", [1] * 60_000, {"parts": [BINARY, *LOOKALIKES]}, *LOOKALIKES],
     ids=lambda value: type(value).__name__,
 )
 def test_a_value_passes_typescript_and_an_activity_unchanged(stored, serve, name, value):
@@ -182,5 +182,7 @@ def test_an_activity_runs_once_although_the_store_is_down_before_and_after_it(sl
     for outages in (1, 2):
         wait_for(lambda: sum(one.levelno == logging.WARNING for one in caplog.records) == outages)  # noqa: B023
         set_store(is_down=False)
+    # The worker pauses in real time between its tries, and a wait of `client` would let its lease end meanwhile.
+    wait_for(lambda: slct_cluster.plain_client.run(task.id).get().status == "completed")
     assert slct_cluster.client.run(task.id).result() == BINARY * 2
     assert calls == [len(BINARY)]

@@ -27,9 +27,6 @@ END_MAX = 5
 class _Worker(Worker):
     """Tells when it serves, and ends without a further request."""
 
-    # Each play of an exploration has a new store.
-    _reuses_references = False
-
     def __init__(self, client: Client, **options: Any) -> None:
         super().__init__(client, **options)
         self.full_name = ""

@@ -15,7 +15,7 @@ from .._errors import SlctError
 from .._large import Large
 from .._request import given
 from .._settings import Settings, read_hosts
-from .._transfers import Transfers
+from .._transfers import Recent, Transfers
 from .branches import Wire
 from .definitions import Batch, Debounce, Definitions, Workflow
 from .exchange import Exchange
@@ -95,7 +95,9 @@ def check(
 class _Downloads(Transfers):
     """A check may only read. The host stores nothing of it, so a reference needs no object."""
 
-    async def put(self, large: Large, gives_up: Callable[[], bool] = lambda: False) -> Any:
+    async def put(
+        self, large: Large, gives_up: Callable[[], bool] = lambda: False, recent: Recent | None = None
+    ) -> Any:
         return large.reference(f"slctv1~check~~0~{'0' * 24}~{large.sha256}")
 
 

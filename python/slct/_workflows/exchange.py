@@ -10,7 +10,7 @@ from typing import Any
 from .._errors import SlctError
 from .._forms import forms_in, references_in, to_json
 from .._large import Large
-from .._transfers import Transfers
+from .._transfers import Recent, Transfers
 from .branches import Wire
 from .executions import Draft, write_turns
 from .failures import write_bug
@@ -25,11 +25,14 @@ class Exchange:
         # By execution: the `forget` that waits behind its download, or None.
         self._downloading: dict[int, Wire | None] = {}
         self._tasks: set[asyncio.Task[None]] = set()
+        self._recent: dict[int, Recent] = {}
         self._is_closed = False
 
     def take(self, message: Wire) -> None:
         """Takes `turns` or `forget`."""
         run = message["Run"]
+        if message["Is"] == "forget":
+            self._recent.pop(run, None)
         if message["Is"] == "forget" and run in self._downloading:
             self._downloading[run] = message
         elif message["Is"] == "turns" and any(forms_in(_values_of(message["Turns"]))):
@@ -61,24 +64,28 @@ class Exchange:
         """A replay can have many large values. It gets those of one turn, and the host sends the rest again."""
         turns = message["Turns"]
         count = next((at for at in range(1, len(turns)) if references_in(_values_of([turns[at]]))), len(turns))
+        recent = self._recent.setdefault(message["Run"], {})
         try:
             for holder, name in _places_in(turns[:count]):
-                holder[name] = await self._transfers.get(holder[name])
+                holder[name] = await self._transfers.get(holder[name], recent)
             self._deliver({**message, "Turns": turns[:count]})
         except SlctError as error:
             self._send(write_turns(message["N"], [to_json([write_bug(error)])]))
         if (forget := self._downloading.pop(message["Run"], None)) is not None:
-            self._deliver(forget)
+            self.take(forget)
 
     async def _upload(self, draft: Draft) -> None:
+        recent = self._recent.setdefault(draft.run, {})
         try:
-            self._send(draft.write([await self._written(command) for command in draft.commands]))
+            self._send(draft.write([await self._written(command, recent) for command in draft.commands]))
         except SlctError as error:
             self._send(draft.write([write_bug(error)]))
 
-    async def _written(self, command: Wire) -> Wire:
+    async def _written(self, command: Wire, recent: Recent) -> Wire:
         value = command.get("Value")
-        return {**command, "Value": await self._transfers.put(value)} if isinstance(value, Large) else command
+        if not isinstance(value, Large):
+            return command
+        return {**command, "Value": await self._transfers.put(value, recent=recent)}
 
 
 def _places_in(turns: list[list[Wire]]) -> list[tuple[Wire, str]]:

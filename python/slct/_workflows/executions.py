@@ -35,6 +35,7 @@ class Draft:
     """An answer whose last turn has a `Large` as the value of a command."""
 
     n: int
+    run: int
     earlier: list[bytes]
     commands: list[Wire]
     # What the last turn may have.
@@ -125,7 +126,7 @@ class Executions:
         for events in message["Turns"]:
             commands = execution.turn(events)
             if any(map(_is_large, commands)):
-                return Draft(message["N"], turns, commands, self._bytes_max - size)
+                return Draft(message["N"], message["Run"], turns, commands, self._bytes_max - size)
             written = _write(commands, self._bytes_max - size)
             if isinstance(written, dict):
                 execution.forget()
