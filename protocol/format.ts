@@ -109,7 +109,7 @@ export function writeRun({ journal, ...data }: RunningData): StoredData {
 export function forNewWorkers<T>(stored: T): T {
   if (!isProcessData(stored)) return stored;
   const marked = <Data extends StoredData>(data: Data): Data => ({ ...data, minRelease: "0.4" });
-  if (!isDoneData(stored)) return withFacts(marked(stored as T & StoredData), { isReserved: true });
+  if (!isDoneData(stored)) return withFacts(marked(stored), { isReserved: true });
   return stored.run ? { ...stored, run: marked(stored.run) } : stored;
 }
 

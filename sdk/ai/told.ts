@@ -94,7 +94,7 @@ function toldOf(part: StoredPart): ModelOutput | undefined {
 function asMade(message: StoredMessage): StoredMessage {
   const madeOf = (part: StoredPart): StoredPart => {
     if (!isToolUIPart(part)) return part;
-    const { approval, approvalOfModel: id } = part as StoredPart & typeof part;
+    const { approval, approvalOfModel: id } = part;
     const isMalformed = part.state === "output-error" && !isRecord(part.input);
     const changes = { ...(isMalformed && { input: {} }), ...(approval && id && { approval: { ...approval, id } }) };
     return { ...part, ...changes } as StoredPart;

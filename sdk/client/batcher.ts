@@ -81,7 +81,8 @@ export class Batcher {
   #join(path: string, sent: Sent): Promise<Answer | undefined> | undefined {
     const { method, headers, body = "null", cutoff } = sent;
     const { "request-id": RequestId, "if-match": tag } = headers;
-    if (body.length > bodyLengthMax || loneHeaders.some((name) => name in headers)) return undefined;
+    if (typeof body !== "string" || body.length > bodyLengthMax) return undefined;
+    if (loneHeaders.some((name) => name in headers)) return undefined;
     if (tag !== undefined && !/^"\d+"$/.test(tag)) return undefined;
     const wait = waitSeconds.exec(path)?.[0];
     const needsId = method === "POST" || (method !== "GET" && wait !== undefined);

@@ -50,6 +50,6 @@ export function utf8Length(text: string): number {
 export async function sha256(bytes: Uint8Array): Promise<string> {
   const crypto = node.process?.getBuiltinModule?.("node:crypto");
   if (crypto) return crypto.hash("sha256", bytes);
-  const digest = await globalThis.crypto.subtle.digest("SHA-256", bytes as Uint8Array<ArrayBuffer>);
+  const digest = await globalThis.crypto.subtle.digest("SHA-256", new Uint8Array(bytes));
   return Array.from(new Uint8Array(digest), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -189,9 +189,13 @@ test("the retention keeps every moment of its time, and the last snapshot for ev
   for (const kept of days.slice(3)) expect(await site.restore({ timeMs: kept.timeMs })).toMatchObject(markOf(kept));
   await expect(site.restore({ timeMs: days[2]?.timeMs ?? 0 })).rejects.toThrow("does not reach back so far");
 
-  site.aheadMs += 365 * dayMs;
-  await site.cluster.until(() => site.files("parts").length === 1 && site.files("log").length === 0);
-  expect(await site.restore()).toMatchObject({ hash: days.at(-1)?.hash });
+  // A leader writes one entry of its own soon after its election. That may cause one more snapshot, which must age too.
+  await site.cluster.until(() => {
+    const isPruned = site.files("parts").length === 1 && site.files("log").length === 0;
+    if (!isPruned) site.aheadMs += 4 * dayMs;
+    return isPruned;
+  });
+  expect((await site.restore()).index).toBeGreaterThanOrEqual(days.at(-1)?.index ?? NaN);
   await site.restart("n1");
   expect(await site.restore(await site.save())).toMatchObject({ damage: [] });
 });

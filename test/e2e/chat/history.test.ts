@@ -293,7 +293,7 @@ test("turn 200 moves about the bytes of turn 20, and its run has all messages as
     return response.body ? new Response(response.body.pipeThrough(counting()), response) : response;
   };
   const words = Array.from({ length: 50 }, () => long("a", 18));
-  const { client, open, inputs } = app({ fetch: counted as never, words });
+  const { client, open, inputs } = app({ fetch: counted, words });
   const page = await open();
   const moved: number[] = [];
   while (moved.length < 200) {

@@ -77,5 +77,6 @@ test.each([
 
   await lost;
   await own.stop();
-  expect(await client.poll({ prefix: id })).toMatchObject([{ ID: id, Attempt: 1 }]);
+  // A poll of that worker may get the run before the node sees its end. The wait is shorter than any lease.
+  expect(await client.poll({ prefix: id, wait: "2s" })).toMatchObject([{ ID: id, Attempt: 1 }]);
 });

@@ -56,7 +56,7 @@ describe.each([
     const run = await client.start(report, bytes(1));
     const made = brief({ at: new Date(5), rows: text("r"), scan: bytes(2, 0.5) });
     expect(await cluster.complete(run.result())).toEqual([brief(bytes(1)), made, made]);
-    expect({ steps, ...sent }).toEqual({ steps: 1, uploads: 2, largest: expect.toSatisfy((n) => n < 10_000) });
+    expect([steps, sent.uploads, sent.largest < 10_000]).toEqual([1, 2, true]);
     expect(brief(await client.getValue((await client.getRun(run)).Input))).toEqual(brief(bytes(1)));
   });
 
@@ -170,8 +170,8 @@ test("the example of the manual", async () => {
 
 test("runs with the same values upload their own, and a run that stays in memory uploads each once", async () => {
   const { cluster, client, deploy, sent } = stage({ alwaysReplay: false });
-  const job = workflow("job", { version: 1 }, async (p, _: string) => {
-    const made = await p.step("make", () => text("m", 0.5));
+  const job = workflow("job", { version: 1 }, async (p, input: string) => {
+    const made = await p.step("make", () => `${input}!`);
     await p.sleep("1m");
     return made;
   });
@@ -191,7 +191,7 @@ test("a short list with too many items for a request goes to the store", async (
 test("a limit takes its key from a large input, also of a start by name", async () => {
   const { cluster, client, deploy } = stage();
   const concurrency = { limit: 1, keyField: "tenant" };
-  const job = workflow("job", { version: 1, concurrency }, (p, _: { tenant: string; scan: string }) => p.sleep("1h"));
+  const job = workflow("job", { version: 1, concurrency }, (p, input: { tenant: string }) => p.recv(input.tenant));
   deploy({ workflows: [job] });
   await cluster.untilQuiescent();
   for (const [id, tenant] of Object.entries(["a", "b", "a"]))
