@@ -20,6 +20,7 @@ import { backup } from "../tools/bench/runs/backup.js";
 import { budget } from "../tools/bench/runs/budget.js";
 import { deployments } from "../tools/bench/runs/deployments.js";
 import { failover } from "../tools/bench/runs/failover.js";
+import { full } from "../tools/bench/runs/full.js";
 import { guard } from "../tools/bench/runs/guard.js";
 import { keptRuns } from "../tools/bench/runs/kept-runs.js";
 import { large } from "../tools/bench/runs/large.js";
@@ -81,6 +82,8 @@ async function measureAll(mode: Exclude<Mode, "report">, options: BenchOptions, 
       return scale((use, nodes) => onCluster(options, use, nodes === undefined ? {} : { nodes }), options, found);
     case "kept":
       return keptRuns((use, nodes = 1) => onCluster(options, use, { nodes, watchHeap: true }), options, found);
+    case "full":
+      return inDirectory(options, (dir) => full(dir, options, found));
     case "soak":
       return onCluster(options, (cluster) => soak(cluster, options.count, connections, found));
     case "process":

@@ -7,7 +7,7 @@
 import { openCluster, type Wanted } from "../src/cli/local/cluster-file.js";
 import { apiOf } from "../src/cli/local/node-process.js";
 import { runNodes, untilStopped } from "../src/cli/local/run-nodes.js";
-import { addToCluster, prepareMember, removeFromCluster } from "./cluster-members.js";
+import { addToCluster, prepareMember, removeFromCluster } from "../src/cli/local/membership.js";
 import { greeting } from "./greeting.js";
 
 interface Options extends Wanted {

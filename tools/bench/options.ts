@@ -17,6 +17,7 @@ what, one of
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
+  --full N         N kept runs, while retention deletes as many as start: rate, memory, disk, a restart and a new member
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes
@@ -29,7 +30,7 @@ what, one of
 how
   --connections N,N  numbers of concurrent connections or runs (1,16,64,256; 64 with one of the flags above)
   --only TEXT,TEXT   only workloads whose name contains one of these, such as 'create 10 KB, c=64,get' or W1,children
-  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3) and --kept-runs (1)
+  --nodes N,N        the sizes of the clusters, with --workflows, --backup (1,3), --kept-runs and --full (1)
   --seconds N        duration of each measurement (8; with --peer and --workflows 3 per round)
   --warmup N         seconds before each measurement that do not count (2; with --peer 1; with --workflows 15 in all)
   --step-ms N        with --deployments: how long the service takes that the steps call (no time)
@@ -52,6 +53,7 @@ const modes = {
   steps: "steps",
   scale: "scale",
   "kept-runs": "kept",
+  full: "full",
   soak: "soak",
   process: "process",
   deployments: "deployments",
@@ -66,6 +68,7 @@ export type Mode = "load" | "peer" | (typeof modes)[keyof typeof modes];
 /** Where a mode differs from the others. */
 const defaults: Partial<Record<Mode, Readonly<Record<string, string>>>> = {
   backup: { warmup: "15", nodes: "1,3" },
+  full: { nodes: "1", warmup: "25", seconds: "60" },
   kept: { nodes: "1" },
   peer: { seconds: "3", warmup: "1" },
   workflows: { seconds: "3", warmup: "15", rounds: "3", nodes: "1,3" },
@@ -170,6 +173,7 @@ function parseFlags(argv: readonly string[]) {
     steps: yes,
     scale: text,
     "kept-runs": text,
+    full: text,
     soak: text,
     process: text,
     deployments: text,

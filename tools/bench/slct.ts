@@ -1,9 +1,10 @@
 /** The measured cluster: its nodes are child processes with the default settings. */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.js";
+import { addMember, openCluster, type ClusterFile, type ClusterMember } from "../../src/cli/local/cluster-file.js";
 import { isReady, leaderAt, poll } from "../../src/cli/local/cluster-status.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
+import { addToCluster } from "../../src/cli/local/membership.js";
 import { apiOf, logTail, mainFile, startNode, type NodeProcess } from "../../src/cli/local/node-process.js";
 import { Connection } from "./load/connection.js";
 import { heapFlags, heapVariables, liveHeapMiB } from "./load/heap.js";
@@ -48,8 +49,8 @@ export interface SlctOptions {
 
 export class SlctCluster implements Subject<Connection> {
   readonly name = "slct";
-  readonly #options: SlctOptions;
-  readonly #cluster: ClusterFile;
+  #options: SlctOptions;
+  #cluster: ClusterFile;
   readonly #nodes = new Map<string, NodeProcess>();
 
   static async open(options: SlctOptions): Promise<SlctCluster> {
@@ -182,6 +183,23 @@ export class SlctCluster implements Subject<Connection> {
     node.kill();
     await node.ended;
     this.#nodes.delete(id);
+  }
+
+  /** Kills all nodes, and starts them with these flags. */
+  async restartAll(flags: readonly string[], withinMs: number): Promise<void> {
+    await Promise.all(this.ids.map((id) => this.kill(id)));
+    this.#options = { ...this.#options, flags };
+    for (const id of this.ids) this.start(id);
+    for (const id of this.ids) await this.untilReady(id, withinMs);
+  }
+
+  /** Resolves when the new node has caught up. */
+  async addMember(withinMs: number): Promise<void> {
+    const member = await addMember(join(this.#options.dir, "slct"), this.#cluster, `n${this.ids.length + 1}`);
+    this.#cluster = { ...this.#cluster, members: [...this.#cluster.members, member] };
+    this.start(member.id);
+    await addToCluster(this.#cluster, member);
+    await this.untilReady(member.id, withinMs);
   }
 
   async stop(): Promise<void> {

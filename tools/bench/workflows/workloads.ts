@@ -25,10 +25,11 @@ export interface WorkflowLoad {
 
 const callsAtOnce = 64;
 
+export const oneStep: WorkflowLoad = { label: "W1", name: "one step", aim: 3, ...steps(1), unit: "run" };
 export const tenSteps: WorkflowLoad = { label: "W2", name: "ten steps", aim: 2.5, ...steps(10) };
 
 export const workflowLoads: readonly WorkflowLoad[] = [
-  { label: "W1", name: "one step", aim: 3, ...steps(1), unit: "run" },
+  oneStep,
   tenSteps,
   { label: "W3", name: "single run", aim: 1.3, isAlone: true, ...steps(10) },
   { label: "W4", name: "signal", aim: 3, unit: "run", unitsPerRun: 1, run: signalled },
