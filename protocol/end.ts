@@ -22,7 +22,7 @@ export function endOf(
   { status, result, forRetry, forTimeline, owed, undone }: End,
 ): DoneData {
   return {
-    ...endedFormat,
+    slct: endedFormat.slct,
     process: run.process,
     version: run.version,
     ...(run.request !== undefined && { request: run.request }),

@@ -160,7 +160,8 @@ export function replacedInRun<T>(stored: T, replace: Replace): T {
   const { task } = membersOf(stored);
   const plain = (value: Json) => replace(value, false);
   const inner = (part: Json) => replacedInRun(part, replace);
-  return changed(stored, places, (part, name) => {
+  const names = Object.keys(membersOf(stored)).filter((name) => places.has(name));
+  return changed(stored, names, (part, name) => {
     switch (name) {
       case "value":
       case "carry":
@@ -184,10 +185,10 @@ export function replacedInRun<T>(stored: T, replace: Replace): T {
   });
 }
 
-const places = [
+const places: ReadonlySet<string> = new Set([
   ...["value", "carry", "input", "whole", "data", "Data"],
   ...["journal", "ended", "received", "loops", "result", "run", "ran", "last", "frame"],
-];
+]);
 
 /** A copy of an object or a list with other members of these names. It is `parent` itself if they are the same. */
 function changed<T>(parent: T, names: readonly string[], change: (member: Json, name: string) => Json): T {

@@ -32,14 +32,17 @@ export function firstData(
   raw: RunningData["raw"],
 ): RunningData {
   const { version, seed, task } = run;
-  const head = {
-    ...formatFor({ isUnpinned: version === undefined }),
+  return {
+    slct: formatFor({ isUnpinned: version === undefined }).slct,
     process: run.process,
     version: version ?? "",
     seed,
     ...(task && { task }),
+    ...input,
+    ...(raw && { raw }),
+    turn: 0,
+    journal: [],
   };
-  return { ...head, ...input, ...(raw && { raw }), turn: 0, journal: [] };
 }
 
 /** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */

@@ -2,6 +2,7 @@
  * Commands about channels: make, close, drop. PUT and PATCH make and close channels with the same functions.
  */
 
+import { present } from "../protocol/present.js";
 import { chanRecord, clearChan, isIdle, isKnown, oldestWaiterMs, openChan, queueOf, type ChanDraft } from "./chan.js";
 import { openState } from "./draft.js";
 import { ownChan } from "./owner.js";
@@ -77,10 +78,7 @@ function makeBuffer(txn: Txn, { chan: id, buffer, keepWaiters = false }: MakeSpe
 export function applyClose(txn: Txn, { chan: id, value, ifOpen }: CloseSpec, by?: StateId): Refusal | undefined {
   const chan = openChan(txn, id);
   if (chan.closed) return ifOpen ? undefined : refuse("closed", `channel ${id} is closed already`, { Chan: id });
-  chan.closed = {
-    ...(value !== undefined && { value }),
-    ...(txn.has("closedAt") && { atMs: txn.nowMs, ...(by && { by }) }),
-  };
+  chan.closed = txn.has("closedAt") ? present({ value, atMs: txn.nowMs, by }) : present({ value });
   if (txn.has("closedAt")) txn.closed += 1;
   chan.explicit = true;
   chan.changed = true;

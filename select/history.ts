@@ -53,7 +53,7 @@ export function noteResult(txn: Txn, draft: Draft, { op, ok, select, chan }: Res
   txn.effects.push({ kind: "moved", chan, side: op, state, other, waitedMs: txn.nowMs - sinceMs });
   const used = txn.chans.get(chan);
   if (txn.has("history") && used?.buffer) {
-    used.last = { ...used.last, [op]: { state, atMs: txn.nowMs } };
+    used.last = Object.assign({}, used.last, { [op]: { state, atMs: txn.nowMs } });
     used.changed = true;
   }
 }

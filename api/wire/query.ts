@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
+import { present } from "../../protocol/present.js";
 import { readServes, servesLengthMax } from "../../protocol/serves.js";
 import { instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";
@@ -184,12 +185,12 @@ export function preconditionsOf(req: Asked): Preconditions {
   const ifNoneMatch = req.headers["if-none-match"];
   if (ifNoneMatch !== undefined && ifNoneMatch !== "*")
     refuse("If-None-Match can only be * in a request that changes something.");
-  return {
-    ...(requestId !== undefined && { requestId }),
-    ...(lock !== undefined && { lock }),
-    ...(ifMatch !== undefined && ifMatch !== "*" && { ifVersion: versionOf(ifMatch) }),
-    ...((ifMatch === "*" || ifNoneMatch === "*") && { ifExists: ifMatch === "*" }),
-  };
+  return present({
+    requestId,
+    lock,
+    ifVersion: ifMatch === undefined || ifMatch === "*" ? undefined : versionOf(ifMatch),
+    ifExists: ifMatch === "*" || ifNoneMatch === "*" ? ifMatch === "*" : undefined,
+  });
 }
 
 /** The name of a client that asks for a state: the header `Slct-Worker` in UTF-8, or else its address. */

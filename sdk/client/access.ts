@@ -72,7 +72,7 @@ export function serviceOf(access: Access, options: ReadOptions): Service {
   return {
     indexes,
     request({ method, path, query: { wait, ...query } = {}, body, ...headers }) {
-      const own = { ...options, requestId: undefined, ...headers };
+      const own = Object.assign({}, options, { requestId: undefined }, headers);
       return requester.call(method, path, own, {
         query,
         body,

@@ -132,13 +132,13 @@ function starts(access: Access) {
     const limits = signal === undefined ? {} : { signal };
     if (ifEnded === "restart") checkChange(serviceOf(access, limits), id, "restart");
     return intercept(interceptors, "client", { kind: "start", id, input, headers }, async () => {
-      const spawn = newSpawn(process, id, data, { ...options, headers });
+      const spawn = newSpawn(process, id, data, Object.assign({}, options, { headers }));
       const plain = newStates(await withDefinition(serviceOf(access, limits), spawn), called);
       const write = ifEnded === "restart" ? restart : create;
       const created = await sending(`the input of ${id}`, data.input, async () => {
         const coding = codingOf(access, limits);
         const [state, ...others] = await Promise.all(plain.map((one) => writtenState(one, coding)));
-        return write(serviceOf(access, limits), id, { ...state, Spawn: others });
+        return write(serviceOf(access, limits), id, Object.assign({}, state, { Spawn: others }));
       });
       if (!created && request !== undefined) await checkRequest(id, request);
       return { id, created };
@@ -258,7 +258,8 @@ async function ended(
   for (let lookMs = firstLookMs; ; lookMs = Math.min(2 * lookMs, lookMaxMs)) {
     const leftMs = Math.max(0, end - clock.now());
     const waitMs = Math.min(leftMs, lookMs);
-    const state = await states.getState(id, { ...options, journal: false, until: "done", wait: waitMs });
+    const asked = { journal: false, until: "done", wait: waitMs } as const;
+    const state = await states.getState(id, Object.assign({}, options, asked));
     if (state.Status === "done") return state;
     // A worker that has lost its lock takes the state for a moment, also just after its end.
     const isHeld = state.Selects.length === 0 && clock.now() < end;

@@ -99,11 +99,9 @@ function markOf(run: Run): Mark | undefined {
 export function needsJournal(run: Run): boolean {
   const { journal, data, loops } = run;
   if (journal.isApart) return false;
-  return (
-    journal.isLarge ||
-    run.portions.length > 0 ||
-    (maySpill(run) && !isOver(run) && hasLargeValue(Object.assign({}, data, { loops: Object.fromEntries(loops) })))
-  );
+  if (journal.isLarge || run.portions.length > 0) return true;
+  const parts = { input: data.input, dates: data.dates, loops: Object.fromEntries(loops) };
+  return maySpill(run) && !isOver(run) && hasLargeValue(parts);
 }
 
 /** A node reads the input of a task from its data. A task and a message have few commits. */
@@ -130,10 +128,10 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
   const text = textOf(run.vars);
   const effects = [...unstored.effects.values()];
   const common = {
-    ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
     // After a put-back no step runs.
     begun: keepsLock ? atMostOnce(run).map((step) => announcementOf(run, step)) : [],
     mark: markOf(run),
+    ...effectsOf(run, hasFailed(run) ? effects.filter((effect) => !isDroppedByFailure(effect)) : effects),
     published: outgoing.published,
     bound: [...unstored.bound],
     disown: [...unstored.disowned],
@@ -144,13 +142,13 @@ function lastCommit(run: Run, outgoing: Outgoing, keepsLock: boolean): Draft {
     const kept = keptOf(run, outgoing);
     const status = endStatusOf(result, isCancelled(run));
     return {
-      ...common,
       data: endOf(headOf(run), {
         status,
         result,
         ...(kept ?? { undone: "error" in result && hasUndone(run) }),
         owed: owedOf(run, result),
       }),
+      ...common,
       ...(journal && { journal: kept ? journal : { keep: 0, add: [] } }),
       add: [],
       cancel: [...unstored.cancels, ...run.registered.keys()],

@@ -24,7 +24,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
   const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
   return {
-    ...formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined }),
+    slct: formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined }).slct,
     ...headOf(run),
     seed,
     ...(task && { task }),

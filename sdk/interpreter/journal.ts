@@ -14,8 +14,8 @@ const inDataMax = 2 * 1024;
 const lengths = new WeakMap<JournalEntry, number>();
 
 export function lengthOf(entry: JournalEntry): number {
-  const length = lengths.get(entry) ?? JSON.stringify(entry).length;
-  lengths.set(entry, length);
+  let length = lengths.get(entry);
+  if (length === undefined) lengths.set(entry, (length = JSON.stringify(entry).length));
   return length;
 }
 

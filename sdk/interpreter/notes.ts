@@ -7,6 +7,7 @@
 import { replacedIn } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { storedPast, withPast } from "../../protocol/past.js";
+import { present } from "../../protocol/present.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
 import { attemptsMade, type TryNotes } from "../../protocol/attempts.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";
@@ -75,7 +76,7 @@ export function attemptOf({ retries }: Run, op: string): number {
 
 function ownNotes(run: Run, op: string): Pick<Notes, "w" | "n"> {
   const [w, n] = [run.origin.worker, attemptOf(run, op)];
-  return { ...(w !== undefined && { w }), ...(n > 1 && { n }) };
+  return present({ w, n: n > 1 ? n : undefined });
 }
 
 /** Of the attempt that ends a step. Without a span it has ended earlier, and its result was stored with its notes. */
@@ -88,8 +89,7 @@ export function stepNotes(run: Run, op: string, span: Span | undefined): Notes {
     n,
     tries = run.retries.get(op)?.tries,
   } = span ? (Object.assign(ownNotes(run, op), span) as Notes) : ((run.ended.get(op) ?? {}) as Notes);
-  const notes = { ...(w !== undefined && { w }), ...(n && { n }), ...(tries && { tries }) };
-  return t === undefined ? notes : { t, ms: ms ?? 0, ...notes };
+  return present({ t, ms: t === undefined ? undefined : (ms ?? 0), w, n, tries });
 }
 
 /** Of an attempt that has failed. */
@@ -150,10 +150,6 @@ export function forgetClosed({ since, open }: Run): void {
 /** The members of `Data` for the timeline. */
 export function runNotes(run: Run): RunNotes {
   const { parent } = run.data;
-  const always = {
-    ...(parent !== undefined && { parent }),
-    ...(run.names && { names: run.names }),
-  };
   const begun: Begun[] = [];
   for (const step of isOver(run) ? [] : run.open.awake) {
     if (begun.length === begunMax) break;
@@ -169,14 +165,15 @@ export function runNotes(run: Run): RunNotes {
     count += 1;
   }
   const maps = mapNotes(run);
-  return {
-    ...(maps && { maps }),
-    ...(isOff(run) && { keep: "result" }),
-    ...always,
-    ...(begun.length > 0 && { begun }),
-    ...(Object.keys(waits).length > 0 && { waits }),
-    ...(run.past && !isOff(run) && { past: storedPast(run.past, begun.length > 0) }),
-  };
+  return present({
+    maps,
+    keep: isOff(run) ? ("result" as const) : undefined,
+    parent,
+    names: run.names,
+    begun: begun.length > 0 ? begun : undefined,
+    waits: count > 0 ? waits : undefined,
+    past: run.past && !isOff(run) ? storedPast(run.past, begun.length > 0) : undefined,
+  });
 }
 
 /** If the value is refused, the select waits again for the rest of its time. */

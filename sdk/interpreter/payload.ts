@@ -2,10 +2,11 @@
  * The size of a commit and its largest part, for a warning, and for when the service refuses it. Operators set the limits, so only
  * the service can tell what is too much.
  */
+import type { Json } from "../../protocol/answers.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import { runOf, type JournalEntry } from "../../protocol/run.js";
 import { isLasting, SlctError } from "../values/errors.js";
-import { isOfStore, sizeText } from "../values/size.js";
+import { isOfStore, sizeText, survey } from "../values/size.js";
 import type { Commit } from "./commit.js";
 import type { Effect } from "./run.js";
 
@@ -39,6 +40,7 @@ export interface Sent {
 
 /** @returns also a key, which is the same for all warnings of this run about this size */
 export function sizeWarning(id: string, { patch, commit }: Sent): readonly [text: string, key: string] | undefined {
+  if (warningSize(survey(patch as Json).bytesMax) === undefined) return undefined;
   const bytes = bytesOf(patch);
   const size = warningSize(bytes);
   if (size === undefined) return undefined;

@@ -6,6 +6,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { withFacts } from "../../protocol/format.js";
+import { present } from "../../protocol/present.js";
 import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
 import {
   changedLengthMax,
@@ -65,15 +66,14 @@ export function withoutSpill(
   };
 }
 
-type Parts = Pick<StoredData, "input" | "dates" | "loops">;
+type Parts = Pick<StoredData, "input" | "loops"> & { readonly dates?: StoredData["dates"] | undefined };
 
 function valuesOf({ input, dates, loops = {} }: Parts): [key: string, Value][] {
-  const some = (value: Value) => Object.fromEntries(Object.entries(value).filter(([, one]) => one !== undefined));
   const frames = Object.entries(loops).map(([op, { carry, dates, vars, spared }]): [string, Value] => [
     op,
-    some({ carry, dates, vars, spared }),
+    present({ carry, dates, vars, spared }),
   ]);
-  return [[inputKey, some({ input, dates })], ...frames];
+  return [[inputKey, present({ input, dates })], ...frames];
 }
 
 export function hasLargeValue(parts: Parts): boolean {
@@ -82,8 +82,8 @@ export function hasLargeValue(parts: Parts): boolean {
 
 /** Undefined if the value stays in `Data`. */
 function heldFor(key: string, value: Value, before: Held | undefined): Held | undefined {
-  const names = Object.keys({ ...before?.value, ...value });
-  if (before && names.every((name) => value[name] === before.value[name])) return before;
+  const isSame = (name: string) => value[name] === before?.value[name];
+  if (before && Object.keys(before.value).every(isSame) && Object.keys(value).every(isSame)) return before;
   const { length } = JSON.stringify(value);
   if (length <= inDataMax) return undefined;
   const whole = { value, entries: [spillEntry(key, { whole: value as Json })] };

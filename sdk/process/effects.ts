@@ -50,7 +50,7 @@ function begin<Input, Output>(
   const own = values.input(input, process.to !== undefined);
   const headers = { ...run.headers, ...options.headers };
   // Wrong options throw before the journal has the start.
-  const spawn = newSpawn(process, "", newData(process, "", own), { ...options, headers });
+  const spawn = newSpawn(process, "", newData(process, "", own), Object.assign({}, options, { headers }));
   const make = (op: string): Effect => {
     const fresh = secret(seed, "seed", inRound(op, retried?.round));
     const data = Object.assign({}, spawn.data, {

@@ -215,7 +215,7 @@ export class Instance {
     const entry = addEffect(this.run, this.name(scope, operation, notes), make, notes);
     const effect = readEntry(entry) as EffectEntry;
     if (effect.refusal) throw refusal(effect.refusal);
-    return { ...effect, op: entry.op };
+    return Object.assign({}, effect, { op: entry.op });
   }
 
   /** A child is not cancelled when the code around its start ends. */

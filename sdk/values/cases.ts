@@ -127,7 +127,7 @@ export function readSelected<C extends Cases>(cases: C, result: ResultOut): Sele
   if (tag === undefined || one === undefined) {
     throw new SlctError("bad_answer", `the select has no case ${result.Case}`);
   }
-  const tagged = (outcome: unknown) => ({ ...(outcome as object), tag }) as Selected<C>;
+  const tagged = (outcome: unknown) => Object.assign({}, outcome, { tag }) as Selected<C>;
   const outcome = one.read(result);
   return outcome instanceof Promise ? outcome.then(tagged) : tagged(outcome);
 }

@@ -39,9 +39,9 @@ export function survey(
   }
   if ("$slct" in value) found.hasNewForm = true;
   if (isBytes(value)) found.base64Bytes += value.base64.length / 4;
-  for (const [name, member] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
     found.bytesMax += name.length * characterBytesMax;
-    survey(member, found);
+    survey((value as Readonly<Record<string, Json>>)[name], found);
   }
   return found;
 }

@@ -40,7 +40,7 @@ export async function admission(
   const isDue = mayDiffer && wakeOf(state, stored) !== undefined;
   const defined = isDue ? await definedFor(stored, holder, runtime) : { data: stored, needs: [] };
   const isSupported = hasTakes(state, holder);
-  const decision = admit({ ...defined, state, options: isSupported ? defined.options : undefined });
+  const decision = admit({ state, ...defined, options: isSupported ? defined.options : undefined });
   if (decision.kind === "admitted") return decision;
   if (isSupported === false && defined.needs.length > 0)
     throw new SlctError("unknown_process", waitsForUpgrade([stored.process]));
