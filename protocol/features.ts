@@ -168,6 +168,11 @@ export const features = {
     without:
       "A channel refuses its 101st owner, also if others have ended. Each turn of a chat stores its whole history.",
   },
+  listedChannels: {
+    since: 3,
+    before: "off",
+    without: "The channels of a run stay on the disk for up to one retention time after the run is removed.",
+  },
   ownWaitFirst: {
     since: 3,
     before: "off",

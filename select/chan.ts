@@ -284,7 +284,8 @@ export function chanRecord(chan: ChanDraft): Chan {
   const record = { id, explicit, buffer, first, count, sendq: sealQueue(chan.sendq), recvq: sealQueue(chan.recvq) };
   if (chan.last) Object.assign(record, { last: chan.last });
   if (closed) Object.assign(record, { closed });
-  return ownedKey === undefined ? record : Object.assign(record, { owners, ownedKey });
+  if (owners.length > 0) Object.assign(record, { owners });
+  return ownedKey === undefined ? record : Object.assign(record, { ownedKey });
 }
 
 function openQueue(queue: WaitQueue | undefined): Queue {

@@ -172,6 +172,7 @@ function blank(id: StateId, nowMs: number): OpenState {
     places: undefined,
     journal: undefined,
     history: undefined,
+    listed: undefined,
   };
 }
 
@@ -214,5 +215,6 @@ function recordOf(now: OpenState): State {
   if (now.resumeOn !== undefined) state.resumeOn = now.resumeOn;
   if (now.limit) state.limit = now.limit;
   if (now.places) state.places = now.places;
+  if (now.listed) state.listed = now.listed;
   return state;
 }

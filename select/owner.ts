@@ -1,9 +1,9 @@
 /**
  * Channels that belong to states: a channel goes, with its values, when the last of its owners is deleted or forgotten.
  *
- * An owner is one life of a state: a new state with the same ID does not find what the old one had. The engine cannot look
- * for the channels of a state. So each of them has a deadline, at which it looks for its owners. Until then its record
- * counts as not there (`openChan`, `chanSeen`).
+ * An owner is one life of a state: a new state with the same ID does not find what the old one had. A state lists only a few
+ * of its channels, which its removal looks at. Each other channel has a deadline, at which it looks for its owners. Until
+ * then its record counts as not there (`openChan`, `chanSeen`).
  */
 
 import { clearChan, isOwner, openChan } from "./chan.js";
@@ -16,6 +16,9 @@ import { refuse } from "./outcome.js";
 
 /** They are part of the record of the channel. */
 const ownersMax = 100;
+
+/** They are part of the record of the state. */
+const listedMax = 4;
 
 /** With a short retention time, channels whose owners live are looked at less and less often, up to once a day. */
 const checkMs = { min: 1000, max: 24 * 3_600_000 };
@@ -32,10 +35,33 @@ export function ownChan(txn: Txn, draft: Draft, id: ChanId): Refusal | undefined
   const others = known.length < ownersMax ? known : withRoom(txn, id, known);
   if (others.length >= ownersMax)
     return refuse("too_many", `channel ${id} belongs to ${ownersMax} states`, { Chan: id });
+  // A channel that has owners has a deadline already, or a state lists it.
+  if (chan.owners.length === 0 && !list(txn, draft, id)) chan.ownedKey = armCheck(txn, id, checkMs.min);
   chan.owners = [...others, owner];
-  chan.ownedKey ??= armCheck(txn, id, checkMs.min);
   chan.changed = true;
   return undefined;
+}
+
+/** Only a new state lists channels, because its record is written anyway. @returns whether it has listed this one */
+function list(txn: Txn, { id, before, now, removed }: Draft, chan: ChanId): boolean {
+  const { listed = [] } = now;
+  if (!txn.has("listedChannels") || before !== undefined || removed) return false;
+  if (!chan.startsWith(id) || listed.length >= listedMax) return false;
+  now.listed = [...listed, chan.slice(id.length)];
+  return true;
+}
+
+/** The state is removed. It is done later in the entry, because a state that replaces this one may inherit the channels. */
+export function leaveListed(txn: Txn, { id, now: { listed = [] } }: Draft): void {
+  for (const rest of listed) txn.parts.push(() => checkListed(txn, id + rest));
+}
+
+/** To open a channel without owners deletes it. */
+function checkListed(txn: Txn, id: ChanId): void {
+  const chan = openChan(txn, id);
+  if (chan.owners.length === 0 || chan.ownedKey !== undefined) return;
+  chan.ownedKey = armCheck(txn, id, checkMs.min);
+  chan.changed = true;
 }
 
 /** An owner that has ended is forgotten before the new one, so the channel outlives it in any case. */

@@ -9,6 +9,7 @@ import { historyKeys } from "./history.js";
 import { stateAnswer } from "./holder.js";
 import { removeEntries } from "./journal.js";
 import { checkLock, clearDelay, lockRefusal, pause, resume } from "./lock.js";
+import { leaveListed } from "./owner.js";
 import { withdrawSelects } from "./select.js";
 import { disarm } from "./timer.js";
 import type { CommandOf } from "./command.js";
@@ -62,6 +63,7 @@ export function removeState(txn: Txn, draft: Draft): void {
   writeData(txn, draft, undefined);
   for (const key of historyKeys(now)) txn.del(key);
   draft.removed = true;
+  leaveListed(txn, draft);
   if (now.limit) txn.limits.changed.push({ limit: draft.id });
   const { life, journal } = now;
   if (life !== undefined && journal)

@@ -203,6 +203,8 @@ export interface State {
    * a state gets it with its first channel or its journal.
    */
   readonly life?: number;
+  /** Some of the channels that it owns (owner.ts): what follows its ID in their names. From cluster version 3 on. */
+  readonly listed?: readonly string[];
   /** Channels of earlier states with its ID that belong to this one. From cluster version 3 on. */
   readonly inherits?: Inheritance;
   /** The entry that ends or deletes the state closes these channels (end.ts). From cluster version 3 on. */
@@ -270,7 +272,7 @@ export interface Chan {
   readonly last?: { readonly [Side in "send" | "recv"]?: { readonly state: StateId; readonly atMs: number } };
   /** The channel goes with the last of them. Absent: it stays until it is deleted. From cluster version 2 on. */
   readonly owners?: readonly Owner[];
-  /** Key of the armed `owned` deadline: there with `owners`. */
+  /** Key of the armed `owned` deadline: there with `owners`, unless a state lists the channel. */
   readonly ownedKey?: string;
 }
 

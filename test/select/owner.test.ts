@@ -56,6 +56,33 @@ test.each([0, 60_000])("with a retention of %d ms, channels of living states are
   expect(engine.census()).toEqual({});
 });
 
+test("the channels that a new state owns under its ID need no deadlines, and go in the entry that removes it", () => {
+  const engine = open(3);
+  engine.answer(put("a", [], { close: [{ chan: "a/result" }], own: ["a/result", "a/cancel"] }));
+  expect(engine.census()).toEqual({ s: 1, c: 2, t: 1 });
+  engine.nowMs += settings.retentionMs;
+  expire(engine, "retain");
+  expect(engine.census()).toEqual({});
+});
+
+test("a listed channel that has another owner gets its deadline when the state is removed", () => {
+  const engine = open(3);
+  engine.answer(put("a", [recv(null)], { close: [{ chan: "a/result" }], own: ["a/result"] }));
+  engine.answer(put("b", [recv(null)], { own: ["a/result"] }));
+  engine.answer({ kind: "delete", id: "a", force: true });
+  expect(engine.census()).toEqual({ s: 1, c: 1, t: 1 });
+  engine.answer({ kind: "delete", id: "b", force: true });
+  engine.nowMs += settings.retentionMs;
+  expire(engine, "owned");
+  expect(engine.census()).toEqual({});
+});
+
+test("a state lists at most four channels", () => {
+  const engine = open(3);
+  engine.answer(put("a", [recv(null)], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
+  expect(engine.census()).toEqual({ s: 1, c: 6, t: 2 });
+});
+
 test("a channel has at most 100 owners; those that are gone do not count", () => {
   const engine = open();
   const own = (n: number) => put(`s${n}`, [recv("other")], { own: ["c"] });

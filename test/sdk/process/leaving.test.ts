@@ -92,7 +92,7 @@ describe("channels of processes that are forgotten", () => {
     const left = await names();
     expect(left.filter((name) => name.startsWith("quick/a"))).toEqual([]);
     expect(left).toEqual(expect.arrayContaining(["of-somebody-else", "quick/c/c/2", "quick/c/cancel"]));
-    expect(await cluster.client.vars("collector/1")).toEqual({ deleted: 3 });
+    expect(await cluster.client.vars("collector/1")).toEqual({ deleted: 2 });
     await cluster.client.cancel(waits.id);
   });
 
@@ -102,7 +102,7 @@ describe("channels of processes that are forgotten", () => {
     await cluster.untilQuiescent();
     await cluster.client.cancel(first.id);
     await cluster.advance("8 days");
-    expect(await cluster.client.collect("quick")).toBe(4);
+    expect(await cluster.client.collect("quick")).toBe(2);
     const second = await cluster.client.start(quick, "second", { id: "a" });
     await cluster.client.send("quick-go", 1, { wait: "1s" });
     expect(await cluster.client.result(second)).toBe("second");

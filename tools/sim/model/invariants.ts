@@ -117,7 +117,10 @@ function checkChan(records: Records, chan: Chan, report: Report): number {
   if (chan.count < chan.buffer && senders.length > 0 && !isWaking) report(`${chan.id}: a sender waits beside room`);
   if (chan.closed && parties.size > 0 && !isWaking) report(`${chan.id}: closed, and somebody waits`);
   if (chan.closed && !chan.explicit) report(`${chan.id}: closed but not explicit`);
-  if (chan.owners?.length === 0 || !chan.owners !== !chan.ownedKey) report(`${chan.id}: its owners are wrong`);
+  if (chan.owners?.length === 0 || (chan.ownedKey && !chan.owners)) report(`${chan.id}: its owners are wrong`);
+  const lists = ({ id, listed }: State) => listed?.some((rest) => id + rest === chan.id);
+  if (chan.owners && !chan.ownedKey && ![...records.states.values()].some(lists))
+    report(`${chan.id}: it has no deadline, and no state lists it`);
   if (chan.ownedKey && !records.deadlines.has(chan.ownedKey)) report(`${chan.id}: nobody looks for its owners`);
   if (!chan.explicit && ((parties.size === 0 && !chan.owners) || chan.buffer > 0))
     report(`${chan.id}: an implicit record without waiters`);
