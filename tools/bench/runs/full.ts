@@ -2,30 +2,52 @@
  * A cluster that keeps many runs, while retention deletes as many as start: its rate beside that of an empty one, its
  * memory and its disk, and the times for a restart and for a new member.
  *
- * The empty cluster is measured before and after, because the speed of the machine drifts.
+ * Real runs would need hours to fill it. So only the oldest runs are real, and have a retention time that ends when the
+ * measurement begins. Until then the cluster gets copies of a finished run, which have the same records and stay.
  */
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { ownChannels, resultChannel } from "../../../protocol/names.js";
 import type { Found } from "../figures.js";
+import type { Connection } from "../load/connection.js";
 import { sum } from "../load/statistics.js";
 import { usageOf } from "../load/usage.js";
+import { expectAnswer } from "../load/workload.js";
 import type { BenchOptions } from "../options.js";
 import { SlctCluster } from "../slct.js";
-import { measureRound, repeat, type Round } from "../workflows/round.js";
+import { measureRound, type Round } from "../workflows/round.js";
 import { openSlct, type SlctEngine } from "../workflows/slct-engine.js";
-import { nodesText, oneStep } from "../workflows/workloads.js";
+import { nodesText, oneStep, type WorkflowLoad } from "../workflows/workloads.js";
 
 /** For a restart, and for a new member. */
 const readyMsMax = 3_600_000;
+const copiesPerBatch = 100;
+const copiers = 8;
+/** A node that has refused copies gets this time to write. */
+const restMs = 100;
+/** Memory is read so often while the cluster is filled. */
+const samples = 5;
 
+/** Random IDs are the hard case for the store: each new key falls between old ones. */
+const load: WorkflowLoad = {
+  ...oneStep,
+  run: (programs) => oneStep.run({ ...programs, chain: (_, input) => programs.chain(randomUUID(), input) }),
+};
+
+/** The empty cluster is measured before and after, because the speed of the machine drifts. */
 export async function full(dir: string, options: BenchOptions, found: Found): Promise<void> {
+  const retention = String(options.count * 60_000);
+  const flags = ["--retention-ms", retention, "--request-memory-ms", retention];
   for (const nodes of options.nodes) {
-    const open = (name: string) => SlctCluster.open({ dir: join(dir, `${name}-${nodes}`), nodes });
+    const open = (name: string, flags: readonly string[] = []) =>
+      SlctCluster.open({ dir: join(dir, `${name}-${nodes}`), nodes, flags });
     const ofEmpty = async (name: string) => using(await open(name), (cluster) => measure(cluster, options));
     const before = await ofEmpty("before");
-    const { round, ...figures } = await using(await open("full"), (cluster) => fillAndMeasure(cluster, options));
+    const { round, ...figures } = await using(await open("full", flags), (one) => fillAndMeasure(one, options));
     const after = await ofEmpty("after");
     const emptyPerSecond = [before.perSecond, after.perSecond];
-    found(`${options.count} kept runs, ${nodesText(nodes)}`, {
+    found(`filled for ${options.count} minutes, ${nodesText(nodes)}`, {
       perSecond: round.perSecond,
       ratio: round.perSecond / (sum(emptyPerSecond) / 2),
       emptyPerSecond,
@@ -37,32 +59,64 @@ export async function full(dir: string, options: BenchOptions, found: Found): Pr
 }
 
 async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions) {
-  const beganMs = Date.now();
-  let left = options.count;
-  await withWorker(cluster, (engine) =>
-    repeat(engine, options.connections[0] ?? 64, async () => {
-      if (left-- > 0) await oneStep.run(engine);
-      return left > 0;
-    }),
-  );
-  // From now on the oldest runs expire at the rate at which they were started.
-  const restartMs = await timeOf(() =>
-    cluster.restartAll(["--retention-ms", String(Date.now() - beganMs)], readyMsMax),
-  );
+  const endMs = Date.now() + options.count * 60_000;
+  await measure(cluster, options);
+  const data = await withWorker(cluster, finishedData);
+  await cluster.restartAll([], readyMsMax);
+  const ownMiBWhileFilled: number[] = [];
+  for (let left = samples; left > 0; left--) {
+    await copyUntil(cluster, data, Date.now() + (endMs - Date.now()) / left);
+    ownMiBWhileFilled.push(Math.max(...cluster.pids.map((pid) => usageOf(pid).ownMiB)));
+  }
+  const keptRuns = await doneIn(cluster);
   const round = await measure(cluster, options);
   return {
     round,
-    restartMs,
-    keptRuns: Math.min(...(await cluster.metrics('slct_states{status="done"}'))),
+    keptRuns,
+    growth: (await doneIn(cluster)) - keptRuns,
+    ownMiBWhileFilled,
     ownMiB: cluster.pids.map((pid) => usageOf(pid).ownMiB),
     diskMb: cluster.disk().map((bytes) => bytes / 1e6),
+    restartMs: await timeOf(() => cluster.restartAll([], readyMsMax)),
     catchUpMs: await timeOf(() => cluster.addMember(readyMsMax)),
   };
 }
 
+async function doneIn(cluster: SlctCluster): Promise<number> {
+  return Math.min(...(await cluster.metrics('slct_states{status="done"}')));
+}
+
+/** The `Data` of a run that has ended. */
+async function finishedData({ chain, client }: SlctEngine): Promise<unknown> {
+  await chain("original", { seed: 1, count: 1 });
+  return (await client.getState("chain/original")).Data;
+}
+
+async function copyUntil(cluster: SlctCluster, data: unknown, endMs: number): Promise<void> {
+  const copier = async (_: unknown, n: number) => {
+    const connection = await cluster.open(n);
+    while (Date.now() < endMs) await copy(connection, data);
+    connection.close();
+  };
+  await Promise.all(Array.from({ length: copiers }, copier));
+}
+
+async function copy(connection: Connection, Data: unknown): Promise<void> {
+  const Requests = Array.from({ length: copiesPerBatch }, () => {
+    const id = `chain/${randomUUID()}`;
+    const Body = { Data, Own: ownChannels(id), Close: [{ Chan: resultChannel(id), Value: { value: 1 } }] };
+    return { Method: "PUT", Path: `/state/${encodeURIComponent(id)}`, RequestId: randomUUID(), Body };
+  });
+  const { body } = await connection.request("POST", "/batch", JSON.stringify({ ShareIndex: true, Requests }));
+  const { Answers } = JSON.parse(body.toString()) as { Answers?: readonly { readonly Status: number }[] };
+  const refused = Answers?.filter(({ Status }) => Status !== 201);
+  expectAnswer(refused?.every(({ Status }) => Status === 503) === true, "copies", body);
+  if (refused?.length) await pause(restMs);
+}
+
 function measure(cluster: SlctCluster, { warmupSeconds, seconds, connections }: BenchOptions): Promise<Round> {
   return withWorker(cluster, async (engine) => {
-    const round = (seconds: number) => measureRound(engine, oneStep, { seconds, connections: connections[0] ?? 64 });
+    const round = (seconds: number) => measureRound(engine, load, { seconds, connections: connections[0] ?? 64 });
     await round(warmupSeconds);
     return round(seconds);
   });
