@@ -13,6 +13,7 @@ import { receiveBody } from "./wire/body.js";
 import type { Chunk } from "./wire/json-writer.js";
 import { joinChunks } from "./wire/json-writer.js";
 import type { Drain } from "./drain.js";
+import type { Load } from "./load.js";
 import type { Memory } from "./memory/memory.js";
 import { parsedBytesOf, type Claim } from "./memory/room.js";
 import { largeBytesMin } from "./memory/unsent.js";
@@ -41,6 +42,7 @@ export interface Api {
   readonly access: Access;
   readonly metrics: ApiMetrics;
   readonly drain: Drain;
+  readonly load: Load;
   readonly memory: Memory;
   readonly logger: Logger;
   /** Absent if this node runs no host. */

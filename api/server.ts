@@ -18,6 +18,7 @@ import { Drain } from "./drain.js";
 import { apiFor, sendReply, warnIgnored, withBuffer } from "./exchange.js";
 import type { Api, Handler, Reply } from "./exchange.js";
 import { defaultHttpOptions, hardenedServer, sendError } from "./http.js";
+import { Load } from "./load.js";
 import type { Certificate, HttpOptions } from "./http.js";
 import { audit, report } from "./log.js";
 import { defaultMemoryLimits, Memory, type MemoryLimits } from "./memory/memory.js";
@@ -78,6 +79,7 @@ export function createServer(node: Node, options: ApiOptions): Server {
   const memory = new Memory({ ...defaultMemoryLimits(), ...options.memory });
   const api: Api = {
     ...{ node, rules, pages, access, metrics, drain, memory, logger, heartbeatMs, backupIdleMs },
+    load: new Load(),
     clusterId: options.clusterId,
     sessions: options.sessions,
     audits: options.audits,

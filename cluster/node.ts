@@ -87,6 +87,8 @@ export interface Node {
   /** Local, as of the applied index: call {@link fresh} first. @throws SlctError `overloaded` */
   backup(): Promise<Backup>;
   ready(): boolean;
+  /** As far as it knows. */
+  leads(): boolean;
   /** Prometheus text of the node's registry. */
   metrics(): Promise<string>;
 }

@@ -171,6 +171,10 @@ export class RestartingNode implements Node {
     return store.get(keys.meta) !== undefined && members.catchUp.done;
   }
 
+  leads(): boolean {
+    return this.#replica?.raft.role === "leader";
+  }
+
   async metrics(): Promise<string> {
     this.#present();
     return this.#options.scrape();

@@ -174,6 +174,7 @@ export class MemoryNode implements Node {
   pulse: Node["pulse"] = (pulse) => (this.#inspector.onPulses([pulse]), pulse);
   hangUp: Node["hangUp"] = () => undefined;
   ready: Node["ready"] = () => true;
+  leads: Node["leads"] = () => true;
   metrics: Node["metrics"] = () => Promise.resolve("");
 
   close(): void {

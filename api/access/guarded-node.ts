@@ -171,6 +171,10 @@ export class GuardedNode implements Node {
     return this.#node.ready();
   }
 
+  leads(): boolean {
+    return this.#node.leads();
+  }
+
   metrics(): ReturnType<Node["metrics"]> {
     return this.#node.metrics();
   }

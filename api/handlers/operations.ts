@@ -15,7 +15,9 @@ export async function getCluster({ api }: Exchange): Promise<Reply> {
  * The process is alive. Clients read its readiness here, because those that keep asking `/readyz` count as balancers (drain.ts).
  */
 export function getHealth({ api }: Exchange): Reply {
-  return json(200, { Alive: true }, api.node.appliedIndex, { "Slct-Ready": String(api.node.ready()) });
+  const { node, drain, load } = api;
+  const leader = node.leads() && { "Slct-Leader": drain.begun || load.isBusy() ? "busy" : "free" };
+  return json(200, { Alive: true }, node.appliedIndex, { "Slct-Ready": String(node.ready()), ...leader });
 }
 
 /** The node knows a leader and is caught up. */

@@ -16,6 +16,7 @@ import { isSlctError, SlctError, hideSecrets } from "../values/errors.js";
 import { answerOf, exchangeBy, initOf, isOk } from "./exchange.js";
 import type { Answer, Exchange, Fetch, Head, Sent } from "./exchange.js";
 import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
+import { LeaderChoice } from "./leader-choice.js";
 import { Liveness } from "./liveness.js";
 import { Namespace } from "./namespace.js";
 import { refusal } from "./refusal.js";
@@ -121,6 +122,7 @@ export class Transport {
   readonly #onWarning: TransportOptions["onWarning"];
   /** Undefined with one endpoint: there is no other to go to. */
   readonly #liveness: Liveness | undefined;
+  readonly #leaderChoice: LeaderChoice | undefined;
   /** Endpoints whose last answer came from a node that is too old. They get only health checks until that changes. */
   readonly #tooOld = new Set<string>();
   #index = 0;
@@ -152,6 +154,7 @@ export class Transport {
     const ask = (endpoint: string, signal: AbortSignal) =>
       shared(`${endpoint}/healthz`, { method: "GET", headers: {}, cutoff: Cutoff.by(signal) });
     this.#liveness = inOrder.length > 1 ? new Liveness(inOrder, ask, clock) : undefined;
+    this.#leaderChoice = inOrder.length > 1 ? new LeaderChoice(this.#endpoints, ask, clock) : undefined;
   }
 
   /** The largest log index seen in an answer. */
@@ -177,6 +180,7 @@ export class Transport {
 
   /** @throws SlctError; the reason of `call.signal` when it aborts */
   send(call: Call): Promise<Answer> {
+    if (call.method !== "GET") this.#leaderChoice?.onChange();
     return this.#persist(call, this.#exchange);
   }
 

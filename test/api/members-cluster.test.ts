@@ -74,6 +74,12 @@ async function until(holds: () => boolean): Promise<void> {
 const member = (id: string) => ({ ID: id, Peer: `${id}:1`, API: `http://${id}` });
 const leads = () => [...nodes.values()].find(({ replica }) => replica.raft.role === "leader")?.id ?? "";
 
+test("only the leader sends Slct-Leader", async () => {
+  const answers = await Promise.all(ids.map((id) => at(id).get("/healthz")));
+  const said = answers.map(({ headers }) => headers.get("slct-leader"));
+  expect(said).toEqual([expect.stringMatching(/^(free|busy)$/), null, null]);
+});
+
 test.each(ids)("what is so already is 200, what cannot be has its code, asked of %s", async (by) => {
   const http = at(by);
   const leader = leads();
