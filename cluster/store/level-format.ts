@@ -61,15 +61,25 @@ export function checksumOf(bytes: Buffer, from: number, to: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
 
-const table = Uint32Array.from({ length: 256 }, (_, n) => {
-  let c = n;
-  for (let bit = 0; bit < 8; bit++) c = (c & 1) === 1 ? (c >>> 1) ^ 0x82f63b78 : c >>> 1;
-  return c >>> 0;
+/** At `256 * zeros + byte`, it has the remainder of that byte followed by so many zeros. */
+const table = Int32Array.from({ length: 4 * 256 }, (_, n) => {
+  let c = n & 0xff;
+  for (let bit = 0; bit < 8 * (1 + (n >> 8)); bit++) c = (c & 1) === 1 ? (c >>> 1) ^ 0x82f63b78 : c >>> 1;
+  return c;
 });
 
-/** CRC-32C (Castagnoli), which node:zlib does not have. */
+function remainder(bits: number, zeros: number): number {
+  return table[256 * zeros + (bits & 0xff)] ?? 0;
+}
+
+/** CRC-32C (Castagnoli), which node:zlib does not have. It takes four bytes at a time, because a start may check gigabytes. */
 function crc32c(bytes: Buffer, from: number, to: number): number {
-  let c = 0xffffffff;
-  for (let at = from; at < to; at++) c = (c >>> 8) ^ (table[(c ^ (bytes[at] ?? 0)) & 0xff] ?? 0);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let [c, at] = [-1, from];
+  for (; at + 4 <= to; at += 4) {
+    c ^= view.getInt32(at, true);
+    c = remainder(c, 3) ^ remainder(c >>> 8, 2) ^ remainder(c >>> 16, 1) ^ remainder(c >>> 24, 0);
+  }
+  for (; at < to; at++) c = (c >>> 8) ^ remainder(c ^ view.getUint8(at), 0);
   return ~c >>> 0;
 }

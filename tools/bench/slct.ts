@@ -185,9 +185,9 @@ export class SlctCluster implements Subject<Connection> {
     this.#nodes.delete(id);
   }
 
-  /** Kills all nodes, and starts them with these flags. */
+  /** Kills the nodes that run, and starts all with these flags. */
   async restartAll(flags: readonly string[], withinMs: number): Promise<void> {
-    await Promise.all(this.ids.map((id) => this.kill(id)));
+    await Promise.all([...this.#nodes.keys()].map((id) => this.kill(id)));
     this.#options = { ...this.#options, flags };
     for (const id of this.ids) this.start(id);
     for (const id of this.ids) await this.untilReady(id, withinMs);

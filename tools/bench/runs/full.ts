@@ -62,6 +62,7 @@ async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions) {
   const endMs = Date.now() + options.count * 60_000;
   await measure(cluster, options);
   const data = await withWorker(cluster, finishedData);
+  await cluster.stop();
   await cluster.restartAll([], readyMsMax);
   const ownMiBWhileFilled: number[] = [];
   for (let left = samples; left > 0; left--) {
