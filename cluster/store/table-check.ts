@@ -51,15 +51,14 @@ async function checkBlocks(
 ): Promise<void> {
   const footerAt = size - footerBytes;
   if (footerAt < 0) throw damaged("store", "a table is too short", { file });
-  /** The content of a block. */
+  /** A block with its trailer. */
   const readBlock = async ({ offset, size }: Place): Promise<Buffer> => {
     if (!(offset + size + blockTrailerBytes <= footerAt))
       throw damaged("store", "the index of a table is unreadable", { file, offset: footerAt });
     const block = await read(offset, size + blockTrailerBytes);
     if (checksumOf(block, 0, size + 1) !== block.readUInt32LE(size + 1))
       throw damaged("store", "a part of a table is not what was stored", { file, offset });
-    const content = block.subarray(0, size);
-    return block[size] === compressedKind ? uncompress(content) : content;
+    return block;
   };
   const footer = await read(footerAt, footerBytes);
   if (footer.readBigUInt64LE(footerBytes - 8) !== magic)
@@ -78,7 +77,9 @@ function nextPlace(numbers: NumberReader): Place {
  * The places in an index or in the list of filters. An entry is `0 · length of the key · length of the place · key ·
  * place`. After the entries come the offset of each and their count, 4 bytes each.
  */
-function placesIn(block: Buffer): Place[] {
+function placesIn(stored: Buffer): Place[] {
+  const content = stored.subarray(0, -blockTrailerBytes);
+  const block = stored[content.length] === compressedKind ? uncompress(content) : content;
   const count = block.readUInt32LE(block.length - 4);
   const end = block.length - 4 * (count + 1);
   const places: Place[] = [];
