@@ -13,6 +13,8 @@ COPY --from=build /build/package /opt/slct
 RUN ln -s /opt/slct/dist/src/main.js /usr/local/bin/slct && install -d -o 10001 -g 10001 -m 700 /var/lib/slct
 USER 10001:10001
 ENV SLCT_DATA_DIR=/var/lib/slct SLCT_HOST=0.0.0.0
+# The allocator returns large blocks to the system.
+ENV MALLOC_MMAP_THRESHOLD_=131072
 VOLUME /var/lib/slct
 EXPOSE 8081 7001
 # It does not ask /readyz: a node without a leader needs the other nodes, not a restart.

@@ -508,7 +508,8 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "Archive" },
   },
   "GET /healthz": {
-    summary: "The process is alive. The header Slct-Ready says whether it knows a leader and is caught up. Only the leader sends Slct-Leader.",
+    summary:
+      "The process is alive. The header Slct-Ready says whether it knows a leader and is caught up. Only the leader sends Slct-Leader.",
     answers: { 200: "Alive" },
   },
   "GET /readyz": { summary: "The node knows a leader and is caught up.", answers: { 200: "Ready" } },

@@ -67,10 +67,10 @@ test("the channels that a new state owns under its ID need no deadlines, and go 
 
 test("a listed channel that has another owner gets its deadline when the state is removed", () => {
   const engine = open(3);
-  engine.answer(put("a", [recv(null)], { close: [{ chan: "a/result" }], own: ["a/result"] }));
-  engine.answer(put("b", [recv(null)], { own: ["a/result"] }));
+  engine.answer(put("a", [recv("other")], { close: [{ chan: "a/result" }], own: ["a/result"] }));
+  engine.answer(put("b", [recv("another")], { own: ["a/result"] }));
   engine.answer({ kind: "delete", id: "a", force: true });
-  expect(engine.census()).toEqual({ s: 1, c: 1, t: 1 });
+  expect(engine.census()).toEqual({ s: 1, c: 2, t: 1 });
   engine.answer({ kind: "delete", id: "b", force: true });
   engine.nowMs += settings.retentionMs;
   expire(engine, "owned");
@@ -79,8 +79,8 @@ test("a listed channel that has another owner gets its deadline when the state i
 
 test("a state lists at most four channels", () => {
   const engine = open(3);
-  engine.answer(put("a", [recv(null)], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
-  expect(engine.census()).toEqual({ s: 1, c: 6, t: 2 });
+  engine.answer(put("a", [recv("other")], { own: ["a/1", "a/2", "a/3", "a/4", "a/5", "a/6"] }));
+  expect(engine.census()).toEqual({ s: 1, c: 7, t: 2 });
 });
 
 test("a channel has at most 100 owners; those that are gone do not count", () => {

@@ -20,7 +20,12 @@ function open() {
     return Promise.resolve(new Response("{}", { headers: { "slct-ready": String(said !== "unready"), ...leader } }));
   };
   const clock = { now: () => nowMs, after: () => () => undefined };
-  const transport = new Transport({ endpoints: ["http://n0", "http://n1", "http://n2"], fetch, clock, random: () => 0 });
+  const transport = new Transport({
+    endpoints: ["http://n0", "http://n1", "http://n2"],
+    fetch,
+    clock,
+    random: () => 0,
+  });
   /** Sends so many changes in five seconds. @returns the node that gets the next one */
   const period = async (now: readonly Says[], changes = 100) => {
     says = now;

@@ -88,9 +88,9 @@ async function doneIn(cluster: SlctCluster): Promise<number> {
 }
 
 /** The `Data` of a run that has ended. */
-async function finishedData({ chain, client }: SlctEngine): Promise<unknown> {
-  await chain("original", { seed: 1, count: 1 });
-  return (await client.getState("chain/original")).Data;
+async function finishedData(engine: SlctEngine): Promise<unknown> {
+  await engine.chain("original", { seed: 1, count: 1 });
+  return (await engine.client.getState("chain/original")).Data;
 }
 
 async function copyUntil(cluster: SlctCluster, data: unknown, endMs: number): Promise<void> {
