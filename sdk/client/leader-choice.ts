@@ -11,6 +11,8 @@ import type { Ask } from "./liveness.js";
 const everyMs = 5000;
 const changesMin = 100;
 const answerMsMax = 1000;
+/** An endpoint that has not answered gets no question for this time. An attempt to connect can keep a program from ending. */
+const sparedMs = 300_000;
 
 export class LeaderChoice {
   readonly #endpoints: Endpoints;
@@ -18,6 +20,7 @@ export class LeaderChoice {
   readonly #clock: Clock;
   /** The endpoint that the client has left for the leader. */
   #home: string | undefined;
+  readonly #sparedUntilMs = new Map<string, number>();
   #sinceMs: number;
   #changes = 0;
 
@@ -35,28 +38,39 @@ export class LeaderChoice {
     if (nowMs - this.#sinceMs < everyMs) return;
     const isBusy = this.#changes / (nowMs - this.#sinceMs) >= changesMin / everyMs;
     [this.#sinceMs, this.#changes] = [nowMs, 0];
-    if (isBusy) void this.#choose();
+    if (isBusy || this.#home !== undefined) void this.#choose(isBusy);
   }
 
-  async #choose(): Promise<void> {
+  async #choose(isBusy: boolean): Promise<void> {
     const { inOrder } = this.#endpoints;
-    const heads = await Promise.all(inOrder.map((endpoint) => this.#headOf(endpoint)));
+    const leader = isBusy ? await this.#freeLeaderIn(inOrder) : undefined;
+    const next = leader ?? this.#home;
+    if (next === undefined || (leader === undefined && !(await this.#readyHeadOf(next)))) return;
     // A call has failed meanwhile, and knows better.
     if (this.#endpoints.inOrder !== inOrder) return;
-    const ready = (_: string, at: number) => heads[at]?.headers.get("slct-ready") === "true";
-    const leader = inOrder.find((one, at) => ready(one, at) && heads[at]?.headers.get("slct-leader") === "free");
-    const next = leader ?? inOrder.filter(ready).find((one) => one === this.#home);
-    if (next === undefined) return;
     this.#home = leader === undefined ? undefined : (this.#home ?? inOrder[0]);
     this.#endpoints.prefer(next);
   }
 
-  async #headOf(endpoint: string): Promise<Head | undefined> {
+  /** It asks one after the other, so a client that is at the leader needs one question. */
+  async #freeLeaderIn(endpoints: readonly string[]): Promise<string | undefined> {
+    for (const endpoint of endpoints) {
+      const said = (await this.#readyHeadOf(endpoint))?.headers.get("slct-leader");
+      if (said) return said === "free" ? endpoint : undefined;
+    }
+    return undefined;
+  }
+
+  /** Undefined if the node is not ready, or gives no answer. */
+  async #readyHeadOf(endpoint: string): Promise<Head | undefined> {
+    if (this.#clock.now() < (this.#sparedUntilMs.get(endpoint) ?? 0)) return undefined;
     const question = new AbortController();
     const cancel = this.#clock.after(answerMsMax, () => question.abort());
     try {
-      return await this.#ask(endpoint, question.signal);
+      const head = await this.#ask(endpoint, question.signal);
+      return head.headers.get("slct-ready") === "true" ? head : undefined;
     } catch {
+      this.#sparedUntilMs.set(endpoint, this.#clock.now() + sparedMs);
       return undefined;
     } finally {
       cancel();

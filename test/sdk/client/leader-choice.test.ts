@@ -70,6 +70,22 @@ test.each<[string, Says[][], number[]]>([
   expect(used).toEqual(nodes);
 });
 
+test("a client that slows down returns to its own node", async () => {
+  const { period } = open();
+  expect(await period(["follower", "free", "follower"])).toBe(1);
+  expect(await period(["follower", "free", "follower"], 10)).toBe(0);
+});
+
+test("a client at the leader asks only that, and a node that is down is not asked again soon", async () => {
+  const { period, questions } = open();
+  await period(["follower", "down", "busy"]);
+  expect(questions()).toBe(3);
+  await period(["follower", "down", "free"]);
+  expect(questions()).toBe(3 + 2);
+  await period(["follower", "down", "free"]);
+  expect(questions()).toBe(3 + 2 + 1);
+});
+
 test("a client with few changes asks nobody", async () => {
   const { period, questions } = open();
   expect(await period(["follower", "free", "follower"], 99)).toBe(0);
