@@ -11,8 +11,11 @@ import type { Ask } from "./liveness.js";
 const everyMs = 5000;
 const changesMin = 100;
 const answerMsMax = 1000;
-/** An endpoint that has not answered gets no question for this time. An attempt to connect can keep a program from ending. */
-const sparedMs = 300_000;
+/**
+ * An endpoint that has not answered gets no question for a time, because an attempt to connect can keep a program from ending.
+ * The time doubles, since the node may only have been slow.
+ */
+const sparedMs = { first: 10_000, max: 300_000 };
 
 export class LeaderChoice {
   readonly #endpoints: Endpoints;
@@ -20,7 +23,7 @@ export class LeaderChoice {
   readonly #clock: Clock;
   /** The endpoint that the client has left for the leader. */
   #home: string | undefined;
-  readonly #sparedUntilMs = new Map<string, number>();
+  readonly #spared = new Map<string, { readonly forMs: number; readonly untilMs: number }>();
   #sinceMs: number;
   #changes = 0;
 
@@ -63,14 +66,17 @@ export class LeaderChoice {
 
   /** Undefined if the node is not ready, or gives no answer. */
   async #readyHeadOf(endpoint: string): Promise<Head | undefined> {
-    if (this.#clock.now() < (this.#sparedUntilMs.get(endpoint) ?? 0)) return undefined;
+    const spared = this.#spared.get(endpoint);
+    if (spared && this.#clock.now() < spared.untilMs) return undefined;
     const question = new AbortController();
     const cancel = this.#clock.after(answerMsMax, () => question.abort());
     try {
       const head = await this.#ask(endpoint, question.signal);
+      this.#spared.delete(endpoint);
       return head.headers.get("slct-ready") === "true" ? head : undefined;
     } catch {
-      this.#sparedUntilMs.set(endpoint, this.#clock.now() + sparedMs);
+      const forMs = spared ? Math.min(2 * spared.forMs, sparedMs.max) : sparedMs.first;
+      this.#spared.set(endpoint, { forMs, untilMs: this.#clock.now() + forMs });
       return undefined;
     } finally {
       cancel();

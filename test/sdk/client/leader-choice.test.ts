@@ -86,6 +86,14 @@ test("a client at the leader asks only that, and a node that is down is not aske
   expect(questions()).toBe(3 + 2 + 1);
 });
 
+test("a client returns to its own node, even if that has missed a question", async () => {
+  const { period } = open();
+  await period(["follower", "free", "follower"]);
+  expect(await period(["down", "busy", "follower"])).toBe(1);
+  await period(["follower", "busy", "follower"]);
+  expect(await period(["follower", "busy", "follower"])).toBe(0);
+});
+
 test("a client with few changes asks nobody", async () => {
   const { period, questions } = open();
   expect(await period(["follower", "free", "follower"], 99)).toBe(0);
