@@ -21,8 +21,7 @@ export function endOf(
   run: Pick<RunningData, "process" | "version"> & { readonly request?: string | undefined },
   { status, result, forRetry, forTimeline, owed, undone }: End,
 ): DoneData {
-  return {
-    slct: endedFormat.slct,
+  const ended: Omit<DoneData, "slct"> = {
     process: run.process,
     version: run.version,
     ...(run.request !== undefined && { request: run.request }),
@@ -34,6 +33,7 @@ export function endOf(
     ...(undone && { undone }),
     ...(owed !== undefined && { owed }),
   };
+  return Object.assign({}, endedFormat, ended);
 }
 
 /** A run that was cancelled may still complete. The end of its time is a failure. */

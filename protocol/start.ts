@@ -32,8 +32,7 @@ export function firstData(
   raw: RunningData["raw"],
 ): RunningData {
   const { version, seed, task } = run;
-  return {
-    slct: formatFor({ isUnpinned: version === undefined }).slct,
+  return Object.assign(formatFor({ isUnpinned: version === undefined }), {
     process: run.process,
     version: version ?? "",
     seed,
@@ -42,7 +41,7 @@ export function firstData(
     ...(raw && { raw }),
     turn: 0,
     journal: [],
-  };
+  });
 }
 
 /** The data of a run with a time limit. Workers of 0.1.0 would ignore the limit, so it has a newer layout. */

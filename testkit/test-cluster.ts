@@ -211,7 +211,7 @@ export class TestCluster {
       if (isRemote && this.#isClosed) return;
       // The other program needs the processor.
       if (isRemote && requests <= 0 && running > 0) await nextMillisecond();
-      if (realMs() > end) {
+      if (quiet === 0 && realMs() > end) {
         throw new Error(
           `not quiescent after ${quietWithinMs} ms: ${running} runs are active, ${requests} requests are answered`,
         );

@@ -23,9 +23,8 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
   const hasKeyed = !isApart && journal.entries.some((entry) => readAs(entry, "effect")?.isKeyed);
   const retries = run.retries.size > 0 ? packRetries(retriesOf(run, added)) : undefined;
   const isBeyondOld = run.needsNewWorker || run.isWide || (retries?.moreRetries ?? childKeys) !== undefined;
-  return {
-    slct: formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined }).slct,
-    ...headOf(run),
+  const format = formatFor({ isApart, isExtended: hasKeyed || (timeoutMs ?? retried) !== undefined });
+  const rest: Omit<RunningData, "slct" | "process" | "version"> = {
     seed,
     ...(task && { task }),
     ...(callers && { callers }),
@@ -49,6 +48,7 @@ export function dataOf(run: Run, added: readonly SelectBody[]): RunningData {
     ...(received.length > 0 && { received }),
     ...runNotes(run),
   };
+  return Object.assign(format, headOf(run), rest);
 }
 
 /** A step whose timer has no room in the state yet stores when that is due. */

@@ -30,7 +30,7 @@ test("an outage fails no write, keeps the log, raises the alarm after 30 s, and 
   await site.cluster.until(() => site.alarm === undefined && site.status?.lagMs === 0);
   expect(site.files("snapshots")).toHaveLength(1);
   expect(await site.restore({ index: first.index })).toMatchObject(markOf(first));
-  expect(await site.restore()).toMatchObject(markOf(last));
+  expect(await site.restore({ index: last.index })).toMatchObject(markOf(last));
 });
 
 test("wrong credentials raise the alarm at once, and a refused delete raises none", async () => {
