@@ -17,7 +17,7 @@ what, one of
   --steps          large requests: how long does each block a node, and how long do small requests wait?
   --scale N        up to N parked selects, pending states, channels, waiters of one channel, timers due at once
   --kept-runs N    N finished runs of ten steps, and N waiting runs: does memory grow, and what does a run store?
-  --full M         a cluster that is filled for M minutes, while retention deletes as many runs as start; a restart; a new member
+  --full M         a cluster that is filled for M minutes, while retention deletes runs; a restart; a new member
   --soak M         all workloads in turn for M minutes: do memory, files and log grow?
   --process N      one process of the SDK with N steps of 4 KiB: do the last ones cost more than the first?
   --deployments M  200 clients start a process every --seconds for M minutes; workers are replaced, the leader freezes

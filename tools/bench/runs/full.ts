@@ -1,9 +1,10 @@
 /**
- * A cluster that keeps many runs, while retention deletes as many as start: its rate beside that of an empty one, its
+ * A cluster that keeps many runs, while retention deletes old ones: its rate beside that of an empty one, its
  * memory and its disk, and the times for a restart and for a new member.
  *
  * Real runs would need hours to fill it. So only the oldest runs are real, and have a retention time that ends when the
- * measurement begins. Until then the cluster gets copies of a finished run, which have the same records and stay.
+ * measurement begins. They expire as fast as an empty cluster has run them. Until then the cluster gets copies of a
+ * finished run, which have the same records and stay.
  */
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
