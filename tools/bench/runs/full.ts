@@ -3,7 +3,7 @@
  * memory and its disk, and the times for a restart and for a new member.
  *
  * Real runs would need hours to fill it. So only the oldest runs are real, and have a retention time that ends when the
- * measurement begins. They expire as fast as an empty cluster has run them. Until then the cluster gets copies of a
+ * measurement begins. They expire at the pace at which they were started. Until then the cluster gets copies of a
  * finished run, which have the same records and stay.
  */
 import { randomUUID } from "node:crypto";
@@ -29,6 +29,8 @@ const copiers = 8;
 const restMs = 100;
 /** Memory is read so often while the cluster is filled. */
 const samples = 5;
+/** Runs expire at this share of the empty cluster's rate, which is about the rate at which the full one starts them. */
+const deletedShare = 0.5;
 
 /** Random IDs are the hard case for the store: each new key falls between old ones. */
 const load: WorkflowLoad = {
@@ -43,9 +45,10 @@ export async function full(dir: string, options: BenchOptions, found: Found): Pr
   for (const nodes of options.nodes) {
     const open = (name: string, flags: readonly string[] = []) =>
       SlctCluster.open({ dir: join(dir, `${name}-${nodes}`), nodes, flags });
-    const ofEmpty = async (name: string) => using(await open(name), (cluster) => measure(cluster, options));
+    const ofEmpty = async (name: string) => using(await open(name), (cluster) => measure(cluster, options, load));
     const before = await ofEmpty("before");
-    const { round, ...figures } = await using(await open("full", flags), (one) => fillAndMeasure(one, options));
+    const oldest = paced(options, deletedShare * before.perSecond);
+    const { round, ...figures } = await using(await open("full", flags), (one) => fillAndMeasure(one, options, oldest));
     const after = await ofEmpty("after");
     const emptyPerSecond = [before.perSecond, after.perSecond];
     found(`filled for ${options.count} minutes, ${nodesText(nodes)}`, {
@@ -59,9 +62,18 @@ export async function full(dir: string, options: BenchOptions, found: Found): Pr
   }
 }
 
-async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions) {
+function paced(options: BenchOptions, perSecond: number): WorkflowLoad {
+  const runMs = (1000 * connectionsOf(options)) / perSecond;
+  return { ...load, run: async (programs) => void (await Promise.all([load.run(programs), pause(runMs)])) };
+}
+
+function connectionsOf({ connections }: BenchOptions): number {
+  return connections[0] ?? 64;
+}
+
+async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions, oldest: WorkflowLoad) {
   const endMs = Date.now() + options.count * 60_000;
-  await measure(cluster, options);
+  const { perSecond: deletedPerSecond } = await measure(cluster, options, oldest);
   const data = await withWorker(cluster, finishedData);
   await cluster.stop();
   await cluster.restartAll([], readyMsMax);
@@ -71,9 +83,10 @@ async function fillAndMeasure(cluster: SlctCluster, options: BenchOptions) {
     ownMiBWhileFilled.push(Math.max(...cluster.pids.map((pid) => usageOf(pid).ownMiB)));
   }
   const keptRuns = await doneIn(cluster);
-  const round = await measure(cluster, options);
+  const round = await measure(cluster, options, load);
   return {
     round,
+    deletedPerSecond,
     keptRuns,
     growth: (await doneIn(cluster)) - keptRuns,
     ownMiBWhileFilled,
@@ -116,11 +129,11 @@ async function copy(connection: Connection, Data: unknown): Promise<void> {
   if (refused?.length) await pause(restMs);
 }
 
-function measure(cluster: SlctCluster, { warmupSeconds, seconds, connections }: BenchOptions): Promise<Round> {
+function measure(cluster: SlctCluster, options: BenchOptions, workload: WorkflowLoad): Promise<Round> {
   return withWorker(cluster, async (engine) => {
-    const round = (seconds: number) => measureRound(engine, load, { seconds, connections: connections[0] ?? 64 });
-    await round(warmupSeconds);
-    return round(seconds);
+    const round = (seconds: number) => measureRound(engine, workload, { seconds, connections: connectionsOf(options) });
+    await round(options.warmupSeconds);
+    return round(options.seconds);
   });
 }
 
