@@ -201,7 +201,7 @@ async function hasServedLines(): Promise<boolean> {
 
 /** Runs the check of the manual. */
 async function statesForNewWorkers(): Promise<string> {
-  const page = readFileSync(new URL("../../docs/upgrades.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/upgrades/from-0.2.0.md", import.meta.url), "utf8");
   const [, filter = ""] = /slct state ls -o json \| jq -r '([^']+)'/.exec(page) ?? [];
   const input = await site.slct("today", "state", "ls", "-o", "json");
   return execFileSync("jq", ["-r", filter], { input, encoding: "utf8" });

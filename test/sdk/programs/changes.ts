@@ -27,7 +27,7 @@ type BreakOf<V> = V extends keyof typeof breaks ? { readonly breaks: keyof (type
 
 /**
  * Values that working programs could rely on, and that a release has changed. Both releases are in use, so today keeps the
- * newer value. Each has words of its row in docs/upgrades.md. The list is closed: today must not break a program.
+ * newer value. Each has words of its row in docs/upgrades/. The list is closed: today must not break a program.
  */
 export const breaks = {
   "0.2.0": {

@@ -41,8 +41,9 @@ describe.for(Object.entries(breaks))("each break of %s", ([version, rows]) => {
     expect(new Set(shown)).toEqual(new Set(Object.keys(rows)));
   });
 
-  test("has a row in docs/upgrades.md", () => {
-    const lines = readFileSync(new URL("../../../docs/upgrades.md", import.meta.url), "utf8").split("\n");
+  test("has a row on the page of its upgrade", () => {
+    const before = versions[versions.indexOf(version as Version) - 1];
+    const lines = readFileSync(new URL(`../../../docs/upgrades/from-${before}.md`, import.meta.url), "utf8").split("\n");
     const isListed = (words: string) => lines.some((line) => line.startsWith("| ") && line.includes(words));
     expect(Object.values(rows).filter((words: string) => !isListed(words))).toEqual([]);
   });
