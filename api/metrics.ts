@@ -20,20 +20,20 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
   const registers = [registry];
   const seconds = new Histogram({
     name: "slct_http_request_seconds",
-    help: "From the headers of a request to its answer, waits included",
+    help: "Time from the headers of a request to its response, including waits",
     labelNames: ["route", "method"] as const,
     buckets,
     registers,
   });
   const answers = new Counter({
     name: "slct_http_answers_total",
-    help: "Answers by error code; ok for those without an error",
+    help: "Responses by error code, or ok if they have no error",
     labelNames: ["route", "method", "code"] as const,
     registers,
   });
   const softLimit = new Counter({
     name: "slct_http_soft_limit_total",
-    help: "Bodies above the soft limit that were accepted",
+    help: "Accepted request bodies above --body-bytes-soft",
     registers,
   });
   const storeFailures = new Counter({

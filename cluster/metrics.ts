@@ -31,9 +31,9 @@ const gauges = {
   slct_raft_commit_index: "Commit index",
   slct_raft_applied_index: "Last index applied here",
   slct_raft_lag_entries: "Entries committed and not yet applied here",
-  slct_raft_voters: "Members that vote, as this node knows it",
+  slct_raft_voters: "Members that vote, as far as this node knows",
   slct_raft_learners: "Members that catch up and do not vote yet",
-  slct_flushed_index: "Last index whose effects are in the applied store on disk",
+  slct_flushed_index: "Last index whose records are written to disk",
   slct_proposals_open: "Requests of this node that wait for their Raft commit",
   slct_proposal_bytes_open: "Bytes of the requests that wait for their Raft commit",
   slct_waits_open: "Requests of this node that wait: polls, sends, receives",
@@ -42,7 +42,7 @@ const gauges = {
   slct_channels_closed: "Closed channels that are kept",
   slct_callback_hosts_down: "Hosts that callbacks of this node cannot reach",
   slct_clock_skew_seconds: "Largest difference between this wall clock and that of a peer",
-  slct_peer_queue_bytes: "Bytes queued to peers",
+  slct_peer_queue_bytes: "Bytes that wait to be sent to other nodes",
   slct_store_bytes: "Size of the records on disk, measured twice a minute",
   slct_disk_free_bytes: "Free space of the disk of the data directory; 0 when it is not watched",
   slct_backup_lag_seconds:
@@ -161,7 +161,7 @@ function buildGauges(registers: Registry[], source: Gauges): void {
   });
   new Gauge({
     name: "slct_values",
-    help: "Values of channels since the cluster began: sent is received plus buffered plus dropped (with the state that owned the channel), always",
+    help: "Values in channels since the cluster began. sent always equals received + buffered + dropped. A value is dropped when its channel is deleted with its owner",
     labelNames: ["at"],
     registers,
     collect() {
@@ -186,8 +186,11 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     new Histogram({ name, help, buckets, registers });
   const counter = (name: string, help: string) => new Counter({ name, help, registers });
   return {
-    commitSeconds: histogram("slct_commit_seconds", "From submission on this node until it was applied here"),
-    syncSeconds: histogram("slct_log_sync_seconds", "One synced write of the log"),
+    commitSeconds: histogram(
+      "slct_commit_seconds",
+      "Time from the submission of a write on this node until this node has applied it",
+    ),
+    syncSeconds: histogram("slct_log_sync_seconds", "Time of one synced write of the log"),
     batchEntries: histogram(
       "slct_log_batch_entries",
       "Entries in one synced write",
@@ -195,36 +198,36 @@ function buildMetrics(registers: Registry[], source: Gauges): Metrics {
     ),
     applySeconds: histogram(
       "slct_apply_seconds",
-      "One step of applying entries: nothing else of the node runs meanwhile",
+      "Time of one step of applying entries, in which the node does nothing else",
       stepBuckets,
     ),
     applyCpuSeconds: histogram(
       "slct_apply_cpu_seconds",
-      "Upper bound of the CPU time of one step of applying: the rest of slct_apply_seconds is waiting for a core or the disk",
+      "Upper bound of the CPU time of one step of applying entries. In the rest of slct_apply_seconds, the node waits for a core or the disk",
       stepBuckets,
     ),
     silenceSeconds: histogram(
       "slct_leader_silence_seconds",
-      "On a follower: from one message of the leader, heartbeats included, to the next",
+      "Time between two messages of the leader, including heartbeats, as a follower measures it",
       [0.025, 0.05, 0.1, 0.125, 0.15, 0.2, 0.25, 0.3, 0.4, 0.5, 0.6, 0.8, 1.2, 2.5, 10],
     ),
     timerLagSeconds: histogram(
       "slct_timer_lag_seconds",
-      "How late the oldest timer, lease or delay of an entry was proposed",
+      "How late the leader proposed the end of a timer, lease or delay; the oldest one of each entry counts",
     ),
     stallSeconds: histogram(
       "slct_stall_seconds",
       "Gaps of more than half an election timeout in which this process did not run",
       [0.25, 0.5, 1, 2.5, 5, 10, 30, 60],
     ),
-    leaderChanges: counter("slct_leader_changes_total", "Leaders seen by this node"),
+    leaderChanges: counter("slct_leader_changes_total", "Changes of the leader that this node has seen"),
     entries: counter("slct_entries_applied_total", "Entries applied here"),
     statesResolved: counter("slct_states_resolved_total", "Entries that gave a state a result"),
     statesHandedOut: counter("slct_states_handed_out_total", "Task deliveries"),
     statesPaused: counter("slct_states_paused_total", "States that were paused"),
     callbacks: new Counter({
       name: "slct_callbacks_total",
-      help: "Callbacks of this node, by how they ended: put (the answer was stored), accepted (202, 204), gone (410), failed, lost (the lease ended first), givenBack (released: the node stopped, or had no free slot)",
+      help: "Callbacks of this node, by how they ended: put (the response was stored), accepted (202, 204), gone (410), failed, lost (the lease ended first), givenBack (released: the node stopped, or had no free slot)",
       labelNames: ["end"],
       registers,
     }),

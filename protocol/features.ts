@@ -124,7 +124,7 @@ export const features = {
     before: "off",
     without: "A close wakes all waiters in one entry, not [in pieces](decisions/028-closing-in-pieces.md).",
   },
-  pollBytes: { since: 2, before: "off", without: "The answer to a poll has no limit in bytes." },
+  pollBytes: { since: 2, before: "off", without: "The response to a poll has no limit in bytes." },
   claims: {
     since: 2,
     before: "off",
@@ -166,7 +166,7 @@ export const features = {
     since: 3,
     before: "off",
     without:
-      "A channel refuses its 101st owner, also if others have ended. Each turn of a chat stores its whole history.",
+      "A channel refuses its 101st owner, even if others have ended. Each turn of a chat stores its whole history.",
   },
   listedChannels: {
     since: 3,

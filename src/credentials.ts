@@ -59,7 +59,7 @@ export class Credentials extends EventEmitter<{ certificate: [DatedCertificate] 
 export function measureCertificate(registry: Registry, credentials: Pick<Credentials, "certificate">): void {
   new Gauge({
     name: "slct_certificate_expiry_timestamp_seconds",
-    help: "When the certificate in use for HTTPS ends, in unix time. It has no value without HTTPS.",
+    help: "Unix time at which the certificate for HTTPS expires. Without HTTPS it has no value",
     registers: [registry],
     collect() {
       if (credentials.certificate === undefined) this.remove();

@@ -39,9 +39,9 @@ export const options = {
     default: "",
     unit: "id=host:port=url, …",
     about:
-      "for the first start: all members of the new cluster, including this one (ID, address for the other nodes, base URL of the API). Empty: a cluster of one. Before others can join it, restart it with its own addresses here. Later the cluster stores its members itself",
+      "all members of a new cluster, including this one, each with its ID, its address for the other nodes, and the URL of its API. Without it, the node founds a cluster of one; restart it with its own addresses here before others join",
   }),
-  join: flag("for the first start: the cluster runs already, and this node is or will be added to it"),
+  join: flag("at the first start, join a running cluster instead of founding one"),
   founding: choice(["majority", "all"], {
     default: "majority",
     about:
@@ -52,18 +52,18 @@ export const options = {
     min: firstVersion,
     max: newestVersion,
     about:
-      "newest cluster version that this node agrees to; a lower one on any node keeps the way back to an older release open ([upgrades.md](upgrades.md))",
+      "newest [cluster version](upgrades.md#the-cluster-version) that this node agrees to. A lower one on any node lets you go back to an older release",
   }),
   peerListen: address({
     about: "address that this node listens on for the other nodes, if it is not its address in `--members`",
   }),
   peerKeyFile: path({
     about:
-      "file with the keys that all nodes share, to encrypt the links between them ([security.md](security.md#between-the-nodes)), read again when it changes. Without it they are not encrypted",
+      "file with the keys that encrypt the [links between the nodes](security.md#between-the-nodes). The node reads it again when it changes",
   }),
   peerTls: choice(["allow", "require"], {
     default: "allow",
-    about: "with a key file: `allow` accepts and opens links without encryption too, `require` does not",
+    about: "whether a node with a key file also allows links without encryption",
   }),
   host: text({ default: "127.0.0.1", unit: "host", about: "address that the API listens on" }),
   port: integer("port", { default: 8081, min: 0, max: 65_535, about: "port of the API; 0: any free port" }),
@@ -72,17 +72,17 @@ export const options = {
     default: "",
     unit: "host, …",
     about:
-      "names under which web browsers reach the API, besides addresses, `localhost` and the names of the members ([security.md](security.md))",
+      "DNS names under which [web browsers](security.md#web-pages) may reach the API, besides `localhost` and the names of the members",
   }),
   tokensFile: path({
     about:
-      "file with the tokens of clients and their rights ([security.md](security.md#tokens)), read again when it changes. Without it anyone may do everything",
+      "file with the [tokens](security.md#tokens) of clients and their rights. The node reads it again when it changes. Without it, anyone may do everything",
   }),
   tlsCert: path({
-    about: "certificate of the API with its chain (PEM): it speaks HTTPS then. Read again when it changes",
+    about: "certificate for HTTPS, with its chain (PEM). The node reads it again when it changes",
   }),
-  tlsKey: path({ about: "key of this certificate (PEM)" }),
-  open: flag("anyone in the network may use the API without a token: no warning and no alarm"),
+  tlsKey: path({ about: "private key of `--tls-cert` (PEM)" }),
+  open: flag("raise no alarm if anyone in the network can use the API without a token"),
   ingressWorkers: integer("count", {
     default: 0,
     min: 0,
@@ -91,9 +91,9 @@ export const options = {
   }),
   logLevel: choice(["trace", "debug", "info", "warn", "error", "fatal", "silent"], {
     default: "info",
-    about: "lowest level of the log lines on stderr; none is below `info`",
+    about: "lowest level of the log lines on stderr; a node writes none below `info`",
   }),
-  logFormat: choice(["json", "text"], { default: "json", about: "log lines for programs, or for people" }),
+  logFormat: choice(["json", "text"], { default: "json", about: "format of the log lines" }),
 
   tickMs: integer("ms", {
     default: 25,
@@ -112,7 +112,7 @@ export const options = {
     default: 10_000,
     min: 100,
     max: 600_000,
-    about: "longest time from a request to its answer, not counting its `wait`; then 504",
+    about: "a request gets 504 after this time, not counting its `wait`",
   }),
   leaderGraceMs: integer("ms", {
     default: 2000,
@@ -124,19 +124,19 @@ export const options = {
     default: 4096,
     min: 1,
     max: countMax,
-    about: "commands of this node that are not applied yet; more get 503",
+    about: "largest number of writes that wait for their commit on this node; more get 503",
   }),
   proposalBytesMax: bytes({
     default: 64 * mebibyte,
     min: mebibyte,
     max: 4096 * mebibyte,
-    about: "bytes of these commands; more get 503",
+    about: "largest total size of the writes that wait for their commit; more get 503",
   }),
   waitsMax: integer("count", {
     default: 10_000,
     min: 1,
     max: countMax,
-    about: "requests that wait on this node; more get 503",
+    about: "largest number of requests that wait on this node; more get 503",
   }),
 
   attemptsMax: integer("count", {
@@ -144,7 +144,7 @@ export const options = {
     min: 1,
     max: 1_000_000,
     about:
-      "a state is paused after this many task deliveries without a commit. States with a callback use `--callback-retry-ms` instead; this limit applies to them only if you set it and not the other",
+      "a state is paused after this many task deliveries without a commit. For states with a callback, it applies only if you set it and do not set `--callback-retry-ms`",
   }),
   retentionMs: integer("ms", {
     default: 168 * hourMs,
@@ -157,7 +157,7 @@ export const options = {
     default: 24 * hourMs,
     min: 1000,
     max: 100_000 * hourMs,
-    about: "how long the answer to a Request-Id is remembered. A new value applies to later requests",
+    about: "how long the response to a Request-Id is remembered. A new value applies to later requests",
   }),
   selectsMax: integer("count", {
     default: defaultLimits.selectsMax,
@@ -176,13 +176,13 @@ export const options = {
     default: 64,
     min: 0,
     max: 10_000,
-    about: "callbacks that this node makes at the same time; 0: none",
+    about: "largest number of concurrent callbacks of this node; with 0 it makes none",
   }),
   callbackUrlSlots: integer("count", {
     default: 16,
     min: 1,
     max: 10_000,
-    about: "of these, callbacks to one URL at the same time; lower it for a small receiver",
+    about: "largest number of concurrent callbacks of this node to one URL; lower it for a small receiver",
   }),
   callbackLeaseMs: integer("ms", {
     default: 30_000,
@@ -195,19 +195,19 @@ export const options = {
     min: 0,
     max: 100_000 * hourMs,
     about:
-      "how long a failing callback is tried before its state is paused. A state can set its own limit ([callbacks](api/callbacks.md#retries))",
+      "how long a failing callback is tried before its state is paused. A state can set [its own limit](api/callbacks.md#retries)",
   }),
   callbackTimeoutMs: integer("ms", {
     default: 10_000,
     min: 100,
     max: hourMs,
-    about: "longest time of one callback; shorter than the lease",
+    about: "longest time of one callback; it must be shorter than the lease",
   }),
   callbackResponseBytesMax: bytes({
     default: 4 * mebibyte,
     min: kibibyte,
     max: 64 * mebibyte,
-    about: "largest answer of a callback, at most 19.9 MiB",
+    about: "largest response to a callback, at most 19.9 MiB",
   }),
   callbackAllow: list({
     item: (item) => item,
@@ -223,7 +223,7 @@ export const options = {
     about:
       "keys that sign callbacks, the current one first; not needed with `--callback-slots 0` or a file. Use the environment variable: flags are visible in the list of processes",
   }),
-  callbackSecretsFile: path({ about: "file with these keys, instead of the variable" }),
+  callbackSecretsFile: path({ about: "file with the keys of `--callback-secrets`" }),
   callbackBackoffMs: integer("ms", {
     default: 1000,
     min: 10,
@@ -252,7 +252,9 @@ export const options = {
   backupTo: url({
     about: "where the [continuous backup](backup.md) goes: `s3://bucket/prefix` or `file:/folder`",
   }),
-  backupKeyFile: path({ about: "file with the keys that encrypt this backup; the first one encrypts new objects" }),
+  backupKeyFile: path({
+    about: "file with the keys that encrypt the continuous backup; the first one encrypts new objects",
+  }),
   backupKeep: duration({
     default: "7d",
     min: "1s",
@@ -280,7 +282,8 @@ export const options = {
     default: 256,
     min: 0,
     max: 5000,
-    about: "sessions of workers in other languages ([hosts.md](hosts.md)); more get 503. 0: no host",
+    about:
+      "largest number of [sessions](hosts.md) of workers in other languages; more get 503. With 0 the node has no host",
   }),
   hostMemory: bytes({
     default: 512 * mebibyte,
@@ -293,7 +296,7 @@ export const options = {
     default: 16 * mebibyte,
     min: mebibyte,
     max: 1024 * mebibyte,
-    about: "size of one log file; 64 MiB is better for large values",
+    about: "size of one log file; 64 MiB is better if requests are large",
   }),
   logTailBytes: bytes({
     default: 64 * mebibyte,
@@ -307,15 +310,20 @@ export const options = {
     min: 0,
     max: 1024 * 1024 * 1024 * mebibyte,
     about:
-      "free disk space below which the cluster refuses new work ([operations.md](operations.md#alarms)), at most a tenth of the disk; 0: not checked",
+      "free disk space below which the node raises the [alarm](operations.md#alarms) `disk_low`, at most a tenth of the disk. With 0 it is not checked",
   }),
   overlayBytesMax: bytes({
     default: 32 * mebibyte,
     min: mebibyte,
     max: 4096 * mebibyte,
-    about: "changed records in memory before they are written to the store",
+    about: "size of the changed records that stay in memory before they are written to disk",
   }),
-  eventsMax: integer("count", { default: 65_536, min: 1, max: countMax, about: "events in memory for the feed" }),
+  eventsMax: integer("count", {
+    default: 65_536,
+    min: 1,
+    max: countMax,
+    about: "number of recent events that the node keeps for event streams",
+  }),
 
   bodyBytesMax: bytes({
     default: defaultLimits.bodyBytesMax,
@@ -340,7 +348,7 @@ export const options = {
     default: defaultLimits.jsonValuesMax,
     min: 100,
     max: countMax,
-    about: "values of a request body, and in `Data` for each 256 KiB of it",
+    about: "largest number of JSON values in a request body. `Data` may have this many for each 256 KiB",
   }),
   headersMax: integer("count", {
     default: defaultLimits.headersMax,
@@ -352,13 +360,13 @@ export const options = {
     default: defaultLimits.headerBytesMax,
     min: 4 * kibibyte,
     max: mebibyte,
-    about: "bytes of all headers of a request; more get 431",
+    about: "largest size of all headers of a request; larger ones get 431",
   }),
   receiveTimeoutMs: integer("ms", {
     default: defaultLimits.receiveTimeoutMs,
     min: 100,
     max: 600_000,
-    about: "longest time to receive a request; then 408",
+    about: "a request gets 408 if it has not fully arrived after this time",
   }),
   waitMaxMs: integer("ms", {
     default: defaultLimits.waitMaxMs,
@@ -377,7 +385,7 @@ export const options = {
     min: 0,
     max: 600_000,
     about:
-      "after SIGTERM a node that a balancer watches goes on for this time, while `/readyz` answers 503 ([operations.md](operations.md))",
+      "after SIGTERM, a node that a [balancer](production.md#proxies-and-monitoring) watches keeps serving for this time, while `/readyz` responds with 503",
   }),
 } satisfies Record<string, Option<unknown>>;
 

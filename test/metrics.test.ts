@@ -43,8 +43,8 @@ function page(): string {
   return [
     "# Metrics",
     "",
-    "`GET /metrics` of a node, in the text format of Prometheus. Base units: seconds, bytes; labels only from closed sets. What to",
-    "watch and what to do about it: [operations.md](operations.md). This page is made from the metrics themselves.",
+    "This page is generated from the metrics that a node serves at `GET /metrics`, in the text format of Prometheus. Labels never",
+    "contain IDs. [Operations](operations.md#what-to-watch) says what to watch, and workers have [their own metrics](sdk/logs-and-metrics.md).",
     "",
     "| metric | type | labels | meaning |",
     "|---|---|---|---|",

@@ -43,7 +43,9 @@ describe.for(Object.entries(breaks))("each break of %s", ([version, rows]) => {
 
   test("has a row on the page of its upgrade", () => {
     const before = versions[versions.indexOf(version as Version) - 1];
-    const lines = readFileSync(new URL(`../../../docs/upgrades/from-${before}.md`, import.meta.url), "utf8").split("\n");
+    const lines = readFileSync(new URL(`../../../docs/upgrades/from-${before}.md`, import.meta.url), "utf8").split(
+      "\n",
+    );
     const isListed = (words: string) => lines.some((line) => line.startsWith("| ") && line.includes(words));
     expect(Object.values(rows).filter((words: string) => !isListed(words))).toEqual([]);
   });
