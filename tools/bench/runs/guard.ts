@@ -18,7 +18,7 @@ const duration = { seconds: 2, warmupSeconds: 1 };
 const connections = 64;
 
 /**
- * The lowest allowed ratio of the rates. Runs with and without other load gave 0.47 to 0.83 (docs/performance.md), so
+ * The lowest allowed ratio of the rates. The ratio varies widely (tools/bench/README.md), so
  * the guard only finds a change that makes slct several times slower.
  */
 const ratioMin = 0.1;
