@@ -5,44 +5,9 @@ import { SlctError, type ErrorCode } from "../protocol/errors.js";
 import type { Refusal } from "../select/outcome.js";
 import type { Result } from "../select/types.js";
 import type { ProblemOut } from "../protocol/answers.js";
+import { problems } from "./error-table.js";
 import { joinChunks } from "./wire/json-writer.js";
 import { resultChunks } from "./wire/answers.js";
-
-export const problems = {
-  bad_json: { status: 400, title: "The body is not strict JSON" },
-  bad_request: { status: 400, title: "The request breaks a rule of the protocol" },
-  bad_id: { status: 400, title: "Not a valid name" },
-  unsafe_number: { status: 400, title: "A number would lose digits" },
-  too_deep: { status: 400, title: "The body is nested too deeply" },
-  too_many: { status: 400, title: "Too many items" },
-  too_large: { status: 413, title: "The request is too large" },
-  unsupported_media_type: { status: 415, title: "Only plain application/json is understood" },
-  unauthorized: { status: 401, title: "Credentials are missing or wrong" },
-  forbidden: { status: 403, title: "Not allowed" },
-  not_found: { status: 404, title: "Not found" },
-  lock_error: { status: 409, title: "The state is not held by this lock" },
-  version_mismatch: { status: 412, title: "The state has another version" },
-  callback_blocked: { status: 400, title: "This callback address may not be called" },
-  already_resolved: { status: 409, title: "The select resolved before it could be cancelled" },
-  result_not_processed: { status: 422, title: "A delivered result was not removed" },
-  select_dropped: { status: 422, title: "An unresolved select is missing or changed" },
-  exists: { status: 409, title: "It exists already" },
-  closed: { status: 409, title: "The channel is closed" },
-  ended: { status: 409, title: "The run has ended" },
-  not_failed: { status: 409, title: "The run has not failed" },
-  refused: { status: 422, title: "The run has refused the request" },
-  invalid_value: { status: 422, title: "The value does not fit its schema" },
-  unanswered: { status: 409, title: "The run has not answered the request" },
-  encoded: { status: 409, title: "A codec hides the data of the run" },
-  busy: { status: 409, title: "It is in use" },
-  not_ready: { status: 409, title: "Nothing was ready" },
-  overloaded: { status: 503, title: "Too much work at once" },
-  no_leader: { status: 503, title: "No leader can be reached" },
-  no_store: { status: 503, title: "The store for large values cannot be used" },
-  timeout: { status: 504, title: "Not finished in time" },
-  compacted: { status: 410, title: "Older than what is kept" },
-  internal: { status: 500, title: "Internal error" },
-} as const satisfies Record<ErrorCode, { readonly status: number; readonly title: string }>;
 
 /** Detail of an error that holds a {@link Result} of the engine, not JSON. */
 const resultMember = "Result";

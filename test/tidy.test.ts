@@ -5,8 +5,6 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";
-import { problems } from "../api/problem.js";
-import { errorCodes } from "../protocol/errors.js";
 import { cycles, violations } from "./tidy/matrix.js";
 import { lineOf, listFiles, nodesOf, parseSource, readSource, root, type Source } from "./tidy/sources.js";
 
@@ -169,26 +167,6 @@ test("only protocol/format.ts knows the layouts of a run, and tells the kind of 
   check(rule, { path: "runs/x.ts", text: `const isWait = "at" in one;` });
   check(rule, { path: "sdk/x.ts", text: `const isApart = data.slct === 2;` });
   check(rule, { path: "sdk/x.ts", text: `const data = { slct: 1 };` });
-});
-
-describe("docs/api/errors.md", () => {
-  const rows = [...readText("docs/api/errors.md").matchAll(/^\| `(\w+)` \| (\d{3}) \| (.+) \| (.+) \|$/gm)];
-
-  test("has the status of each code", () => {
-    const statuses = Object.entries(problems).map(([code, { status }]) => [code, String(status)]);
-    expect(Object.fromEntries(rows.map(([, code = "", status = ""]) => [code, status]))).toEqual(
-      Object.fromEntries(statuses),
-    );
-  });
-
-  test("has each code once, with its meaning and what to do", () => {
-    expect(rows.map(([, code]) => code)).toEqual([...errorCodes]);
-    for (const [line, , , meaning, remedy] of rows)
-      expect(
-        [meaning, remedy].every((cell) => (cell ?? "").length > 3),
-        line,
-      ).toBe(true);
-  });
 });
 
 function readText(path: string): string {

@@ -6,7 +6,7 @@ import { answerSchemas } from "./answer-schemas.js";
 import { examples } from "./examples.js";
 import { routeDocs } from "./routes.js";
 import type { RouteDoc } from "./routes.js";
-import { problems } from "../problem.js";
+import { problems } from "../error-table.js";
 import { bodySchemas } from "../bodies.js";
 import { parameters, index } from "./parameters.js";
 
@@ -51,11 +51,11 @@ export function openapiDocument(): object {
       title: "slct",
       version: "1",
       description:
-        "Go's select as a replicated service. Any node answers any request. Times in responses are unix milliseconds. " +
+        "Durable workflows on one primitive, select. Any node serves any request. Times in responses are unix milliseconds. " +
         "To get the next page of a list, pass its Cursor as cursor. It is null on the last page.",
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
-    servers: [{ url: "/", description: "The node that serves this document. Any other node does as well." }],
+    servers: [{ url: "/", description: "The node that serves this document. You can use any other node too." }],
     // There is none.
     security: [],
     tags: [...new Set(Object.values(tags))].map((name) => ({ name })),
@@ -69,7 +69,7 @@ function operation(method: string, path: string, doc: RouteDoc): object {
   return {
     operationId: `${method.toLowerCase()}${path.replace(/[{}]/g, "").replace(/[/.](\w)/g, (_, c: string) => c.toUpperCase())}`,
     summary: doc.summary,
-    tags: [tags[path.split("/")[1] ?? ""]],
+    tags: [tagOf(path)],
     ...(given.length > 0 && { parameters: given }),
     ...(doc.body !== undefined && {
       requestBody: {
@@ -80,6 +80,10 @@ function operation(method: string, path: string, doc: RouteDoc): object {
     ...(doc.takesBytes && { requestBody: { required: true, content: content(bytesType, "ValueBytes") } }),
     responses: { ...answers(doc), ...errorAnswers([...(doc.errors ?? []), ...pathErrors(path), ...everywhere]) },
   };
+}
+
+export function tagOf(path: string): string | undefined {
+  return tags[path.split("/")[1] ?? ""];
 }
 
 function pathErrors(path: string): ErrorCode[] {
@@ -99,8 +103,11 @@ const mediaTypes: Readonly<Record<string, string>> = {
   ValueBytes: bytesType,
 };
 
-const freshness = { description: "The answer is at least as fresh as this log index.", schema: index };
-const clusterVersion = { description: "Absent from nodes up to 0.2.0, which lack the routes for runs.", schema: index };
+const freshness = { description: "The response is at least as fresh as this log index.", schema: index };
+const clusterVersion = {
+  description: "The cluster version, which decides what features the cluster has.",
+  schema: index,
+};
 const version = { description: 'The version of the state in quotes, such as "12".', schema: { type: "string" } };
 
 function answers(doc: RouteDoc): Record<string, object> {

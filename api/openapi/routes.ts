@@ -34,7 +34,7 @@ const runMutation = ["runId", ...mutation] as const;
 
 function byFilter(verb: string, name: BodyName): RouteDoc {
   return {
-    summary: `${verb} the runs that pass a filter, a page at a time. Repeat it with the cursor until that is null.`,
+    summary: `${verb} the runs that match a filter, one page at a time. Repeat the request with Cursor until that is null.`,
     parameters: ["RequestId", "SlctMinIndex"],
     body: name,
     bodyRequired: true,
@@ -58,7 +58,7 @@ function ofTask(summary: string, name: BodyName, answer: "Heartbeat" | "TaskEnd"
 /** By method and path. */
 export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "PUT /run/{id}": {
-    summary: "Start a run. 200 if it exists with the same input.",
+    summary: "Start a run. The status is 200 if it exists with the same input.",
     parameters: runMutation,
     body: "StartBody",
     answers: { 200: "Run", 201: "Run" },
@@ -71,13 +71,13 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["not_found"],
   },
   "GET /run/{id}/timeline": {
-    summary: "Read a page of what a run has done: steps, attempts, messages, waits and children.",
+    summary: "Read a page of what a run has done: steps, attempts, signals, waits and children.",
     parameters: ["runId", "cursor", "limit", "timelineOrder", "values", ...read, "items"],
     answers: { 200: "Timeline" },
     errors: ["not_found", "encoded"],
   },
   "GET /run/{id}/stream/{name}": {
-    summary: "Read what the steps of a run publish; with Accept: text/event-stream as server-sent events.",
+    summary: "Read the values that the steps of a run publish, as a page or as server-sent events.",
     parameters: ["runId", "streamName", "offset", "streamRun", "wait", "limit", "LastValueId", ...read],
     answers: { 200: ["Stream", "StreamEvents"] },
     errors: ["not_found"],
@@ -99,28 +99,28 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_found", "not_ready", "refused", "invalid_value", "unanswered", "ended", "closed", "encoded"],
   },
   "POST /run/{id}/cancel": {
-    summary: "Ask the code of a run to stop. It can still undo its work.",
+    summary: "Ask the code of a run to stop. Its compensations run.",
     parameters: runMutation,
     body: "CancelBody",
     answers: { 200: "Run" },
     errors: [...body, "not_found", "ended"],
   },
   "POST /run/{id}/terminate": {
-    summary: "End a run at once, without a worker. Nothing is undone.",
+    summary: "End a run at once, without a worker and without compensations.",
     parameters: runMutation,
     body: "TerminateBody",
     answers: { 200: "Run" },
     errors: [...body, "not_found", "ended", "busy", "not_ready"],
   },
   "POST /run/{id}/retry": {
-    summary: "Continue a failed run where it has failed. With Now, steps in backoff try at once.",
+    summary: "Continue a failed run at its failure. With Now, steps that wait for their next attempt try at once.",
     parameters: runMutation,
     body: "RetryRunBody",
     answers: { 200: "Retried" },
     errors: [...body, "not_found", "not_failed", "encoded", "busy", "not_ready"],
   },
   "POST /run/{id}/reset": {
-    summary: "Send a run back to the step From, or say what that would run again. Nothing is undone.",
+    summary: "Send a run back to the step From. Nothing is compensated.",
     parameters: runMutation,
     body: "ResetBody",
     bodyRequired: true,
@@ -136,14 +136,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_found", "ended", "encoded", "busy", "not_ready"],
   },
   "POST /run/{id}/resume": {
-    summary: "End the pause of a run.",
+    summary: "Resume a paused run.",
     parameters: runMutation,
     body: "ResumeRunBody",
     answers: { 200: "Retried" },
     errors: [...body, "not_found", "ended", "busy"],
   },
   "POST /run/{id}/fork": {
-    summary: "Start a new run that has the results of this one before From. 200 if that fork exists.",
+    summary: "Start a new run that has the results of this one before From. The status is 200 if that fork exists.",
     parameters: runMutation,
     body: "ForkBody",
     answers: { 200: "Run", 201: "Run" },
@@ -184,13 +184,13 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_ready", "busy"],
   },
   "DELETE /definition/{type}": {
-    summary: "Remove a version or an activity. The highest version that is left sets the limits.",
+    summary: "Remove a version or an activity. The highest remaining version sets the limits.",
     parameters: ["definedType", "definedVersion", "definedActivity", "SlctMinIndex"],
     answers: { 200: "Definitions" },
     errors: ["not_found", "busy"],
   },
   "GET /queue/{queue}/poll": {
-    summary: "Take tasks of activities from a queue; waits for one if there is none.",
+    summary: "Take activity tasks from a queue, or wait for one.",
     parameters: ["queue", "activities", "wait", "max", "lease", "SlctWorker", "SlctValues", "SlctMinIndex"],
     answers: { 200: "Tasks" },
   },
@@ -201,12 +201,13 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   ),
   "POST /run/{id}/complete": ofTask("End a task with the result of its activity.", "CompleteBody"),
   "POST /run/{id}/fail": ofTask(
-    "End an attempt with an error. The policy of the caller decides about the next one.",
+    "End an attempt with an error. The retry policy of the caller decides whether another one follows.",
     "FailBody",
   ),
-  "POST /run/{id}/release": ofTask("Give a task back, for another worker.", "ReleaseBody"),
+  "POST /run/{id}/release": ofTask("Release a task, so that another worker can take it.", "ReleaseBody"),
   "GET /state/poll": {
-    summary: "Take pending states without callback, by priority and then oldest first; waits for one if there is none.",
+    summary:
+      "Take pending states that have no callback, or wait for one. Higher priorities come first, then older states.",
     parameters: ["prefix", "wait", "max", "lease", "serves", "SlctWorker", "SlctMinIndex"],
     answers: { 200: "HandOuts" },
   },
@@ -218,7 +219,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["not_found"],
   },
   "PUT /state/{id}": {
-    summary: "Create a state, or with a lock put back one that was handed out.",
+    summary: "Create a state, or with a Lock commit its next version.",
     parameters: [...stateMutation, "SlctLock", "SlctWorker", "wait", "lease"],
     body: "PutBody",
     bodyRequired: true,
@@ -227,7 +228,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, ...held, ...resolved, "result_not_processed", "select_dropped", "callback_blocked"],
   },
   "PATCH /state/{id}": {
-    summary: "Put back only what changes.",
+    summary: "Commit only the fields that change.",
     parameters: [...stateMutation, "SlctLock", "SlctWorker", "wait", "lease"],
     body: "PatchBody",
     bodyRequired: true,
@@ -236,41 +237,41 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, ...held, ...resolved, "result_not_processed", "callback_blocked"],
   },
   "GET /state/{id}/journal": {
-    summary: "Read a page of the journal of a state: it ends after 1 MiB, too.",
+    summary: "Read a page of the journal of a state. A page ends after 1 MiB.",
     parameters: ["id", "from", "limit", ...read],
     answers: { 200: "JournalOut" },
     tagged: true,
     errors: ["not_found"],
   },
   "DELETE /state/{id}": {
-    summary: "Remove a state; its selects leave every queue.",
+    summary: "Delete a state, and withdraw its selects.",
     parameters: [...stateMutation, "SlctLock", "force"],
     body: "HolderBody",
     answers: { 200: "StateDeleted" },
     errors: [...body, ...held],
   },
   "POST /state/{id}/lock": {
-    summary: "With a lock: extend the lease. Without: take a lease by hand, answered as by poll.",
+    summary: "Extend your lease. Without a Lock, take the lease of this state and get it as from a poll.",
     parameters: [...stateMutation, "SlctLock", "SlctWorker"],
     body: "LockBody",
     answers: { 200: "LeaseOrHandOut" },
     errors: [...body, ...held],
   },
   "DELETE /state/{id}/lock": {
-    summary: "Give the lease back.",
+    summary: "Release a state unchanged.",
     parameters: [...stateMutation, "SlctLock", "delay"],
     body: "HolderBody",
     answers: { 200: "StateAnswer" },
     errors: [...body, ...held],
   },
   "GET /leases": {
-    summary: "The leases of a worker, with their locks. It finds the states of a poll whose answer was lost.",
+    summary: "List the leases of a worker with their locks, for example after the response to a poll was lost.",
     parameters: [...page, "SlctWorker"],
     answers: { 200: "Leases" },
   },
   "POST /pulse": {
     summary:
-      "The worker is alive. Repeat it every second: after 3.5 s without, its leases end; after 2 s if it closes the connection of its pulses.",
+      "Send a worker heartbeat. Repeat it every second: the leases of the worker end soon after its last heartbeat.",
     parameters: ["SlctWorker"],
     answers: { 200: "Alive" },
   },
@@ -280,14 +281,14 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     answers: { 200: "States" },
   },
   "PUT /state/{id}/pause": {
-    summary: "No longer hand the state out; its selects stay queued.",
+    summary: "Stop delivering a state to workers. Its selects still get results.",
     parameters: stateMutation,
     body: "PauseBody",
     answers: { 200: "StateAnswer" },
     errors: [...body, "not_found", "version_mismatch"],
   },
   "PUT /state/{id}/resume": {
-    summary: "Hand the state out again, also to another callback. Its attempts are counted from 1 again.",
+    summary: "Deliver a paused state again, optionally to another callback. Its attempts count from 1 again.",
     parameters: stateMutation,
     body: "ResumeBody",
     answers: { 200: "StateAnswer" },
@@ -303,18 +304,18 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
   "GET /channel": { summary: "List channels.", parameters: [...page, "before"], answers: { 200: "Channels" } },
   "DELETE /channel": {
     summary:
-      "Remove the idle channels whose name begins with the prefix, or that were closed before a time. Repeat it with the cursor until that is null.",
+      "Delete unused channels by prefix, or by the time of their close. Repeat the request with the cursor until that is null.",
     parameters: ["prefix", "before", "cursor", "limit", "SlctMinIndex"],
     answers: { 200: "ChannelsDeleted" },
   },
   "GET /channel/{chan}": {
-    summary: "Look at a channel.",
+    summary: "Read the counts and the owners of a channel.",
     parameters: ["chan", "closedValue", ...read],
     answers: { 200: "Channel" },
     errors: ["not_found"],
   },
   "GET /channel/{chan}/buffer": {
-    summary: "Read a page of the values in the buffer, without receiving them: it ends after 1 MiB, too.",
+    summary: "Read a page of the values in the buffer, without receiving them. A page ends after 1 MiB.",
     parameters: ["chan", "from", "limit", ...read],
     answers: { 200: "BufferOut" },
     errors: ["not_found"],
@@ -327,13 +328,13 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "exists", "closed"],
   },
   "DELETE /channel/{chan}": {
-    summary: "Remove an idle channel.",
+    summary: "Delete a channel that has no values and no waiters.",
     parameters: ["chan", ...mutation],
     answers: { 200: "ChannelDeleted" },
     errors: ["not_found", "busy"],
   },
   "POST /channel/{chan}/close": {
-    summary: "Close a channel; receivers get Value, those that wait and those that come.",
+    summary: "Close a channel. Current and later receivers get Value.",
     parameters: ["chan", ...mutation],
     body: "CloseBody",
     answers: { 200: "Channel" },
@@ -354,7 +355,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_ready"],
   },
   "POST /select": {
-    summary: "One select without a state.",
+    summary: "Run one select without a state.",
     parameters: ["wait", ...mutation],
     body: "PlainSelectBody",
     bodyRequired: true,
@@ -362,7 +363,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "not_ready"],
   },
   "POST /batch": {
-    summary: "Many changes of states and channels, in order. Each has its own answer.",
+    summary: "Change many states and channels, in order. Each request has its own response.",
     parameters: [...mutation, "SlctWorker"],
     body: "BatchBody",
     bodyRequired: true,
@@ -370,7 +371,7 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: body,
   },
   "POST /batch/lines": {
-    summary: "Many independent requests, which may wait. Each is answered with a line when it is ready.",
+    summary: "Send many independent requests that may wait. Each gets a line of JSON when it is ready.",
     parameters: ["SlctMinIndex", "SlctWorker"],
     body: "LinesBody",
     bodyRequired: true,
@@ -395,64 +396,66 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["bad_json", "unsupported_media_type", "not_found"],
   },
   "GET /events": {
-    summary: "The ordered feed of changes; with Accept: text/event-stream as a stream.",
+    summary: "Read the changes of states and channels in order, as a page or as server-sent events.",
     parameters: ["afterIndex", "prefix", "wait", "limit", "LastEventId", ...read],
     answers: { 200: ["Events", "EventStream"] },
     errors: ["compacted"],
   },
   "GET /state/{id}/why": {
-    summary: "Tell what a state waits for, and who could serve it.",
+    summary: "Explain what a state waits for, who could unblock it, and whether it is in a deadlock.",
     parameters: ["id", ...read],
     answers: { 200: "Why" },
     errors: ["not_found"],
   },
   "GET /state/{id}/history": {
-    summary: "The last 100 changes of a state, the newest first.",
+    summary: "List the last 100 changes of a state, the newest first.",
     parameters: ["id", "cursor", "limit", ...read],
     answers: { 200: "History" },
     errors: ["not_found"],
   },
   "GET /channel/{chan}/traffic": {
-    summary: "Who has used a channel, as far as this node remembers.",
+    summary:
+      "Read the last 8 senders and receivers of a channel, its last 50 transfers, and counts for its last 60 busy minutes.",
     parameters: ["chan", ...read],
     answers: { 200: "Traffic" },
   },
   "GET /channel/{chan}/waiters": {
-    summary: "The senders and receivers that wait, in their order.",
+    summary: "List the senders and then the receivers that wait at a channel, in their order.",
     parameters: ["chan", "cursor", "limit", ...read],
     answers: { 200: "Waiters" },
   },
   "GET /channel/{chan}/values": {
-    summary: "The values in the buffer, the oldest first.",
+    summary: "List the values in the buffer, the oldest first: the first 1,024 bytes of each, and its sender.",
     parameters: ["chan", "cursor", "limit", ...read],
     answers: { 200: "Values" },
   },
   "GET /findings": {
-    summary: "Circles, waits without a partner, full buffers, failed states, and runs that have a problem.",
+    summary: "List deadlocks, waits that nobody serves, full buffers, failed states, and runs that have a problem.",
     parameters: [...page, "older"],
     answers: { 200: "Findings" },
   },
   "GET /waits": {
-    summary: "Waiting cases, in groups of similar names.",
+    summary: "List the waiting cases in groups of similar channel names, with their counts and usual waits.",
     parameters: [...page],
     answers: { 200: "Groups" },
   },
   "GET /timers": {
-    summary: "The timers of states, the next first.",
+    summary: "List timers, NotBefore times, and the ends of leases and delays, the next one first.",
     parameters: [...page],
     answers: { 200: "Timers" },
   },
   "GET /workers": {
-    summary: "The workers that have polled in the last five minutes, with what they can run.",
+    summary: "List the workers that have polled in the last five minutes, with their workflows and activities.",
     parameters: ["prefix", ...read],
     answers: { 200: "Workers" },
   },
   "GET /queues": {
-    summary: "For each type: its pending and running runs, and its workers. Backlog is the sum, for autoscalers.",
+    summary:
+      "Count the pending runs, the running runs and the workers of each type. Backlog is the sum of these runs, for autoscalers.",
     parameters: ["prefix", "types", ...read],
     answers: { 200: "Queues" },
   },
-  "GET /value": { summary: "Whether this node has a store for large values.", answers: { 200: "ValueStore" } },
+  "GET /value": { summary: "Ask whether this node has a store for large values.", answers: { 200: "ValueStore" } },
   "POST /value/sweep": {
     summary: "Delete the large values that no record has named for --values-keep. The leader also does so daily.",
     parameters: ["dryRun"],
@@ -467,22 +470,25 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: ["unsupported_media_type", "no_store"],
   },
   "GET /value/{key}": {
-    summary: "The bytes of a large value, as they were stored.",
+    summary: "Download a large value, as it was stored.",
     parameters: ["valueKey"],
     answers: { 200: "ValueBytes" },
     errors: ["not_found", "no_store"],
   },
-  "GET /token": { summary: "The name and the rights of the token of this request.", answers: { 200: "Token" } },
-  "GET /cluster": { summary: "Every node of the cluster.", answers: { 200: "Cluster" } },
+  "GET /token": {
+    summary: "Read the name and the rights of your token. The header Slct-Cluster-Id names the cluster.",
+    answers: { 200: "Token" },
+  },
+  "GET /cluster": { summary: "List the nodes of the cluster.", answers: { 200: "Cluster" } },
   "POST /cluster/members": {
-    summary: "Let a node join that was started with --join: a learner first, a voter once it has caught up.",
+    summary: "Add a node that was started with --join. It votes once it has caught up.",
     body: "MemberBody",
     bodyRequired: true,
     answers: { 200: "Member", 201: "Member" },
     errors: [...body, "bad_id", "exists", "busy", "too_many"],
   },
   "PUT /cluster/members/{node}": {
-    summary: "Change the addresses of a member.",
+    summary: "Change the addresses of a node.",
     parameters: ["node"],
     body: "AddressBody",
     bodyRequired: true,
@@ -490,29 +496,29 @@ export const routeDocs: Readonly<Record<string, RouteDoc>> = {
     errors: [...body, "bad_id", "not_found", "busy", "not_ready"],
   },
   "DELETE /cluster/members/{node}": {
-    summary: "Remove a node for good; its ID is never used again.",
+    summary: "Remove a node. Its ID cannot be used again.",
     parameters: ["node"],
     answers: { 200: "MemberRemoved" },
     errors: ["not_found", "busy", "not_ready", "too_many"],
   },
   "POST /cluster/transfer": {
-    summary: "Let another voter lead.",
+    summary: "Make another voting node the leader.",
     body: "TransferBody",
     bodyRequired: true,
     answers: { 200: "Leader" },
     errors: [...body, "bad_id", "not_found", "busy", "not_ready"],
   },
   "GET /cluster/backup": {
-    summary: "An archive of all records of this node at one index, for `slct restore`.",
+    summary: "Download all records of this node at one log index, as a file for `slct restore`.",
     parameters: [...read],
     answers: { 200: "Archive" },
   },
   "GET /healthz": {
     summary:
-      "The process is alive. The header Slct-Ready says whether it knows a leader and is caught up. Only the leader sends Slct-Leader.",
+      "Check that the process is alive. The header Slct-Ready says whether it knows a leader and has caught up. Only the leader sends Slct-Leader.",
     answers: { 200: "Alive" },
   },
-  "GET /readyz": { summary: "The node knows a leader and is caught up.", answers: { 200: "Ready" } },
-  "GET /metrics": { summary: "Metrics for Prometheus.", answers: { 200: "MetricsText" } },
-  "GET /openapi.json": { summary: "This document.", answers: { 200: "Document" } },
+  "GET /readyz": { summary: "Check that the node knows a leader and has caught up.", answers: { 200: "Ready" } },
+  "GET /metrics": { summary: "Read the metrics, in the text format of Prometheus.", answers: { 200: "MetricsText" } },
+  "GET /openapi.json": { summary: "Read the description of this API, as OpenAPI 3.1.", answers: { 200: "Document" } },
 };

@@ -1,7 +1,8 @@
 /**
  * The host of the SDK in the calling thread, as the interface that `api/` knows.
  */
-import { HttpRefusal, problems, refusalOf } from "../../api/problem.js";
+import { problems } from "../../api/error-table.js";
+import { HttpRefusal, refusalOf } from "../../api/problem.js";
 import type { SessionHost } from "../../api/sessions/host.js";
 import { errorCodes } from "../../protocol/errors.js";
 import type { Host } from "../../sdk/host/host.js";

@@ -4,7 +4,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parseReturned, renderHandOut } from "../../api/wire/callback.js";
-import { problemBody, problems, refusalError, toProblem } from "../../api/problem.js";
+import { problems } from "../../api/error-table.js";
+import { problemBody, refusalError, toProblem } from "../../api/problem.js";
 import { cursorOf, cursorText, parseQuery } from "../../api/wire/query.js";
 import { defaultLimits } from "../../api/rules.js";
 import { readBody } from "../../api/wire/checks.js";
