@@ -1,7 +1,8 @@
 /**
- * Examples for `--help`. The help of a command shows all lines that use it.
+ * The end of each `--help`: the notes of the command, and all example lines that use it.
  */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { notes } from "./notes.js";
 
 const examples = `
 slct dev --nodes 3 --data ./data
@@ -90,10 +91,18 @@ source <(slct completion bash)
 source <(slct completion zsh)
 slct completion fish | source`.split("\n");
 
+const noteColumns = 80;
+
+export function examplesOf(words: string): string[] {
+  return examples.filter((line) => `${line} `.includes(`${words} `));
+}
+
 export function addExamples(parent: CommandUnknownOpts, path = parent.name()): void {
   for (const command of parent.commands) {
     const words = `${path} ${command.name()}`;
-    const lines = examples.filter((line) => `${line} `.includes(`${words} `));
+    for (const note of notes[words] ?? [])
+      command.addHelpText("after", () => `\n${command.createHelp().boxWrap(note, noteColumns)}`);
+    const lines = examplesOf(words);
     if (lines.length > 0) command.addHelpText("after", ["\nExamples:", ...lines].join("\n  "));
     addExamples(command, words);
   }

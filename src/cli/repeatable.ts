@@ -7,9 +7,10 @@ import { key } from "./arguments.js";
 import { Unfinished, UsageError } from "./errors.js";
 
 export function requestIdOption() {
-  return new Option("--request-id <id>", "repeat the command with the same ID, and it takes effect once").argParser(
-    key,
-  );
+  return new Option(
+    "--request-id <id>",
+    "commands with the same ID take effect once, so you can safely repeat one",
+  ).argParser(key);
 }
 
 /** To be called when a request has taken effect, or may have. */

@@ -1,17 +1,10 @@
-import { readFileSync } from "node:fs";
-import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { commandsOf, commandsPage } from "../../scripts/reference/commands.js";
+import { notes } from "../../src/cli/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
 
-const manual = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8");
-
-function commandsOf(parent: CommandUnknownOpts, path: string): [string, CommandUnknownOpts][] {
-  if (parent.commands.length === 0) return [[path, parent]];
-  return parent
-    .createHelp()
-    .visibleCommands(parent)
-    .flatMap((one) => (one.name() === "help" ? [] : commandsOf(one, `${path} ${one.name()}`)));
-}
+const commands = commandsOf(buildProgram());
 
 test("the help is short, and lists no old name", () => {
   const help = buildProgram().helpInformation();
@@ -19,9 +12,19 @@ test("the help is short, and lists no old name", () => {
   expect(help).not.toMatch(/\b(why|vars|history|tell|result|cancel|terminate|retry)\b/);
 });
 
-test.each(commandsOf(buildProgram(), "slct"))("%s has an example, and is in the manual", (path, command) => {
+test.each(commands)("$words has an example", ({ words, command }) => {
   let help = "";
   command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
-  expect(help.split("\nExample")[1]).toContain(path);
-  expect(manual).toContain(path);
+  expect(help.split("\nExample")[1]).toContain(words);
+  for (const note of notes[words] ?? []) expect(help.replaceAll("\n", " ")).toContain(note);
+});
+
+test("each note belongs to a command", () => {
+  expect(commands.map(({ words }) => words)).toEqual(expect.arrayContaining(Object.keys(notes)));
+});
+
+test("docs/reference/commands.md is up to date (REWRITE=1 rewrites it)", () => {
+  const file = new URL("../../docs/reference/commands.md", import.meta.url);
+  if (process.env["REWRITE"] === "1") writeFileSync(file, commandsPage());
+  expect(readFileSync(file, "utf8")).toBe(commandsPage());
 });

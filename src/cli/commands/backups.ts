@@ -12,7 +12,8 @@ const index = () =>
   new Option("--index <n>", "with a URL: stop at this entry of the log")
     .argParser(whole(1, Number.MAX_SAFE_INTEGER))
     .conflicts("at");
-const fromCluster = () => new Option("--from-cluster <id>", "with a URL: the cluster, if several back up to it");
+const fromCluster = () =>
+  new Option("--from-cluster <id>", "with a URL: the ID of the cluster, if several back up to that URL");
 const keyFile = () => new Option("--backup-key-file <file>", "with a URL: the keys of an encrypted backup");
 
 export function addBackup(program: Command): void {
@@ -21,8 +22,8 @@ export function addBackup(program: Command): void {
     .usage("[options] <file> | verify <url>")
     .description("save all records to a file, or test a backup with `backup verify URL`")
     .argument("<file>", "where to save them. The file appears only when it is complete and checked")
-    .argument("[url]", "behind `verify`: a continuous backup or a file, which is restored as a test")
-    .option("--stale", "take what one node has, also without a leader")
+    .argument("[url]", "after `verify`: a continuous backup or a file, which the command restores as a test")
+    .option("--stale", "save the records of one node, even without a leader. They may be out of date")
     .option("--data-dir <dir>", "rescue a cluster that lost its majority: read the whole log of this stopped node")
     .addOption(at())
     .addOption(index())
@@ -49,7 +50,7 @@ export function addRestore(program: Command): void {
     .addOption(index())
     .addOption(fromCluster())
     .addOption(keyFile())
-    .option("--check", "only read the backup, and print what is in it")
+    .option("--check", "only read the backup, and print its contents")
     .addOption(
       new Option("--to <file>", "with a URL: write a file as `slct backup` does, and no data directory").conflicts([
         "check",

@@ -20,13 +20,13 @@ const probeMs = 3000;
 export function addCluster(program: Command): void {
   program
     .command("status")
-    .description("show the members. The exit code is 1 if something is wrong")
-    .option("-w, --watch", "show changes")
+    .description("show the nodes and their problems. The exit code is 1 if something is wrong")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act(status));
   program
     .command("wait")
     .description("wait until the node at each endpoint serves requests")
-    .option("--healthy", "and until `slct status` finds nothing wrong")
+    .option("--healthy", "also wait until `slct status` finds nothing wrong")
     .option("--timeout <time>", "give up after this time", time, "60s")
     .action(act(wait));
   addMembers(program.command("member").description("add, remove and move nodes"));
@@ -42,9 +42,9 @@ export function addCluster(program: Command): void {
   program
     .command("bench")
     .description("measure how fast the cluster passes values from senders to receivers")
-    .option("--duration <time>", "how long", time, "10s")
+    .option("--duration <time>", "how long to measure", time, "10s")
     .option("--pairs <n>", "pairs of a sender and a receiver", whole(1, 1000), 32)
-    .option("--bytes <n>", "size of a value", whole(1, 1_000_000), 100)
+    .option("--bytes <n>", "size of each value, in bytes", whole(1, 1_000_000), 100)
     .action(act(bench));
 }
 
@@ -68,7 +68,7 @@ function addMembers(member: Command): void {
   member
     .command("rm <id>")
     .description("remove a node. Its ID cannot be used again")
-    .option("-y, --yes", "do not ask")
+    .option("-y, --yes", "do not ask for confirmation")
     .action(
       act(async ({ client, out, signal }, id, { yes }) => {
         if (!yes && !(await confirm(`Remove ${id} permanently?`, signal))) return 1;

@@ -9,11 +9,11 @@ import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type 
 import { outputOf } from "../shell.js";
 
 export function addContexts(program: Command): void {
-  const context = program.command("context").description("clusters by name: their addresses and tokens");
+  const context = program.command("context").description("save the endpoints and token files of clusters under names");
 
   context
     .command("ls")
-    .description("list them; the current one has a *")
+    .description("list the contexts; the current one has a *")
     .action((_, command) => {
       const { current, contexts } = readContexts(process.env);
       const rows = Object.entries(contexts).map(([name, place]) => ({ name, current: name === current, ...place }));
@@ -28,7 +28,9 @@ export function addContexts(program: Command): void {
 
   context
     .command("set <name>")
-    .description("store the --endpoints and the --token-file of this command line under a name, and use it")
+    .description(
+      "store the --endpoints and the --token-file of this command line under a name, and make that the current context",
+    )
     .action((name) => {
       const given: Chosen & { readonly namespace?: string } = program.opts();
       const { contexts } = readContexts(process.env);
@@ -45,7 +47,7 @@ export function addContexts(program: Command): void {
 
   context
     .command("use <name>")
-    .description("make it the current one")
+    .description("make a context the current one")
     .action((name) => {
       const { contexts } = readContexts(process.env);
       contextOf({ contexts }, name);
@@ -54,7 +56,7 @@ export function addContexts(program: Command): void {
 
   context
     .command("rm <name>")
-    .description("forget it")
+    .description("remove a context")
     .action((name) => {
       const { current, contexts } = readContexts(process.env);
       contextOf({ contexts }, name);

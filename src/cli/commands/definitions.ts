@@ -15,7 +15,9 @@ export function addDefinitions(program: Command): void {
     .action(act(async (shell) => write(shell, await shell.client.listDefinitions({ signal: shell.signal }))));
   definition
     .command("rm <name> [version]")
-    .description("remove a version of a workflow, or queue:activity. The highest version that is left sets the limits")
+    .description(
+      "remove the definition of a version of a workflow, or of queue:activity. The highest remaining version sets the limits",
+    )
     .action(
       act(async (shell, name, version) => {
         const [, type = name, activity] = /^([^:]+):(.+)$/s.exec(name) ?? [];

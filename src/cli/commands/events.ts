@@ -10,9 +10,9 @@ export function addEvents(program: Command): void {
   program
     .command("events")
     .description("print the changes of states and channels that the node still has")
-    .option("--prefix <text>", "only names that begin like this")
-    .option("--after <index>", "only those after this log index", whole(0, Number.MAX_SAFE_INTEGER))
-    .option("-f, --follow", "go on with those that come")
+    .option("--prefix <text>", "only names that begin with this")
+    .option("--after <index>", "only changes after this log index", whole(0, Number.MAX_SAFE_INTEGER))
+    .option("-f, --follow", "keep running, and print new changes")
     .action(
       act(async ({ client, out, patient }, { prefix = "", after, follow }) => {
         const nameOf = ({ ID, Chan }: EventOut) => ID ?? Chan ?? "";

@@ -20,11 +20,16 @@ export function addHost(program: Command): void {
     .option("--allow-host <names>", "DNS names under which workers reach it", parser(options.allowHost))
     .option("--tls-cert <file>", "certificate with its chain (PEM), for HTTPS")
     .option("--tls-key <file>", "key of this certificate (PEM)")
-    .option("--host-sessions <n>", "the most sessions", whole(1, 5000), defaultOf(options.hostSessions))
-    .option("--host-memory <bytes>", "largest heap", parser(options.hostMemory), defaultOf(options.hostMemory))
+    .option("--host-sessions <n>", "the most sessions at a time", whole(1, 5000), defaultOf(options.hostSessions))
+    .option(
+      "--host-memory <bytes>",
+      "the largest heap for sessions",
+      parser(options.hostMemory),
+      defaultOf(options.hostMemory),
+    )
     .option(
       "--body-bytes-max <bytes>",
-      "as on the nodes",
+      "the largest request body, as on the nodes",
       parser(options.bodyBytesMax),
       defaultOf(options.bodyBytesMax),
     )

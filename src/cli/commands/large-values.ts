@@ -33,7 +33,7 @@ export function addLargeValues(program: Command): void {
   value
     .command("sweep")
     .description("delete the large values that no run has needed for --values-keep. The leader does so daily")
-    .option("--dry-run", "only count them")
+    .option("--dry-run", "only count the values")
     .action(act((shell, { dryRun = false }) => sweep(shell, dryRun)));
 }
 

@@ -17,25 +17,29 @@ export function addLimits(program: Command): void {
   const changing = <Usage extends string>(usage: Usage, text: string) =>
     limit
       .command(usage)
-      .description(`${text}. The name is a workflow, queue:activity, or that of a shared limit`)
+      .description(`${text}. The name is that of a workflow or a shared limit, or queue:activity`)
       .option("--key <key>", "only for this key, such as one tenant", key)
-      .addOption(new Option("--keyed", "the limit for each key, if there is also one for all").conflicts("key"));
+      .addOption(
+        new Option("--keyed", "if there is a limit for each key and one for all keys, choose the first").conflicts(
+          "key",
+        ),
+      );
   limit
     .command("ls")
     .description("list the limits that workers have declared, with their values")
-    .option("-w, --watch", "show changes")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, { watch }) => show(shell, watch, () => readLimits(shell))));
-  changing("set <name> [value]", "change a limit at once, also for runs that wait")
-    .option("--concurrency <n>", "so many at once; 0 lets none start, and none lifts the limit")
-    .option("--rate <rate>", "so many starts, such as 5/s or 100/15m; or none")
+  changing("set <name> [value]", "change a limit at once, even for runs that wait")
+    .option("--concurrency <n>", "how many may run at once; 0 stops all starts, and `none` lifts the limit")
+    .option("--rate <rate>", "how many may start in a period, such as 5/s or 100/15m; `none` lifts the limit")
     .action(
       act(async (shell, name, value, options) => {
         await change(shell, name, { ...options, ...(await bareValue(shell, name, value, options)) });
       }),
     );
   changing("reset <name>", "give a limit the value of its definition again")
-    .option("--concurrency", "only its concurrency")
-    .option("--rate", "only its rate")
+    .option("--concurrency", "reset only the concurrency")
+    .option("--rate", "reset only the rate")
     .action(
       act(async (shell, name, { concurrency, rate, ...choice }) => {
         const given = limitKinds.filter((kind) => ({ concurrency, rate })[kind]);

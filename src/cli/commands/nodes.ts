@@ -25,7 +25,7 @@ export function addDev(program: Command): void {
     });
   program
     .command("console")
-    .description("open the web console, also that of an embedded node")
+    .description("print the address of the web console, and open it")
     .action(async (_, command) => (await import("../console.js")).openConsole(command));
 }
 
@@ -35,8 +35,11 @@ export function addNodes(program: Command): void {
     .description("write settings and secrets for each machine: HOST, ID=HOST or ID=HOST:PORT=URL")
     .option("--out <dir>", "where to write them", ".")
     .option("--cluster-id <id>", "name of a new cluster (default: a random one)")
-    .option("--join <dir>", "the node joins a cluster: copy the rest from this folder of one of its nodes")
-    .option("--from <dir>", "the cluster grows out of this embedded folder, which becomes its first node")
+    .option(
+      "--join <dir>",
+      "prepare a node for an existing cluster, with the settings in this folder of one of its nodes",
+    )
+    .option("--from <dir>", "make this folder of an embedded node the first node of the cluster")
     .option("--values-to <url>", "where all nodes keep large values: s3://BUCKET/PREFIX, or a shared file:/FOLDER")
     .action(async (hosts, { from, ...options }) => {
       if (from === undefined) process.stdout.write((await import("../init.js")).init(hosts, options));
@@ -70,11 +73,19 @@ export function addTokens(program: Command): void {
   const token = program.command("token").description("make tokens for clients");
   token
     .command("new <name>")
-    .description("print a token, which is stored nowhere, and its line for the file of --tokens-file")
-    .option("--read <prefixes>", "read states and channels whose names begin like this; '*' for all", prefixes)
-    .option("--write <prefixes>", "read and change them; a workflow named order needs order/", prefixes)
+    .description("print a new token, and its line for the file of --tokens-file. The command stores nothing")
+    .option(
+      "--read <prefixes>",
+      "read states and channels whose names begin with these prefixes; '*' for all",
+      prefixes,
+    )
+    .option(
+      "--write <prefixes>",
+      "read and change those with these prefixes; a workflow named order needs order/",
+      prefixes,
+    )
     .option("--metrics", "read /metrics")
-    .option("--admin", "everything, also the members and backups")
+    .option("--admin", "all rights, including changes of the nodes and backups")
     .option("--rate <n>", "at most so many requests a second on each node", whole(1))
     .option("--waits <n>", "at most so many requests that wait on each node", whole(1))
     .option("--states <n>", "at most so many states", whole(1))

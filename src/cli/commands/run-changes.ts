@@ -18,13 +18,13 @@ interface Options extends FilterOptions {
 }
 
 const actions = {
-  cancel: { about: "ask runs to stop. Their code may undo its work", reason: "given to the code of the run" },
+  cancel: { about: "ask runs to stop. Their compensations run", reason: "a reason, which the workflow gets" },
   terminate: {
-    about: "end runs at once, without a worker and without undoing",
-    reason: "stored in the error of the run",
+    about: "end runs at once, without a worker and without compensations",
+    reason: "a reason, which is stored in the error of the run",
   },
-  resume: { about: "continue paused runs", reason: "shown in the timeline" },
-  retry: { about: "continue failed runs, or try a retrying step now", reason: "shown in the timeline" },
+  resume: { about: "continue paused runs", reason: "a reason, which the timeline shows" },
+  retry: { about: "continue failed runs, or try a retrying step now", reason: "a reason, which the timeline shows" },
 } as const;
 
 type Action = keyof typeof actions;
@@ -38,12 +38,17 @@ export function addChange(parent: Command, action: Action, { isTerse = false } =
   const command = parent
     .command(action)
     .description(actions[action].about)
-    .argument("[ids...]", "IDs, or - for those in the input. The exit code is 1 if a run stays unchanged")
+    .argument("[ids...]", "IDs, or - to read them from the standard input. The exit code is 1 if a run stays unchanged")
     .option("--reason <text>", actions[action].reason);
   if (action === "retry")
     command
       .option("--from <step>", "run everything again from this step (default: the one that failed)")
-      .addOption(new Option("--now", "steps in backoff try at once, also in awaited children").conflicts("from"));
+      .addOption(
+        new Option(
+          "--now",
+          "steps that wait for their next attempt try at once, including those of awaited children",
+        ).conflicts("from"),
+      );
   addFilterOptions(command);
   command.action(
     act((shell, ids, options: Options) => {

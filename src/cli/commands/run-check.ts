@@ -30,7 +30,11 @@ export function addCheck(run: Command): void {
     .description("replay the open runs with the workflows that a module exports. The exit code is 1 if one would break")
     .option("--type <name>", "only runs of this workflow; can be repeated", names)
     .option("--ignore <name>", "leave out a workflow that other workers run; can be repeated", names)
-    .option("--samples <n>", "completed runs to replay of each version that has open ones (default: 100)", whole(0))
+    .option(
+      "--samples <n>",
+      "how many completed runs to replay for each version that has open runs (default: 100)",
+      whole(0),
+    )
     .option("--python <program>", "the interpreter for a file that ends with .py (default: python3)")
     .action(
       act(async ({ client, out, signal }, file, { type: types, python, ...flags }, command) => {

@@ -29,11 +29,15 @@ export function addExport(run: Command): void {
     .command("export")
     .description("append the finished runs to an archive of JSON lines, before retention deletes them")
     .requiredOption("--to <url>", "a folder, or s3://BUCKET/PREFIX", key)
-    .option("--until <time>", "only runs that ended before then, or now (default: the last full hour)", untilOf)
-    .option("--prefix <text>", "only runs whose IDs begin like this", key)
+    .option(
+      "--until <time>",
+      "only runs that ended before this time; can be `now` (default: the last full hour)",
+      untilOf,
+    )
+    .option("--prefix <text>", "only runs whose IDs begin with this", key)
     .option("--retention <time>", "how long the nodes keep finished runs, to detect a gap", time, "7d")
-    .option("--accept-gap", "go on although runs may have been deleted before their export")
-    .option("--allow-encoded", "export runs that need a codec without their values and steps")
+    .option("--accept-gap", "continue although runs may have been deleted before their export")
+    .option("--allow-encoded", "without the codec of a run, export it without its values and steps")
     .option("--runs-per-file <n>", "an hour with more runs gets several files", whole(1), 50_000)
     .action(act((shell, flags, command) => runExport(shell, flags, namespaceOf(command))));
 }

@@ -41,12 +41,12 @@ export function addFilterOptions<Args extends unknown[], Options extends OptionV
   command: Command<Args, Options>,
 ): void {
   command.option("--type <name>", "in place of IDs: the runs of this workflow", key);
-  command.option("--prefix <text>", "in place of IDs: the runs whose IDs begin like this", key);
+  command.option("--prefix <text>", "in place of IDs: the runs whose IDs begin with this", key);
   command.addOption(statusOption());
-  command.option("--code-version <version>", "only runs with this version of their code", key);
+  command.option("--code-version <version>", "only runs with this version of their workflow", key);
   command.option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs);
   command.option("--dry-run", "change nothing, and print what would happen");
-  command.option("-y, --yes", "do not ask before a filter is applied");
+  command.option("-y, --yes", "do not ask for confirmation before a filter is applied");
 }
 
 export function hasFilter({ type, prefix, status, codeVersion, label }: FilterOptions): boolean {

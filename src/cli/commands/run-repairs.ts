@@ -22,7 +22,7 @@ export function addSettle(run: Command): void {
     .command("settle <id>")
     .description("give a running, retrying or failed step its outcome")
     .argument("<step>", "the name or the OP of a step, or of a called activity", key)
-    .addOption(new Option("--value <json>", "the step returns this").conflicts("error"))
+    .addOption(new Option("--value <json>", "the step returns this value").conflicts("error"))
     .option("--error <text>", "the step throws a Failure with this message", key);
   addRepairOptions(command);
   command.action(
@@ -45,7 +45,10 @@ export function addReset(run: Command): void {
     .description("send a run back to a step. Nothing is compensated")
     .option("--from <step>", "the name or the OP of the first step that runs again, or start", key)
     .option("--code-version <version>", "continue with this version. A run that has not begun needs no --from", key)
-    .option("--drop-signals", "discard the signals that it has read since that step (default: it gets them again)");
+    .option(
+      "--drop-signals",
+      "discard the signals that the run has read since that step (default: it gets them again)",
+    );
   addRepairOptions(command);
   command.action(
     act((shell, id, flags: ResetFlags) => {
@@ -60,7 +63,7 @@ export function addReset(run: Command): void {
 }
 
 function addRepairOptions<Args extends unknown[], Options extends OptionValues>(command: Command<Args, Options>): void {
-  command.option("--reason <text>", "shown in the timeline");
+  command.option("--reason <text>", "a reason, which the timeline shows");
   command.option("--dry-run", "change nothing, and print what would happen");
   command.addOption(requestIdOption());
 }

@@ -22,7 +22,7 @@ export function addTell(parent: Command): void {
   const command = parent
     .command("tell <id> [signal] [value]")
     .usage("[options] (<id> | --type <name> | --prefix <text>) <signal> [value]")
-    .description("send a signal to a run, or to all that pass a filter")
+    .description("send a signal to a run, or to all open runs that match a filter")
     .addOption(fileOption())
     .option("--text", "the value is text, not JSON")
     .addOption(bytesOption())
@@ -66,7 +66,7 @@ async function tellAll(shell: Shell, [name, written, extra]: Words, options: Tel
 export function addAsk(run: Command): void {
   run
     .command("ask <id> <request> [value]")
-    .description("send a request to a run, and print its answer. The exit code is 1 if its code refuses")
+    .description("send a request to a run, and print its answer. The exit code is 1 if the workflow refuses it")
     .option("--wait <time>", "how long the run has to take the request and to answer (default: 10s)", time)
     .addOption(fileOption())
     .option("--text", "the value is text, not JSON")

@@ -19,8 +19,8 @@ export function addStream(run: Command): void {
   run
     .command("stream <id> [name]")
     .description("print a stream of a run until the run ends; without a name, list its streams")
-    .option("--from <offset>", "begin with this value (default: 0)", whole(0))
-    .option("--run <run>", "fail unless it is still the run whose values had this Run in -o json")
+    .option("--from <offset>", "begin with the value at this offset (default: 0)", whole(0))
+    .option("--run <run>", "with --from: fail if the run was replaced. Give the field Run that -o json has printed")
     .option("--no-follow", "end after the values that are stored now")
     .action(
       act((shell, id, name, options) => (name === undefined ? list(shell, id) : print(shell, id, name, options))),

@@ -28,17 +28,17 @@ const noteColumnsMin = 30;
 export function addList(run: Command): void {
   run
     .command("ls")
-    .description("list runs, the one that changed last first")
+    .description("list runs, the most recently changed first")
     .option("--type <name>", "only runs of this workflow", key)
-    .option("--prefix <text>", "only IDs that begin like this")
+    .option("--prefix <text>", "only IDs that begin with this")
     .addOption(statusOption())
-    .option("--code-version <version>", "only runs with this version of their code", key)
+    .option("--code-version <version>", "only runs with this version of their workflow", key)
     .option("-l, --label <name=value>", "only runs with this label; can be repeated", pairs)
-    .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
-    .option("--before <time>", "only those last changed before then", instant)
+    .option("--since <time>", "only those whose last change is since this time: a date, or 1h for an hour ago", instant)
+    .option("--before <time>", "only those whose last change is before this time", instant)
     .option("--counts", "show how many there are of each status")
-    .option("--limit <n>", `at most so many (default: ${rowsMax} in a table, else all)`, whole(1))
-    .option("-w, --watch", "show changes")
+    .option("--limit <n>", `the most rows to print (default: ${rowsMax} in a table, else all)`, whole(1))
+    .option("-w, --watch", "keep running, and show changes")
     .action(
       act((shell, { label, counts, limit, watch, ...given }) => {
         const filter = { ...given, ...(label && { labels: label }), signal: shell.signal };
@@ -88,11 +88,11 @@ export function addShow(run: Command): void {
   run
     .command("show <id>")
     .description("show the input, steps, attempts, signals, children and end of a run")
-    .option("--children", "also the steps of its children")
+    .option("--children", "show the steps of its children too")
     .option("--full", "do not cut values and errors, and show the items of maps")
-    .addOption(new Option("--all", "the whole timeline").conflicts("last"))
-    .option("--last <n>", `only its last records (default: ${rowsMax} in a table, else all)`, whole(1))
-    .option("-w, --watch", "show changes")
+    .addOption(new Option("--all", "show the whole timeline").conflicts("last"))
+    .option("--last <n>", `show only so many records from the end (default: ${rowsMax} in a table, else all)`, whole(1))
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, id, options) => show(shell, options.watch, () => readRun(shell, id, options))));
 }
 

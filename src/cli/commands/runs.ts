@@ -45,22 +45,28 @@ interface DefaultVersion {
 
 /** Without a version, the first worker chooses its newest. */
 export function addStart(parent: Command, byDefault?: DefaultVersion): void {
-  const versionHelp = `the version of its code (default: ${byDefault?.help ?? "the newest that the first worker has"})`;
+  const versionHelp = `the version of the workflow (default: ${byDefault?.help ?? "the newest that the first worker has"})`;
   parent
     .command("start <name> [input]")
     .description("start a run of a workflow, and print its ID")
     .addOption(fileOption())
     .option("--text", "the input is text, not JSON")
     .addOption(bytesOption())
-    .option("--id <key>", "a second start with the same key has no effect (default: a new key)", key)
-    .option("--at <time>", "when it starts, such as 2027-01-01T00:00Z", key)
+    .option("--id <key>", "the run gets the ID NAME/KEY, and starts only once (default: a new key)", key)
+    .option("--at <time>", "when the run starts, such as 2027-01-01T00:00Z", key)
     .option("--code-version <version>", versionHelp)
     .addOption(
-      new Option("--activity <name>", "start a task of the queue <name>").argParser(key).conflicts("codeVersion"),
+      new Option("--activity <name>", "start a task of this activity; the first argument is then its queue")
+        .argParser(key)
+        .conflicts("codeVersion"),
     )
-    .option("-l, --label <name=value>", "to find it later; can be repeated", pairs)
-    .option("--timeout <time>", "it fails if it has not ended after this time, such as 1d", time)
-    .option("--priority <n>", "higher ones get a worker first (default: 0)", whole(-priorityMax, priorityMax))
+    .option("-l, --label <name=value>", "a label by which you can find the run; can be repeated", pairs)
+    .option("--timeout <time>", "the run fails if it has not ended after this time, such as 1d", time)
+    .option(
+      "--priority <n>",
+      "runs with a higher priority get a worker first (default: 0)",
+      whole(-priorityMax, priorityMax),
+    )
     .action(
       act(async (shell, name, text, flags) => {
         const { client, out, signal } = shell;
@@ -97,7 +103,7 @@ async function definitionOf(name: string, given: { version: string | undefined; 
 export function addResult(parent: Command): void {
   parent
     .command("result <id>")
-    .description("wait for the end of a run, and print its result. The exit code is 1 if it has none")
+    .description("wait for the end of a run, and print its result. The exit code is 1 if the run ended with an error")
     .option("--wait <time>", "give up after this time, such as 10s (default: never)", time)
     .action(
       act(async (shell, id, { wait = Infinity }) => {
@@ -123,8 +129,8 @@ function addFork(run: Command): void {
     .command("fork <id>")
     .description("start a copy of a run that keeps its results up to a step, and print the ID of the copy")
     .option("--from <step>", "the name or the OP of the first step that runs again (default: the beginning)", key)
-    .option("--id <key>", "a second fork with the same key has no effect (default: a new key)", key)
-    .option("--code-version <version>", "the version of its code (default: that of the run)", key)
+    .option("--id <key>", "the key in the ID of the copy, which starts only once (default: a new key)", key)
+    .option("--code-version <version>", "the version of the workflow (default: that of the run)", key)
     .action(
       act(async ({ client, out, signal }, original, { from, id = crypto.randomUUID(), codeVersion: version }) => {
         const options = { id, signal, ...(from && { from }), ...(version && { version }) };
@@ -139,9 +145,9 @@ export function addVars(parent: Command): void {
   parent
     .command("vars <id>")
     .description("print the variables of a run")
-    .option("-w, --watch", "show changes")
+    .option("-w, --watch", "keep running, and show changes")
     .option("--until <name>", "wait until this variable is set", key)
-    .option("--wait <time>", "give up waiting for it after this time, such as 10s (default: never)", time)
+    .option("--wait <time>", "with --until: give up after this time, such as 10s (default: never)", time)
     .action(
       act(async (shell, id, { watch, until, wait = Infinity }) => {
         const run = shell.client.run(id);

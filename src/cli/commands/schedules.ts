@@ -22,29 +22,29 @@ export function addSchedules(program: Command): void {
   schedule
     .command("ls")
     .description("list schedules, with their next time and their last run")
-    .option("-w, --watch", "show changes")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, { watch }) => show(shell, watch, () => readList(shell))));
   schedule
     .command("show <name>")
-    .description("show one, with its options and its skipped and missed runs")
-    .option("-w, --watch", "show changes")
+    .description("show a schedule, with its options and its skipped and missed runs")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, name, { watch }) => show(shell, watch, () => readOne(shell, name))));
   schedule
     .command("trigger <name>")
-    .description("start a run now, and print its ID. The exit code is 1 if the rule for overlaps skips it")
+    .description("start a run now, and print its ID. The exit code is 1 if the option `overlap` skips the run")
     .action(act(trigger));
   schedule
     .command("pause <name>")
-    .description("start no more runs until it is resumed")
+    .description("start no more runs until the schedule is resumed")
     .action(act((shell, name) => change(shell, name, "pause")));
   schedule
     .command("resume <name>")
-    .description("continue with the next time from now")
+    .description("continue a paused schedule at its next time")
     .action(act((shell, name) => change(shell, name, "resume")));
   schedule
     .command("rm <name>")
-    .description("remove it. Runs that have started continue")
-    .option("-y, --yes", "do not ask")
+    .description("remove a schedule until a program sets it again. Runs that have started continue")
+    .option("-y, --yes", "do not ask for confirmation")
     .action(
       act(async (shell, name, { yes }) => {
         if (!yes && !(await confirm(`Remove the schedule ${name}?`, shell.signal))) return 1;

@@ -17,19 +17,19 @@ import { valueOf, writeJson } from "../json.js";
 import { askAt, each, list } from "../many.js";
 import { act, show, type Request, type Shell } from "../shell.js";
 
-const idsHelp = "IDs, or - for those in the input";
+const idsHelp = "- reads the IDs from the standard input";
 
 export function addStates(program: Command): void {
-  const state = program.command("state").description("look at stored states, and repair them. For runs, use slct run");
+  const state = program.command("state").description("inspect and repair stored states. For runs, use slct run");
   addList(state);
   state
     .command("get <id>")
-    .description("show one. With -o json all of it, with its journal")
-    .option("-w, --watch", "show changes")
+    .description("show a state. With -o json, print all its fields and its journal")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, id, { watch }) => show(shell, watch, () => readState(shell, id))));
   state
     .command("put <id> [json]")
-    .description("create or put back a state. Without JSON, reads it from the input")
+    .description("create or commit a state. Without the JSON argument, read it from the standard input")
     .action(
       act(async (shell, id, json) => {
         const lines: string[] = [];
@@ -37,18 +37,24 @@ export function addStates(program: Command): void {
         await shell.out.json(await shell.call("PUT", statePath(id), { body: valueOf(json ?? lines.join("\n")) }));
       }),
     );
-  state.command("import").description("create a state for each JSON line of the input").action(act(importStates));
-  state.command("edit <id>").description("change it in $EDITOR").action(act(editState));
+  state
+    .command("import")
+    .description("create a state for each JSON line of the standard input")
+    .action(act(importStates));
+  state
+    .command("edit <id>")
+    .description("edit a state in $EDITOR, and store it unless it has changed meanwhile")
+    .action(act(editState));
   state
     .command("pause <ids...>")
-    .description(`nobody can take them until they are resumed. ${idsHelp}`)
-    .option("--reason <text>", "shown with the state")
+    .description(`pause states, so that no worker gets them. ${idsHelp}`)
+    .option("--reason <text>", "a reason, which is shown with the state")
     .action(
       act((shell, ids, { reason }) => each(shell, ids, (id) => shell.client.pauseState(allowed(id, "pause"), reason))),
     );
   state
     .command("resume <ids...>")
-    .description(`let paused ones go on. ${idsHelp}`)
+    .description(`resume paused states. ${idsHelp}`)
     .action(act((shell, ids) => each(shell, ids, (id) => shell.client.resumeState(id))));
   addRemoval(state, statePath, (shell, id) =>
     shell.call("DELETE", statePath(allowed(id, "delete")), { query: { force: true } }),
@@ -65,21 +71,21 @@ function allowed(id: string, change: Change): string {
 function addList(state: Command): void {
   state
     .command("ls")
-    .description("list or count them")
-    .option("--prefix <text>", "only IDs that begin like this")
+    .description("list or count states, with what they wait for")
+    .option("--prefix <text>", "only IDs that begin with this")
     .option("--type <name>", "only runs of this workflow")
     .option(
       "--status <status>",
-      "waiting, pending, running, paused, failed, or done: completed, cancelled or terminated",
+      "waiting, pending, running, paused, failed or done. A completed, cancelled or terminated run is done",
     )
     .option("-l, --label <name=value...>", "only those with all of these labels")
-    .option("--since <time>", "only those last changed since then: a date, or 1h for an hour ago", instant)
-    .option("--before <time>", "only those last changed before then", instant)
+    .option("--since <time>", "only those whose last change is since this time: a date, or 1h for an hour ago", instant)
+    .option("--before <time>", "only those whose last change is before this time", instant)
     .option("--chan <name>", "only those that wait at this channel")
-    .option("--order <order>", "id, or by the last change: oldest, newest")
+    .option("--order <order>", "id, or oldest or newest to sort by the last change")
     .option("--counts", "show how many there are of each status")
-    .option("--limit <n>", "at most so many", whole(1))
-    .option("-w, --watch", "show changes")
+    .option("--limit <n>", "the most rows to print", whole(1))
+    .option("-w, --watch", "keep running, and show changes")
     .action(
       act((shell, options) => {
         const { prefix, type, status, label, before, chan, order } = options;
@@ -106,14 +112,14 @@ async function readCounts({ requester, signal, out }: Shell, filter: Request["qu
 }
 
 export function addChannels(program: Command): void {
-  const chan = program.command("chan").description("look at channels, make and delete them");
+  const chan = program.command("chan").description("inspect, make and delete channels");
   chan
     .command("ls")
-    .description("list them, in the order of their names")
-    .option("--prefix <text>", "only names that begin like this")
+    .description("list channels in the order of their names")
+    .option("--prefix <text>", "only names that begin with this")
     .option("--before <time>", "only those that were closed before this time", instant)
-    .option("--limit <n>", "at most so many", whole(1))
-    .option("-w, --watch", "show changes")
+    .option("--limit <n>", "the most rows to print", whole(1))
+    .option("-w, --watch", "keep running, and show changes")
     .action(
       act((shell, { prefix, before, ...options }) => {
         const columns = {
@@ -130,17 +136,17 @@ export function addChannels(program: Command): void {
     );
   chan
     .command("get <chan>")
-    .description("show one as JSON")
-    .option("-w, --watch", "show changes")
+    .description("show a channel as JSON")
+    .option("-w, --watch", "keep running, and show changes")
     .action(act((shell, name, { watch }) => show(shell, watch, () => readChannel(shell, name))));
   chan
     .command("traffic <chan>")
-    .description("show who has sent and received so far, as JSON")
+    .description("show the recent senders and receivers of a channel, as JSON")
     .action(act(async ({ client, out }, name) => out.json(await client.getTraffic(name))));
   chan
     .command("make <chan>")
     .description("make a channel with a buffer")
-    .argument("[buffer]", "how many values it holds", whole(0), 0)
+    .argument("[buffer]", "how many values the buffer holds", whole(0), 0)
     .action(act(async ({ client, out }, name, buffer) => out.json(await client.makeChannel(name, buffer))));
   addRemoval(chan, channelPath, (shell, name) => shell.call("DELETE", channelPath(name)));
 }
@@ -153,8 +159,8 @@ function addRemoval(
 ): void {
   group
     .command("rm <names...>")
-    .description("delete them; - stands for the names in the input")
-    .option("-y, --yes", "do not ask")
+    .description("delete these; - reads the names from the standard input")
+    .option("-y, --yes", "do not ask for confirmation")
     .action(
       act(async (shell, names, { yes }) => {
         if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;

@@ -25,13 +25,13 @@ interface Options {
 
 const casesMax = 64;
 const waitHelp = "give up after this time, such as 10s (default: never)";
-const idHelp = "repeat the command with the same ID, and it takes effect once";
+const idHelp = "commands with the same ID take effect once, so you can safely repeat one";
 
 export function addValues(program: Command): void {
   program
     .command("select")
     .argument("<cases...>", "'recv CHAN', 'send CHAN VALUE', 'after DURATION', 'at TIME' or 'default'")
-    .description("wait for one of the cases. The exit code is its number, from 0")
+    .description("wait for one of the cases. The exit code is the number of that case, from 0")
     .option("--text", "values are text, not JSON")
     .option("--wait <time>", waitHelp, time)
     .option("--request-id <id>", idHelp, key)
@@ -50,7 +50,7 @@ export function addValues(program: Command): void {
 
   program
     .command("send <chan> [value]")
-    .description("send a value, or each line of the input")
+    .description("send a value to a channel, or each line of the standard input")
     .option("--text", "values are text, not JSON")
     .option("--wait <time>", waitHelp, time)
     .option("--request-id <id>", idHelp, key)
@@ -65,7 +65,7 @@ export function addValues(program: Command): void {
 
   program
     .command("recv <chan>")
-    .description("receive a value. The exit code is 1 if the channel is closed")
+    .description("receive a value from a channel. The exit code is 1 if the channel is closed")
     .option("-f, --follow", "print a line for each value, until the channel is closed")
     .option("--text", "print text without quotes")
     .option("--wait <time>", waitHelp, time)
@@ -78,7 +78,7 @@ export function addValues(program: Command): void {
 
   program
     .command("close <chan> [value]")
-    .description("close a channel. Receivers get the value, now and later")
+    .description("close a channel. Current and later receivers get the value")
     .option("--text", "the value is text, not JSON")
     .option("--request-id <id>", idHelp, key)
     .action(

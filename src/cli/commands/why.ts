@@ -16,14 +16,14 @@ import { readFacts } from "../why/facts.js";
 import { incomplete, partyText, whyText } from "../why/text.js";
 
 const watchable = <Usage extends string>(program: Command, usage: Usage, text: string) =>
-  program.command(usage).description(text).option("-w, --watch", "show changes");
+  program.command(usage).description(text).option("-w, --watch", "keep running, and show changes");
 const listing = (program: Command, name: "findings" | "timers", text: string) =>
   watchable(program, name, text)
-    .option("--prefix <text>", "only such names")
-    .option("--limit <n>", "at most so many", whole(1), 100);
+    .option("--prefix <text>", "only IDs and channels that begin with this")
+    .option("--limit <n>", "the most rows to print", whole(1), 100);
 
 export function addWhy(run: Command): void {
-  watchable(run, "why <id>", "tell why a run or a state does not go on, and what helps").action(
+  watchable(run, "why <id>", "explain why a run or a state does not continue, and suggest the next command").action(
     act((shell, id, { watch }) => show(shell, watch, () => readWhy(shell, id))),
   );
 }
@@ -36,7 +36,7 @@ export function addHistory(run: Command): void {
 
 export function addFindings(program: Command): void {
   listing(program, "findings", "list what is stuck, then the runs that have failed")
-    .option("--older <time>", "shorter waits are normal: seconds, or a time such as 1h", seconds, 60)
+    .option("--older <time>", "ignore shorter waits: seconds, or a time such as 1h", seconds, 60)
     .action(act((shell, options) => table(shell, "/findings", options, findings)));
 }
 

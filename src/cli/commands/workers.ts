@@ -16,8 +16,8 @@ export function addWorkers(program: Command): void {
     program
       .command(name)
       .description(text)
-      .option("--prefix <text>", "only workflows and queues whose names begin like this")
-      .option("-w, --watch", "show changes");
+      .option("--prefix <text>", "only workflows and queues whose names begin with this")
+      .option("-w, --watch", "keep running, and show changes");
   add("workers", "list recent workers, and what they serve").action(
     act((shell, { prefix = "", watch }) => show(shell, watch, () => readWorkers(shell, prefix))),
   );
