@@ -12,12 +12,14 @@ from ._request import Namespace
 T = TypeVar("T")
 
 Status: TypeAlias = Literal["pending", "running", "waiting", "paused", "completed", "failed", "cancelled", "terminated"]
+"""The status of a run. A run with one of the last four has ended."""
 StatusFilter: TypeAlias = Status | Literal["open", "retrying", "owed"]
+"""`open` means not ended, `retrying` that a step waits for its next attempt, and `owed` that a compensation failed."""
 
 
 @dataclass(frozen=True)
 class Problem:
-    """Why a run does not go on."""
+    """Why a run does not continue. docs/api/inspection.md lists the codes."""
 
     code: str
     message: str
@@ -41,7 +43,7 @@ class Attempt:
 
 @dataclass(frozen=True)
 class Record:
-    """One thing that a run has done, or does now. `op` names it for a repair or a fork."""
+    """One entry of a timeline, such as a step, a wait or a child. `op` identifies it in a repair or a fork."""
 
     op: str
     kind: str
@@ -66,7 +68,11 @@ class Record:
 
 @dataclass(frozen=True)
 class RunInfo:
-    """A run at one moment. In a list it has no `input`, `output`, `vars` and `now`."""
+    """A run at one moment. `client.list` leaves out `input`, `output`, `vars` and `now`.
+
+    `now` has the steps and waits that are open. `code_version` is the version of the workflow, and `version` grows with
+    each change of the run.
+    """
 
     id: str
     type: str
@@ -108,10 +114,14 @@ class Repeated:
 
 @dataclass(frozen=True)
 class RetryPlan:
-    """What a repair runs again. `maybe_again` ended after the failure. If `complete` is false, the lists were cut.
+    """What a repair does, or with `dry_run` would do.
 
-    `owed` has the runs with a failed compensation. The retry only finishes that. A reset cancels the children
-    in `cancelled`, and returns a number of `signals` to the run. `warnings` are sentences for people.
+    `again` lists the work that runs again. `maybe_again` lists work that ended after the failure, and that may run
+    again. If `complete` is false, these lists were cut.
+
+    `owed` has the runs with a failed compensation, for which the retry only finishes that compensation. A reset cancels
+    the children in `cancelled`, and `signals` counts the signals that the run gets again. `warnings` are sentences for
+    people.
     """
 
     id: str

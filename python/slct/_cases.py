@@ -36,16 +36,17 @@ class Need:
 
 @dataclass(frozen=True)
 class Place:
-    """What a take has got, at all its limits. Give it to `client.free`, or in a workflow to `slct.free`."""
+    """The place that a take holds at its limits. Give it to `client.free`, or in a workflow to `slct.free`."""
 
     name: str
 
 
 @dataclass(frozen=True)
 class Case(Generic[Value]):
-    """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` make it.
+    """One thing that `select` can wait for. `recv`, `send`, `take`, `after`, `at` and `otherwise` return one.
 
-    A workflow also has `inbox`, `request`, `call` and `result`, and can await a case alone.
+    A workflow also has the cases `inbox`, `request`, `call` and `result`, and can await a case alone. Do not create a
+    `Case` yourself.
     """
 
     op: Literal["recv", "send", "time", "default", "take", "inbox", "request", "result", "result_of"]
@@ -72,7 +73,7 @@ class Case(Generic[Value]):
 
 @dataclass(frozen=True)
 class Received:
-    """If `ok` is false, the channel is closed and empty, and `value` is that of the close."""
+    """The result of a receive. If `ok` is false, the channel is closed and empty, and `value` is that of the close."""
 
     value: Any
     ok: bool
@@ -80,9 +81,10 @@ class Received:
 
 @dataclass(frozen=True)
 class Selected:
-    """`tag` is the keyword of the case that has won. `value` and `ok` are as in `Received`, or None and true.
+    """The result of a select. `tag` is the keyword of the case that has fired.
 
-    The `value` of a take is its `Place`. `headers` are those of a signal or a request.
+    After a receive, `value` and `ok` are as in `Received`. After a send, a timer or `otherwise`, they are None and
+    true. The `value` of a take is its `Place`. `headers` are those of a signal or a request.
     """
 
     tag: str
@@ -122,7 +124,7 @@ def take(*needs: str | Need, lease: Duration = 600) -> Case[Place]:
 
 
 def after(duration: Duration) -> Case[None]:
-    """Fires so many seconds after the select has begun."""
+    """Fires when `duration` has passed since the select began."""
     case: Case[None] = recv(None) if milliseconds(duration) is None else Case("time", after=seconds(duration))
     return must_be_awaited(case, "slct.after")
 

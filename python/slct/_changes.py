@@ -50,7 +50,7 @@ def settle(
     dry_run: bool = False,
     request_id: str | None = None,
 ) -> Call[RetryPlan]:
-    """Lets a running, retrying or failed step return `value`, or throw `error`. `step` is its name or its `op`."""
+    """Makes a running, retrying or failed step return `value`, or raise `error`. `step` is its name or its `op`."""
     if (value is ...) == (error is None):
         raise TypeError("settle takes either value or error")
     sending = Sending(namespace)
@@ -122,10 +122,10 @@ def change_runs(
     dry_run: bool = False,
     request_id: str | None = None,
 ) -> Call[ChangedRuns]:
-    """Applies a verb to all runs that pass the filter, which needs `type` or `prefix`. It is not atomic.
+    """Applies `verb` to all runs that match the filter, which needs `type` or `prefix`.
 
-    `inbox`, `data` and `headers` are for `tell`; `from_` and `now` for `retry`. If the call is interrupted, repeat it
-    with the same `request_id`: it changes each run once.
+    `inbox`, `data` and `headers` are for `tell`, and `from_` and `now` are for `retry`. The call is not atomic. If it
+    is interrupted, repeat it with the same `request_id`, and each run is changed once.
     """
     if verb not in ("cancel", "terminate", "retry", "resume", "tell"):
         raise SlctError("bad_request", f"change_runs can cancel, terminate, retry, resume or tell, not {verb!r}")

@@ -46,23 +46,23 @@ def recv(namespace: Namespace, chan: str, returns: Any = Any, *, timeout: Durati
 
 
 def make_channel(namespace: Namespace, chan: str, buffer: int) -> Call[None]:
-    """Gives a channel a buffer for so many values. Raises `exists` if it has another size."""
+    """Gives a channel a buffer for `buffer` values. Raises `exists` if it has another size."""
     yield Request("PUT", namespace.path("channel", chan), body={"Buffer": buffer, "KeepWaiters": True})
 
 
 def get_channel(namespace: Namespace, chan: str) -> Call[ChannelInfo]:
-    """Raises `not_found` if nobody uses the channel."""
+    """Reads the counts of a channel. Raises `not_found` if nobody uses the channel."""
     answer = yield Request("GET", namespace.path("channel", chan))
     return read(ChannelInfo, answer.body, namespace)
 
 
 def close_channel(namespace: Namespace, chan: str, value: object = None) -> Call[None]:
-    """Current and later receivers get `value` after the buffer's values. Raises `closed` the second time."""
+    """Closes a channel. Receivers get the values in its buffer, and then `value`. Raises `closed` the second time."""
     yield Request("POST", namespace.path("channel", chan, "close"), body=given(Value=encode(value, "value")))
 
 
 def delete_channel(namespace: Namespace, chan: str) -> Call[None]:
-    """Raises `busy` while the channel has values or waiters."""
+    """Deletes a channel. Raises `busy` while it has values, or while senders or receivers wait."""
     yield Request("DELETE", namespace.path("channel", chan))
 
 
@@ -74,7 +74,7 @@ def resolve(namespace: Namespace, promise: str, value: object = None) -> Call[No
 
 
 def reject(namespace: Namespace, promise: str, error: BaseException | str) -> Call[None]:
-    """The workflow that awaits the promise gets a Failure. Raises `closed` if it is settled already."""
+    """Rejects a promise, so that the workflow gets a Failure. Raises `closed` if it is settled already."""
     error = Failure(error) if isinstance(error, str) else error
     code, message = describe(error)
     main = main_error(error)

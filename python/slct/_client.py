@@ -66,14 +66,17 @@ class BaseClient:
         verify: Verify = None,
         retry_for: Duration = 30,
     ) -> None:
-        """Makes no request yet.
+        """The constructor makes no request.
 
         Args:
-            endpoints: URLs of the nodes. Default: SLCT_ENDPOINTS, SLCT_CONTEXT, or http://127.0.0.1:8081.
-            namespace: Default: SLCT_NAMESPACE. The empty text is no namespace.
-            token: Default: SLCT_TOKEN.
-            verify: The file of a private certificate authority, or an SSLContext.
-            retry_for: How long a request is tried while no node serves it, on top of the time that it waits.
+            endpoints: The URLs of all nodes, as a list or separated by commas. The default is SLCT_ENDPOINTS, then the
+                context in SLCT_CONTEXT, then http://127.0.0.1:8081.
+            namespace: The namespace of all runs, queues and channels. The default is SLCT_NAMESPACE. An empty string
+                means no namespace.
+            token: The default is SLCT_TOKEN.
+            verify: The file of a private certificate authority, or an SSLContext. By default the client trusts the
+                public authorities or SSL_CERT_FILE, and NODE_EXTRA_CA_CERTS.
+            retry_for: How long a request is tried while no node serves it. A call that waits has up to 40 s more.
         """
         if seconds(retry_for) == 0:
             raise SlctError("bad_request", "retry_for must be more than 0: it includes the first attempt")
@@ -128,7 +131,10 @@ def _blocking_of_run(call: OfRun[P, T]) -> Callable[Concatenate["Run", P], T]:
 
 
 class Client(BaseClient):
-    """Starts and steers runs, and takes part in channels. Its calls block. Threads can share it."""
+    """Starts and manages runs, and uses channels. Its calls block, and threads can share it.
+
+    As a context manager, it calls `close` at the end.
+    """
 
     if TYPE_CHECKING:
 
@@ -174,15 +180,15 @@ class Client(BaseClient):
     @overload
     def get_value(self, shown: object, returns: Any = Any) -> Any: ...
     def get_value(self, shown: object, returns: Any = Any) -> Any:
-        """Reads a value that `run.get()` or `run.timeline()` shows as a reference, as the type `returns`.
+        """Downloads a large value that `run.get()` or `run.timeline()` shows as a reference.
 
-        It takes any other value of these too, and restores its bytes. Raises `bad_answer` if the store lacks the
-        value or has damaged it.
+        It converts the value to the type `returns`. You can pass any other value of these calls too, and get it with
+        its bytes restored. Raises `bad_answer` if the store lacks the value or has damaged it.
         """
         return self._drive(_runs.read_value(shown, returns, "value"))
 
     def run(self, id: str) -> "Run":
-        """The handle of the run with this ID, such as `order/17`. It makes no request."""
+        """Returns the handle of the run with this ID, such as `order/17`. It makes no request."""
         return Run(self, id)
 
     def close(self) -> None:
@@ -260,10 +266,11 @@ class Run(Generic[Out]):
         headers: Mapping[str, str] | None = None,
         request_id: str | None = None,
     ) -> Any:
-        """Sends a request to `p.request(name)`, and converts its answer to the type `returns`.
+        """Sends a request, which the workflow takes with `slct.request(name)`, and returns the answer as `returns`.
 
-        Raises Failure if the code refuses it. After `not_ready` the request has no effect. After `timeout` the run
-        may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and `ended`.
+        Raises Failure if the workflow refuses the request. After `not_ready` the request has no effect. After `timeout`
+        the run may have taken it: repeat it with the same `request_id`. Also raises `invalid_value`, `unanswered` and
+        `ended`.
         """
         space = self.client._namespace
         call = _runs.ask(space, self.id, name, data, returns, timeout=timeout, headers=headers, request_id=request_id)
@@ -274,9 +281,10 @@ class Run(Generic[Out]):
     @overload
     def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any: ...
     def vars(self, returns: Any = Any, *, until: Until = None, timeout: Duration | None = None) -> Any:
-        """Reads `p.vars`, as the type `returns`. It first waits for `until`: the name of a variable, or a condition.
+        """Reads the variables of the run, as the type `returns`.
 
-        Raises `not_ready` after `timeout`, and `ended` if the run ends before.
+        With `until` it first waits for a variable or a condition. It then raises `not_ready` after `timeout`, and
+        `ended` if the run ends first.
         """
         return self.client._drive(_runs.variables(self.client._namespace, self.id, returns, until, timeout))
 
@@ -343,7 +351,10 @@ def _async_of_run(call: OfRun[P, T]) -> Callable[Concatenate["AsyncRun", P], Cor
 
 
 class AsyncClient(BaseClient):
-    """`Client` for asyncio. Event loops can share it."""
+    """`Client` for asyncio. It has the same arguments and methods, which you await. Event loops can share it.
+
+    `run` needs no `await`, and `aclose` replaces `close`. Its handles are of the class `AsyncRun`.
+    """
 
     if TYPE_CHECKING:
 
@@ -430,7 +441,7 @@ class AsyncClient(BaseClient):
 
 @dataclass(frozen=True)
 class AsyncRun(Generic[Out]):
-    """`Run` for asyncio."""
+    """`Run` for asyncio. It has the same methods, which you await. Read `subscribe` with `async for`."""
 
     client: AsyncClient = field(repr=False)
     id: str

@@ -31,6 +31,7 @@ class SlctError(Exception):
     def __init__(
         self, code: str, message: str, status: int | None = None, details: Mapping[str, Any] | None = None
     ) -> None:
+        """`status` is the HTTP status, and `details` has the further fields of the response."""
         self.code = code
         self.message = hide_secrets(message)
         self.status = status
@@ -57,6 +58,7 @@ class Failure(Exception):
     frames: tuple[str, ...] = ()
 
     def __init__(self, message: str, code: str = "failed", details: Any = None) -> None:
+        """`message`, `code` and `details` are stored with the run, and are attributes of the exception."""
         super().__init__(message)
         self.message = message
         self.code = code

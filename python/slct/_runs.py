@@ -20,7 +20,7 @@ ASK_SECONDS = 10
 OVERTIME_MAX = 5
 
 Until: TypeAlias = str | Callable[[Mapping[str, Any]], object] | None
-"""The name of a variable that must be set, or a condition on all variables."""
+"""The name of a variable, or a function that gets all variables and returns true when the wait should end."""
 
 _ENDED = frozenset({"completed", "failed", "cancelled", "terminated"})
 
@@ -47,10 +47,20 @@ def start(
     priority: int | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Call[Started]:
-    """Starts the run `workflow/id`, with a random `id` by default. With `activity`, `workflow` is its queue.
+    """Starts the run `workflow/id`, and returns its handle.
 
-    A second start with the same ID and input has no effect. With another input it raises `exists`. In place of its
-    name, a workflow of this program also gives its version, and the type of the result.
+    A second start with the same ID and input has no effect. With another input it raises `exists`.
+
+    Args:
+        workflow: A name, or a workflow of this program, which also gives the version and the type of the result.
+        id: The key of the run. The default is a random one.
+        version: The version of the workflow. For a name, the default is the newest one that the first worker has.
+        activity: Starts a task of this activity. `workflow` is then its queue.
+        start_at: The run begins at this time.
+        timeout: The time for the whole run.
+        labels: Strings by which `list` finds the run.
+        priority: Runs with a higher priority come first at limits and at busy workers.
+        headers: Strings that the run passes on to everything that it starts.
     """
     workflow, version, returns = _target(workflow, version)
     run_id = f"{workflow}/{uuid.uuid4() if id is None else id}"
@@ -78,10 +88,10 @@ def start_and_tell(
     priority: int | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Call[Started]:
-    """Stores a signal for the run `workflow/id`. If there is none, it is started with the signal in one write.
+    """Sends the signal `inbox` to the run `workflow/id`. If there is no such run, the same write starts it.
 
     A run that has ended raises `ended`, or is replaced with `if_ended="restart"`. Calls with the same `request_id`
-    store one signal.
+    store one signal. The other arguments are those of `start`.
     """
     workflow, version, returns = _target(workflow, version)
     if id is None:
@@ -187,7 +197,10 @@ def tell(
     headers: Mapping[str, str] | None = None,
     request_id: str | None = None,
 ) -> Call[None]:
-    """Stores a signal for `p.inbox(inbox)`. Calls with the same `request_id` store one. Raises `ended`."""
+    """Stores a signal, which the workflow reads with `slct.inbox(inbox)`.
+
+    Calls with the same `request_id` store one signal. Raises `ended` if the run has ended.
+    """
     path, sending = namespace.path("run", id, "tell"), Sending(namespace)
     body = yield from _tell_body(sending, inbox, data, headers)
     yield from sending.send(Request("POST", path, body=body, headers=once(request_id)))
@@ -240,18 +253,18 @@ def variables(namespace: Namespace, id: str, returns: Any, until: Until, timeout
 
 
 def timeline(namespace: Namespace, id: str, *, values: Literal["full", "none"] = "full") -> Call[list[Record]]:
-    """Reads all that the run has done, oldest first."""
+    """Reads everything that the run has done, oldest first. With `values="none"` the records have no values."""
     wires = yield from _pages(namespace.path("run", id, "timeline"), {"values": values}, "Records", None)
     return [read(Record, wire, namespace) for wire in wires]
 
 
 def cancel(namespace: Namespace, id: str, reason: object = None) -> Call[None]:
-    """Asks the code of the run to stop, so that it can undo its work. Raises `ended`."""
+    """Asks the workflow to stop, so that its compensations run. Raises `ended` if the run has ended otherwise."""
     yield Request("POST", namespace.path("run", id, "cancel"), body=given(Reason=encode(reason, "reason")))
 
 
 def terminate(namespace: Namespace, id: str, reason: str | None = None) -> Call[None]:
-    """Ends the run at once, without a worker, and undoes nothing. Raises `ended`."""
+    """Ends the run at once, without a worker and without compensations. Raises `ended` if it has ended otherwise."""
     yield Request("POST", namespace.path("run", id, "terminate"), body=given(Reason=reason))
 
 
@@ -278,7 +291,14 @@ def list_runs(
     order: Literal["id", "oldest", "newest"] | None = None,
     limit: int | None = None,
 ) -> Call[list[RunInfo]]:
-    """Lists the runs that pass all filters, or the first `limit` of them. Times are those of the last change."""
+    """Lists the runs that match all filters, from all pages, or the first `limit` of them.
+
+    Args:
+        type: The name of the workflow.
+        prefix: The beginning of the ID.
+        version: The version of the workflow. With `status="open"` it finds the runs that still need that version.
+        since: Only runs whose last change is at or after this time. `before` sets the other end.
+    """
     query = given(
         type=None if type is None else namespace.whole(type),
         prefix=namespace.whole(prefix) if prefix else namespace.prefix or None,

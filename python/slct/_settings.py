@@ -14,6 +14,7 @@ import httpx
 from ._errors import SlctError
 
 Verify: TypeAlias = str | os.PathLike[str] | ssl.SSLContext | None
+"""The file of a private certificate authority, or an `ssl.SSLContext`."""
 
 LOCAL_NODE = "http://127.0.0.1:8081"
 

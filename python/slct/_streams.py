@@ -29,7 +29,7 @@ class Published(Generic[T]):
     voids: Sequence[str] = ()
 
     def supersedes(self, earlier: "Published[Any]") -> bool:
-        """Whether it makes an earlier value void, because its step runs again or a retry has gone back before it."""
+        """Returns true if you should drop the earlier value, because its step ran again or a retry went back."""
         # Workers of release 0.2.0 do not name the step.
         is_same_step = self.step == earlier.step or "" in (self.step, earlier.step)
         is_named = any(earlier.step == op or earlier.step.startswith(f"{op}@") for op in self.voids)

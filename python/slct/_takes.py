@@ -29,10 +29,11 @@ def put_limit(
     per: Duration | None = None,
     keys: Mapping[str, int | None] | None = None,
 ) -> Call[None]:
-    """Creates a limit for takes, or changes it at once: `count` at a time, or `count` in each period `per`.
+    """Creates a limit for takes, or changes it at once. It allows `count` at a time, or `count` in each period `per`.
 
-    None is no limit, and with 0 no take passes. `keys` have a count of their own, and replace the earlier ones. Raises
-    `exists` if a state with this ID is no limit, and `not_ready` before cluster version 3.
+    A `count` of None means no limit, and with 0 no take passes. `keys` gives single keys a count of their own, and
+    replaces the earlier `keys`. Raises `exists` if a state with this ID is not a limit, and `not_ready` before cluster
+    version 3.
     """
     path = namespace.path("state", name)
     own = {key: {"Count": value} for key, value in (keys or {}).items()}

@@ -26,7 +26,7 @@ class Task:
 
     @property
     def cancelled(self) -> bool:
-        """The function should end, and its result is ignored.
+        """True if the function should end. Its result is then ignored.
 
         The task was cancelled or terminated, a time limit has passed, the lease is lost, or the worker stops.
         """
@@ -37,7 +37,7 @@ class Task:
         return self._cancelled.wait(timeout)
 
     def heartbeat(self, details: object = None) -> None:
-        """Says that the work goes on, and with `details` how far it is. It does not block, and can be called often."""
+        """Reports that the work continues, and with `details` its progress. It does not block, so call it often."""
         wire = encode(details, "details")
         if self._on_heartbeat is not None:
             self._on_heartbeat(wire)

@@ -59,22 +59,22 @@ class Worker:
         lease: Duration | None = None,
         name: str | None = None,
     ) -> None:
-        """Makes no request yet.
+        """The constructor makes no request.
 
         Args:
             client: Gives the endpoints, the token and the namespace.
-            workflows: All versions that it serves. They need Python 3.11.
-            schedules: It creates or changes them when it starts.
-            batches: The batches and debounces that it serves.
+            workflows: All versions that the worker serves, at most 500. They need Python 3.11.
+            schedules: The worker creates or changes these schedules when it starts.
+            batches: The batches and debounces that the worker serves.
             steps: Functions that replace steps, for tests: `{charge: fake_charge}`.
-            hosts: URLs of the hosts of its workflows. Default: SLCT_HOSTS, or the endpoints of the client.
-            runs: How many runs execute at once. Runs that wait do not count. Default: 100.
-            cached: How many runs stay in memory while they wait. Others are replayed. Default: 1,000.
+            hosts: The URLs of the hosts for its workflows. The default is SLCT_HOSTS, or the endpoints of the client.
+            runs: How many runs execute at once, 100 by default. Runs that wait do not count.
+            cached: How many runs stay in memory while they wait, 1,000 by default. The others are replayed.
             concurrency: How many activities run at once, over all queues.
-            grace: How long the functions may go on after a stop.
-            lease: How long a silent worker keeps its tasks, 1 to 3,600 s. By default it sends pulses, and loses its
-                tasks 3.5 s after the last one. Set this if a function holds the interpreter lock for seconds.
-            name: Shown in timelines, with a random part. Default: the host and the process ID.
+            grace: How long steps and activities may continue after a stop.
+            lease: How long a silent worker keeps its tasks, 1 to 3,600 s. It replaces the worker heartbeats. Set it if
+                a function holds the interpreter lock for seconds.
+            name: Timelines and `slct workers` show it, with a random part. The default is the host and the process ID.
         """
         if not isinstance(concurrency, int) or concurrency < 1:
             raise SlctError("bad_request", f"concurrency must be a whole number from 1: {concurrency!r}")
@@ -120,8 +120,9 @@ class Worker:
         return register
 
     def run(self, *, stop_on: Sequence[signal.Signals] = (signal.SIGTERM, signal.SIGINT)) -> None:
-        """Blocks until the worker has stopped. Signals count only in the main thread, and a second one ends the grace.
+        """Runs the worker, and blocks until it has stopped.
 
+        The signals in `stop_on` stop it, but only if this is the main thread. A second signal ends the grace period.
         Raises SlctError if the service refuses the first poll or session, as for a wrong token. It outlasts outages.
         """
         try:
@@ -135,10 +136,11 @@ class Worker:
             asyncio.run(self._run_in_own_loop())
 
     async def run_async(self, *, stop_on: Sequence[signal.Signals] = ()) -> None:
-        """As `run`, with workflows and all coroutines in this event loop.
+        """Runs the worker like `run`, but with its workflows and coroutines in the current event loop.
 
-        Cancelling it stops the worker gently, and a second cancellation ends the grace. If the program cancels all its
-        tasks, as `asyncio.run` does at its end, the tasks of coroutines are released to other workers at once.
+        Cancelling the call stops the worker, and a second cancellation ends the grace period. If the program cancels
+        all its tasks, as `asyncio.run` does at its end, the worker at once releases the work of its coroutines to other
+        workers.
         """
         if _gevent.is_active():
             raise RuntimeError("A worker needs real threads. Run it in a process that gevent has not patched")
@@ -176,9 +178,10 @@ class Worker:
 
     @asynccontextmanager
     async def lifespan(self, app: object = None) -> AsyncIterator[None]:
-        """Runs the worker beside an application, in its event loop: `FastAPI(lifespan=worker.lifespan)`.
+        """Runs the worker in the event loop of an application: `FastAPI(lifespan=worker.lifespan)`.
 
-        The start raises if the workflows are refused, and goes on during an outage. The end waits for the grace.
+        The start raises if the service refuses the workflows, but not during an outage. The end waits for running steps
+        and activities, at most for the grace period.
         """
         if self._parts is not None:
             raise RuntimeError("The worker has already been started")
@@ -199,7 +202,7 @@ class Worker:
                 self._parts, self._is_stopped = None, False
 
     def stop(self, *, at_once: bool = False) -> None:
-        """Begins the stop from any thread: no new work, and the grace for what runs. `at_once` ends the grace."""
+        """Stops the worker from any thread. Running work gets the grace period, unless `at_once` is true."""
         self._is_stopped = True
         for part in self._parts or ():
             _background.loop().call_soon_threadsafe(functools.partial(part.stop, at_once=at_once))

@@ -42,15 +42,7 @@ agent_tracing.install()
 
 
 class Durable(agents.Model):
-    """A model whose calls are steps. Outside of workflow code it is the model itself.
-
-    Args:
-        model: A model, or a name as `Agent` takes it. A name is looked up in the step.
-        name: The name of the steps.
-        retry: For lost connections, broken streams, and the statuses 408, 409, 429 and 5xx.
-        timeout: An attempt fails if it takes longer.
-        stream: The stream of the run that gets the text while the model writes. With None, the model does not stream.
-    """
+    """A model whose calls are steps. Outside of workflow code it only calls its model."""
 
     def __init__(
         self,
@@ -61,6 +53,17 @@ class Durable(agents.Model):
         timeout: Duration | None = 600,
         stream: str | None = "text",
     ) -> None:
+        """Give one to every agent of a workflow.
+
+        Args:
+            model: A model, or a name as `Agent` takes it. Give your own client `max_retries=0`, because the step
+                retries.
+            name: The name of the steps.
+            retry: The policy for lost connections, broken streams, and the statuses 408, 409, 429 and 5xx.
+            timeout: An attempt fails if it takes longer.
+            stream: The stream of the run that gets the text while the model writes. With None, the model does not
+                stream.
+        """
         if not isinstance(model, str) and not callable(getattr(model, "get_response", None)):
             raise TypeError(f"Durable takes a Model of the Agents SDK, or the name of one: {type(model).__name__}")
         self._model = model
@@ -85,6 +88,7 @@ class Durable(agents.Model):
                 yield event
 
     async def close(self) -> None:
+        """Closes the model, as `agents.Model.close` does."""
         if not isinstance(self._model, str):
             await self._model.close()
 

@@ -107,18 +107,22 @@ class Cluster:
     ) -> int:
         """Runs a workflow many times while workers die, each time in a new cluster. Returns the number of plays.
 
-        Raises ExplorationFailed with the shortest plan of faults that it has found.
+        Raises ExplorationFailed with the shortest plan of faults that it has found. `steps`, `activities`, `batches`
+        and `guard` are as for `worker`. The workers of the test take no part.
 
         Args:
-            expect: The result; a Failure or its class; or a predicate, which gets the result or the Failure.
-            signals: Sent after the start: `{"approve": approval}`, or a list of such pairs.
-            scenario: Replaces `input`, `signals` and `expect`. It gets the cluster of each play, and asserts.
+            expect: The result, a Failure or its class, or a predicate that gets the result or the Failure. By default
+                the run must complete, or with `fail_steps` or `cancel` just end.
+            signals: Signals to send after the start: `{"approve": approval}`, or a list of such pairs.
+            scenario: A `def` that replaces `input`, `signals` and `expect`. It gets the cluster of each play, uses its
+                `client`, `advance` and `now`, and asserts.
             workflows: Further workflows, such as children.
-            runs: Plays with random faults, after those with each single fault. `seed` is that of the first one.
+            runs: The number of plays with random faults. They follow one play for each single fault.
+            seed: The seed of the first play with random faults.
             plan: Plays only this plan, which a failure has named.
-            fail_steps: Also lets steps raise, once or at every attempt: all of them, or those in this list.
-            cancel: Also cancels the run at any of its writes.
-            deploy: The new code of each worker that replaces a dead one.
+            fail_steps: Also makes steps raise, once or at every attempt: all of them, or those in this list.
+            cancel: Also cancels the run at each of its writes.
+            deploy: The new code for each worker that replaces a dead one.
         """
         __tracebackhide__ = True
         if scenario is None:
@@ -138,6 +142,7 @@ class Cluster:
             return play_all(stage._control, options, functools.partial(scenario, stage))
 
     def close(self) -> None:
+        """Ends the workers of the cluster, and the cluster itself."""
         self._bugs.close()
         for worker in self._workers:
             worker._halt()

@@ -63,6 +63,7 @@ class Server:
         return Cluster(self._control, seed, large_values)
 
     def close(self) -> None:
+        """Ends the process of the server."""
         self._control.close_now()
         self._end_process()
 

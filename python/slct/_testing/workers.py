@@ -54,7 +54,7 @@ def _as_worker(function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> An
 
 
 class TestWorker:
-    """What `Cluster.worker` has started."""
+    """A worker that `Cluster.worker` has started."""
 
     __test__ = False
 
@@ -82,7 +82,7 @@ class TestWorker:
 
     @property
     def name(self) -> str:
-        """As timelines show it."""
+        """The name of the worker, as timelines show it."""
         return self._worker.full_name
 
     def kill(self) -> None:

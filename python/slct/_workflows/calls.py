@@ -26,7 +26,12 @@ Answer = TypeVar("Answer")
 
 
 class CallOptions(TypedDict, total=False):
-    """With `queue` the name is that of an activity. Only that has `retry`, `heartbeat` and `within`."""
+    """The options of `call` and `spawn`. With `queue`, they start an activity of that queue.
+
+    `version`, `id`, `start_at`, `timeout`, `priority`, `labels` and `headers` are as for `Client.start`, except that
+    the `timeout` of an activity is for one attempt. Only an activity has `retry` and `heartbeat`, which are as for a
+    step, and `within`, which limits the time for the whole call.
+    """
 
     queue: str | None
     version: str | int | None
@@ -50,10 +55,11 @@ class Child(Generic[T]):
     _returns: Any = field(repr=False)
 
     def result(self) -> Case[T]:
-        """Await it, or use it as a case of a select."""
+        """Returns the case for the result of the child. Await it, or use it in a select."""
         return Case("result", self._op, returns=self._returns)
 
     def tell(self, inbox: str, data: object = None) -> Awaitable[None]:
+        """Sends a signal to the child."""
         return tell(self.id, inbox, data)
 
     @overload
@@ -65,9 +71,11 @@ class Child(Generic[T]):
         self, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None
     ) -> Awaitable[Any]: ...
     def ask(self, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None) -> Any:
+        """Sends a request to the child, as `slct.ask` does."""
         return ask(self.id, name, data, returns, wait=wait)
 
     def cancel(self, reason: object = None) -> Awaitable[None]:
+        """Cancels the child."""
         return cancel(self.id, reason)
 
 
@@ -154,7 +162,7 @@ def result(id: str, returns: type[T]) -> Case[T]: ...
 @overload
 def result(id: str, returns: Any = Any) -> Case[Any]: ...
 def result(id: str, returns: Any = Any) -> Case[Any]:
-    """The result of any run, such as `order/17`. Await it, or use it as a case of a select."""
+    """Waits for the result of any run, such as `order/17`. Await it, or use it as a case of a select."""
     return Case("result_of", id, returns=returns)
 
 
@@ -172,7 +180,10 @@ def ask(
     id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None
 ) -> Awaitable[Any]: ...
 def ask(id: str, name: str, data: object = None, returns: Any = Any, *, wait: Duration | None = None) -> Any:
-    """Sends a request to the run with this ID. That has the time `wait` to take it, and then any time to answer."""
+    """Sends a request to the run with this ID, and gives the answer as the type `returns`.
+
+    `wait` limits the time in which the run must take the request. After that, it has any time to answer.
+    """
     members = given(ID=id, Name=name, Value=pack(data, "data", f"The request {name}"), Wait=milliseconds(wait))
     return Issued("ask", members, lambda _, answer: decode(answer, returns, "answer"), numbers=3)
 
@@ -197,18 +208,18 @@ def resolve(promise: str, value: object = None) -> Awaitable[None]:
 
 
 def reject(promise: str, error: BaseException | str) -> Awaitable[None]:
-    """The workflow that awaits the promise gets a Failure."""
+    """Rejects the promise that has this `id`, so that the workflow that awaits it gets a Failure."""
     written = write_error(Failure(error) if isinstance(error, str) else error)
     return Issued("resolve", {"ID": promise, "Error": written}, _nothing)
 
 
 def make_channel(chan: str, buffer: int) -> Awaitable[None]:
-    """Gives a channel a buffer for so many values."""
+    """Gives a channel a buffer for `buffer` values."""
     return Issued("make", {"Chan": chan, "Buffer": buffer}, _nothing)
 
 
 def close_channel(chan: str, value: object = None) -> Awaitable[None]:
-    """Current and later receivers get `value` after the buffer's values."""
+    """Closes a channel. Current and later receivers get the values in its buffer, and then `value`."""
     return Issued("close", {"Chan": chan, "Value": encode(value, "value")}, _nothing)
 
 

@@ -74,7 +74,7 @@ def check(
         types: Checks only the workflows with these names.
         ignore: Leaves out workflows that other workers run. Otherwise they count as dropped.
         samples: How many completed runs of each version are replayed. Default: 100.
-        hosts: As for a Worker.
+        hosts: The URLs of the hosts, as for a Worker.
     """
     if asyncio._get_running_loop() is not None:
         raise RuntimeError("An event loop runs in this thread: use `await asyncio.to_thread(slct.check, …)`")

@@ -40,33 +40,36 @@ log = _Log(logging.getLogger("slct.workflow"), {})
 
 
 def now() -> datetime:
-    """The time of the last event, in UTC. It does not advance while code runs."""
+    """Returns the time of the run's last event, in UTC. It does not advance while code runs."""
     return _EPOCH + timedelta(milliseconds=branch_for("slct.now").execution.now)
 
 
 def random() -> float:
-    """A number from 0 to below 1 that is the same in a replay. Do not use it for secrets."""
+    """Returns a number from 0 to below 1 that is the same in a replay. Do not use it for secrets."""
     return branch_for("slct.random").random.random()
 
 
 def uuid() -> UUID:
-    """A UUID that is the same in a replay."""
+    """Returns a UUID that is the same in a replay."""
     return UUID(int=branch_for("slct.uuid").random.getrandbits(128), version=4)
 
 
 def info() -> Info:
-    """The ID, the key, the version and the headers of this run."""
+    """Returns the ID, the workflow, the key, the version and the headers of this run."""
     return branch_for("slct.info").execution.info
 
 
 def set_vars(**values: object) -> None:
-    """Sets variables, which clients read with `run.vars()`. The others stay."""
+    """Sets variables, which clients read with `run.vars()`. Other variables keep their values."""
     branch = branch_for("slct.set_vars")
     branch.send({"Do": "vars", "Value": encode(values, "vars")}, branch.here())
 
 
 def defer(undo: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> None:
-    """Calls a step or workflow code if the run fails or is cancelled, the last one first. A loop cannot use it."""
+    """Registers a compensation: a step or workflow code that is called if the run fails or is cancelled.
+
+    The last compensation runs first. The body of a loop cannot register one.
+    """
     if not callable(undo):
         raise TypeError("defer takes a function and its arguments: slct.defer(refund, receipt)")
     branch = branch_for("slct.defer")
@@ -82,7 +85,10 @@ def defer(undo: Callable[P, object], /, *args: P.args, **kwargs: P.kwargs) -> No
 
 
 def since(version: str | int) -> bool:
-    """Marks a change that came with `version`. It is false only for a run that had passed this place before."""
+    """Marks a change that came with `version`.
+
+    It returns false only for a run that had passed such a call before it moved to the new code.
+    """
     branch, version = branch_for("slct.since"), str(version)
     execution, op = branch.execution, branch.next_op
     is_old = any(one["Version"] == version and op.startswith(one.get("In") or "") for one in execution.older)

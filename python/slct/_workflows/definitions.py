@@ -21,7 +21,15 @@ Out = TypeVar("Out")
 
 @dataclass(frozen=True)
 class Limit:
-    """A number of runs, or a rate such as `"100/15m"`. `key` and `weight` name fields of the input."""
+    """A concurrency or rate limit of a workflow.
+
+    Args:
+        limit: A number of runs, or a rate such as `"100/15m"`.
+        key: A field of the input. Each of its values has a limit of its own.
+        weight: A field of the input that says how much of the limit a run takes.
+        name: Workflows whose limits have the same name share that limit.
+        full: What a new run does at a full limit. By default it waits. See docs/sdk/limits.md.
+    """
 
     limit: int | str
     key: str | None = None
@@ -32,10 +40,11 @@ class Limit:
 
 
 Limits: TypeAlias = int | str | Limit | Sequence[int | str | Limit] | None
+"""A number of runs, a rate such as `"100/15m"`, a `Limit`, or a list of these."""
 
 
 class Workflow(Generic[In, Out]):
-    """What `@slct.workflow` makes of a function. Without an input, `In` is None."""
+    """The result of `@slct.workflow`. Give it to a worker, to `client.start` or to `slct.call`."""
 
     def __init__(self, function: Callable[..., Any], name: str, version: str, options: Wire) -> None:
         check_type(name, "workflow")
@@ -125,11 +134,11 @@ def workflow(
 
     Args:
         version: Raise it when the code asks for other steps, waits or calls, or in another order.
-        name: Default: that of the function. The versions of a workflow are functions with one name.
+        name: The default is the function's name. All versions of a workflow have the same name.
         concurrency: How many runs may have started and not ended, over all workers.
         rate: How many runs may start in a period, such as `"100/15m"`.
         timeout: The time for a whole run. After it, the run is cancelled.
-        priority: Higher runs come first at limits and at busy workers.
+        priority: Runs with a higher priority come first at limits and at busy workers.
         keep: With `"result"`, a run that completes keeps neither its input nor its steps.
         labels: The names of variables that are also labels of the run.
         migrate: Takes over the open runs of earlier versions. Mark each change with `slct.since`.
@@ -164,11 +173,22 @@ def _write_limit(limit: int | str | Limit) -> Wire:
 
 
 Target: TypeAlias = Workflow[Any, Any] | str
+"""A workflow of this program, or the name of any workflow."""
 
 
 @dataclass(frozen=True)
 class Schedule:
-    """Starts a workflow at an interval, or at the times of a cron expression. See docs/sdk/schedules.md."""
+    """Starts a workflow at an interval, or at the times of a cron expression. See docs/sdk/schedules.md.
+
+    Args:
+        every: The interval, at least a second.
+        cron: In place of `every`: five fields, or six with the seconds first.
+        time_zone: The zone of `cron`, such as `Europe/Berlin`. The default is UTC.
+        overlap: What happens if the previous run is still open. The default is `skip`.
+        missed: How many of the missed times get a run later. The default is `one`.
+        labels: The labels of each run.
+        headers: The headers of each run.
+    """
 
     name: str
     workflow: Target
@@ -202,7 +222,14 @@ class Schedule:
 
 @dataclass(frozen=True)
 class Batch:
-    """Collects the events of `client.add_event` by key, and starts a workflow with the list of each window."""
+    """Collects the events of `client.add_event` by key, and starts a workflow with the list of each window.
+
+    Args:
+        max_size: A window ends with this many events, 1 to 10,000.
+        max_wait: A window ends this long after its first event.
+        quiet: A window ends after this time without an event.
+        max_bytes: A window ends before its events exceed this size as JSON. The default is 256 KiB.
+    """
 
     name: str
     workflow: Target
@@ -220,7 +247,10 @@ class Batch:
 
 @dataclass(frozen=True)
 class Debounce:
-    """Starts a workflow with the last event of a key, once no other has come for `quiet`."""
+    """Starts a workflow with the last event of a key, once no other event has come for `quiet`.
+
+    `max_wait` limits the time between the first event and the start.
+    """
 
     name: str
     workflow: Target

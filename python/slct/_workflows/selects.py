@@ -31,6 +31,7 @@ class Request(Generic[T]):
     _op: str = field(default="", repr=False)
 
     def reply(self, value: object = None) -> None:
+        """Sends the answer to the caller."""
         self._answer({"Value": pack(value, "the answer", "The answer")})
 
     def refuse(self, message: str, code: str = "refused") -> None:
@@ -47,7 +48,7 @@ def inbox(name: str, returns: type[T]) -> Case[T]: ...
 @overload
 def inbox(name: str, returns: Any = Any) -> Case[Any]: ...
 def inbox(name: str, returns: Any = Any) -> Case[Any]:
-    """Takes the next signal of this name. One that does not fit the type `returns` is refused, and the wait goes on."""
+    """Takes the next signal of this name. It refuses one that does not fit the type `returns`, and keeps waiting."""
     return Case("inbox", name, returns=returns)
 
 

@@ -45,6 +45,7 @@ class StepContext:
         outlet: Outlet | None = None,
     ) -> None:
         self.run_id = run_id
+        """The ID of the run, such as `order/17`."""
         self.idempotency_key = idempotency_key
         """The same in all attempts. Pass it to the systems that the step changes."""
         self.attempt = attempt
@@ -58,7 +59,10 @@ class StepContext:
 
     @property
     def cancelled(self) -> bool:
-        """The function should end: its task is cancelled, a time limit has passed, or the worker has lost the run."""
+        """True if the step should end: its task is cancelled, a time limit has passed, or the worker has lost the run.
+
+        A coroutine is also cancelled. Raise an exception then, because a returned value can be stored as the result.
+        """
         return self._cancelled.is_set()
 
     def wait_cancelled(self, timeout: float | None = None) -> bool:
@@ -66,7 +70,7 @@ class StepContext:
         return self._cancelled.wait(timeout)
 
     def heartbeat(self, details: object = None) -> None:
-        """Says that the work goes on, and with `details` how far it is. It does not block, and can be called often."""
+        """Reports that the work continues, and with `details` its progress. It does not block, so call it often."""
         written = encode(details, "details")
         if self._outlet is not None:
             self._outlet.heartbeat(written)
@@ -74,7 +78,8 @@ class StepContext:
     def publish(self, stream: str, value: object) -> Awaitable[None]:
         """Appends a value to a stream of the run.
 
-        While many values are not stored yet, it blocks a thread. A coroutine can await its result to wait as well.
+        After each 128 KiB it blocks a thread until the values are stored. A coroutine awaits its result to wait in the
+        same way.
         """
         written = encode_with_forms(value, "value")
         stored = None if self._outlet is None else self._outlet.publish(stream, written)
@@ -92,7 +97,10 @@ class StepContext:
 
 
 def current_step() -> StepContext:
-    """The attempt that runs this code. Outside of a worker it is a first attempt with a new key, which tells nobody."""
+    """Returns the attempt that runs this code.
+
+    Outside of a worker, it returns a first attempt with a new key, whose heartbeats and published values are dropped.
+    """
     if current.get() is not None:
         raise RuntimeError("slct.current_step works in a step. Workflow code has slct.info()")
     return current_attempt.get() or StepContext("", uuid.uuid4().hex)

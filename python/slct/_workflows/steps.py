@@ -24,9 +24,14 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Retry:
-    """By default 10 attempts, with pauses from 1 s that double up to a minute.
+    """The retry policy of a step or an activity.
 
-    `never` lists errors that are not retried: codes, or classes of exceptions.
+    Args:
+        attempts: The most attempts, 10 by default. With 1, the step runs at most once.
+        first: The pause after the first attempt, 1 s by default.
+        max: The longest pause, a minute by default.
+        factor: Each pause is so many times as long as the previous one. The default is 2.
+        never: Errors that are not retried, as codes or as classes of exceptions.
     """
 
     attempts: int | None = None
@@ -85,7 +90,7 @@ class StepCall(NamedTuple):
 
 
 class Step(Generic[P, R]):
-    """What `@slct.step` makes of a function. Outside of workflow code, and in another step, it is that function."""
+    """The result of `@slct.step`. Outside of workflow code, and inside another step, it is an ordinary function."""
 
     def __init__(self, definition: Definition) -> None:
         self._definition = definition
@@ -116,7 +121,7 @@ class Step(Generic[P, R]):
     @overload
     def aio(self, /, *args: P.args, **kwargs: P.kwargs) -> Pending[R]: ...
     def aio(self, /, *args: Any, **kwargs: Any) -> Any:
-        """Gives a coroutine, even if the step is a plain `def`. That runs in a thread."""
+        """Lets an `async def` await the step, even if the step is a plain `def`. Such a step runs in a thread."""
         if (branch := current.get()) is not None:
             return self._in_workflow(branch, args, kwargs)
         call = functools.partial(self._definition.function, *self._bound, *args, **kwargs)
@@ -197,8 +202,8 @@ def step(
     """Makes a step of a function. A run stores its result as JSON, and reads that by the return hint.
 
     Args:
-        name: Default: that of the function. Another name is a change of the workflows that call it.
-        retry: For exceptions other than Failure.
+        name: The default is the function's name. Renaming a step changes the workflows that call it.
+        retry: The policy for exceptions other than Failure.
         timeout: An attempt fails if it takes longer.
         heartbeat: An attempt fails if it does not call `slct.current_step().heartbeat()` for so long.
     """
