@@ -607,7 +607,8 @@ def test_a_response_is_read_in_any_pieces(response, body, size):
 
 
 def test_the_code_of_the_manual_defines_workflows():
-    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/python/workflows.md").read_text(), re.DOTALL)
+    pages = (ROOT / "docs/python/workflows.md").read_text() + (ROOT / "docs/python/workers.md").read_text()
+    blocks = re.findall(r"```python\n(.*?)```", pages, re.DOTALL)
     exec("\n".join(blocks), names := {"__name__": __name__})
     firsts = {"book": 1, "book2": 1, "licence": 1, "printing": 1, "remind": [], "tidy": "r"}
     for name, workflow in names.items():
