@@ -185,7 +185,11 @@ export const parameters = {
     "Only channels that were closed before this time: unix milliseconds, or a time with its zone.",
   ),
   cursor: query("cursor", text, "The Cursor of the previous page."),
-  limit: query("limit", { type: "integer", minimum: 1, maximum: 1000 }, "The most items in a page."),
+  limit: query(
+    "limit",
+    { type: "integer", minimum: 1, maximum: 1000 },
+    "The most items in a page. For states, channels, journals and buffers, the default is 100.",
+  ),
   from: query("from", index, "The position of the first entry. The default is 0."),
   streamName: {
     name: "name",
