@@ -184,11 +184,14 @@ export type {
 
 /** Options of {@link createClient}: endpoints, retries, freshness of reads, and the format of stored data. */
 export interface ClientOptions extends TransportOptions {
-  /** Formats of stored `Data` and results. In a list the first one writes, all of them read. Default: plain JSON. */
+  /**
+   * Encodes inputs, journals and results, for example to encrypt them. In a list, the first codec writes and all of
+   * them read. Default: plain JSON.
+   */
   readonly codec?: Codec | Codecs;
   /**
-   * Makes the seed of each process that is started, 32 hex digits. The process' random numbers and secret IDs come from
-   * it, so it must not be guessable. Default: `crypto.getRandomValues`.
+   * Makes the seed of each new run, as 32 hex digits. The random numbers and secret IDs of the run come from it, so it
+   * must not be guessable. Default: `crypto.getRandomValues`.
    */
   readonly newSeed?: () => string;
   /** Hooks around `start`, `tell`, `cancel` and `retry`. */
@@ -218,15 +221,17 @@ export interface Client
     RunCalls,
     LargeValueCalls,
     LimitCalls {
-  /** The largest log index seen in an answer. */
+  /** The highest log index that this client has seen in a response. */
   readonly index: number;
-  /** The cluster version in the last answer. Undefined before the first one. */
+  /** The cluster version in the last response. It is undefined before the first one. */
   readonly clusterVersion?: number | undefined;
+  /** The namespace of this client, if it has one. */
   readonly namespace: string | undefined;
 }
 
 /**
- * Makes a client for the nodes at `endpoints`. A text is the URL of one node. A client needs no closing.
+ * Makes a client for the nodes at `endpoints`. A string in place of the options is the URL of one node. You need not
+ * close a client.
  * ```ts
  * const client = createClient({ endpoints: ["http://10.0.0.1:8081", "http://10.0.0.2:8081"] });
  * await client.send("jobs", { n: 1 }, { wait: "30s" });

@@ -13,7 +13,7 @@ import type { CallOptions, MutationOptions, Page, ReadOptions, Requester } from 
 
 /** Options of a send or receive. */
 export interface WaitOptions extends Omit<MutationOptions, "requestId">, CaseOptions {
-  /** How long to wait for the other side. Default 0: only if it is ready. Any length is possible, also Infinity. */
+  /** How long to wait for the other side. It may be `Infinity`. With the default, 0, the other side must be ready. */
   readonly wait?: Duration;
 }
 
@@ -25,9 +25,11 @@ export interface SelectOptions extends WaitOptions {
 
 /** Options of a list of channels, which is in the order of their names. */
 export interface ListChannelsOptions extends ReadOptions {
+  /** Only channels whose name begins with this. */
   readonly prefix?: string;
+  /** The `Cursor` of the previous page. */
   readonly cursor?: string;
-  /** 1–1000, default 100. */
+  /** The size of a page: 1–1000, default 100. */
   readonly limit?: number;
 }
 
@@ -111,14 +113,16 @@ function channelRecords(requester: Requester) {
 
   return {
     /**
-     * Makes a channel with a buffer for `buffer` values. Does nothing if it exists with that buffer. It is deleted
-     * with the state `owner`.
+     * Gives a channel a buffer for `buffer` values. It does nothing if the channel has that buffer.
      * @throws SlctError `exists` if it has another buffer; `closed`
      */
     async makeChannel(
       chan: AnyChannel,
       buffer: number,
-      options: MutationOptions & { readonly owner?: string } = {},
+      options: MutationOptions & {
+        /** The ID of a state. The channel is deleted together with it. */
+        readonly owner?: string;
+      } = {},
     ): Promise<ChannelOut> {
       const body = { Buffer: buffer, KeepWaiters: true, Owner: options.owner };
       try {
@@ -157,7 +161,7 @@ function channelRecords(requester: Requester) {
     /** Reads the buffer, values and waiters of a channel. @throws SlctError `not_found` if the channel is not in use */
     getChannel,
 
-    /** Lists one page of channels. `Cursor` in the answer leads to the next. */
+    /** Lists one page of channels. Pass its `Cursor` as `cursor` to get the next page. */
     listChannels,
 
     /** Lists all channels, page by page. */

@@ -12,6 +12,7 @@ import type * as web from "../values/web.js";
 
 /** Options of `client.collect`. */
 export interface CollectOptions {
+  /** Aborts the call. */
   readonly signal?: web.AbortSignal;
   /** Called after every 1,000 channels, with the number of channels checked so far. */
   readonly onProgress?: (looked: number) => void;
@@ -20,9 +21,9 @@ export interface CollectOptions {
 export function collectCalls({ calls }: Access) {
   return {
     /**
-     * Deletes unused channels of processes called `name` that have ended and whose state is deleted, which happens
-     * after the retention time. Sends one request at a time, about two per process.
-     * @returns how many channels were deleted
+     * Deletes the unused channels that deleted runs of the workflow `name` have left behind. It sends about two
+     * requests for each run, one at a time.
+     * @returns the number of deleted channels
      */
     async collect(name: string, { signal, onProgress }: CollectOptions = {}): Promise<number> {
       const options = signal === undefined ? {} : { signal };

@@ -19,7 +19,7 @@ export interface ListEventsOptions extends ReadOptions {
   readonly prefix?: string;
   /** How long to wait for the first event, at most 40 s. Default 0. */
   readonly wait?: Duration;
-  /** 1–1000, default 1000. */
+  /** The size of a page: 1–1000, default 1000. */
   readonly limit?: number;
 }
 
@@ -27,7 +27,9 @@ export interface ListEventsOptions extends ReadOptions {
 export interface EventsOptions {
   /** Only events after this log index. Default: from now on. */
   readonly after?: number;
+  /** Only states and channels whose name begins with this. */
   readonly prefix?: string;
+  /** Ends the iteration. */
   readonly signal?: web.AbortSignal;
 }
 
@@ -60,8 +62,8 @@ export function eventCalls(requester: Requester) {
     },
 
     /**
-     * All events from now on, or after `after`: in order, each once. Ends when `signal` aborts.
-     * @throws SlctError `compacted` when events were missed. Read the states again, then continue from now on
+     * Yields each new event once, in order, until `signal` aborts.
+     * @throws SlctError `compacted` if it has missed events. Read the states again, and then follow the new events
      */
     async *events(options: EventsOptions = {}): AsyncGenerator<EventOut> {
       const { signal } = options;

@@ -18,17 +18,26 @@ import type { GetRunOptions, RunCalls } from "./runs.js";
 
 /** One run. Making a handle sends no request, and its JSON has only its fields. */
 export interface RunHandle<Output = Json, D extends Shape = Untyped> {
-  /** `workflow/key`. */
+  /** The ID of the run: `workflow/key`. */
   readonly id: string;
-  /** Reads its status, input, output, open steps and waits. @throws SlctError `not_found` */
+  /** Reads the status, input, output, open steps and waits. @throws SlctError `not_found` */
   get(options?: GetRunOptions): Promise<RunOut>;
-  /** Waits for its end. @throws Failure if it has failed; SlctError `not_ready` after `wait`, or if a bug has paused it */
+  /**
+   * Waits for the end of the run, and returns its result.
+   * @throws Failure if it has failed; SlctError `not_ready` after `wait`, or if a bug has paused it
+   */
   result(options?: ResultOptions): Promise<Output>;
-  /** Reads its variables. */
+  /** Reads `p.vars`. It needs no worker. */
   vars(options?: VarsOptions<Partial<D["vars"]>>): Promise<Partial<D["vars"]>>;
-  /** Waits until the variable `until` is set. @throws SlctError `not_ready` after `wait`; `ended` if the run ends before */
+  /**
+   * Waits until the variable `until` is set.
+   * @throws SlctError `not_ready` after `wait`; `ended` if the run ends first
+   */
   vars<K extends keyof D["vars"] & string>(
-    options: ResultOptions & { readonly until: K },
+    options: ResultOptions & {
+      /** Waits until the variable with this name is set. */
+      readonly until: K;
+    },
   ): Promise<Partial<D["vars"]> & Required<Pick<D["vars"], K>>>;
   /** Stores a signal for `p.inbox(name)`. @throws SlctError `ended`, `not_found`, `invalid_value`, `too_many` */
   tell<K extends keyof D["signals"] & string>(
@@ -46,15 +55,18 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
     value: SchemaInput<D["requests"][K]["input"]>,
     options?: AskOptions,
   ): Promise<SchemaOutput<D["requests"][K]["output"]>>;
-  /** Asks its code to stop. @returns false if there is nothing to cancel */
+  /** Asks the code of the run to stop. @returns false if there is nothing to cancel */
   cancel(reason?: Json, options?: CancelOptions): Promise<boolean>;
-  /** Ends it at once, and undoes nothing. @returns false if it had ended in another way */
+  /** Ends the run at once, without compensations. @returns false if it had ended in another way */
   terminate(reason?: string, options?: MutationOptions): Promise<boolean>;
-  /** Ends its pause. @returns false if it is not paused */
+  /** Resumes a paused run. @returns false if it is not paused */
   resume(options?: RepairOptions): Promise<boolean>;
-  /** Continues it after a failure. With `now`, its steps in backoff try at once. @returns false if there is nothing to retry */
+  /**
+   * Continues a failed run. With `now`, its steps in backoff try at once.
+   * @returns false if there is nothing to retry
+   */
   retry(options?: RetryRunOptions & RepairOptions): Promise<boolean>;
-  /** Sends it back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys. */
+  /** Sends the run back to a step, or to `start`. Nothing is compensated, and the steps get new idempotency keys. */
   reset(step: string, options?: ResetOptions): Promise<RetryOut>;
   /** Gives a running, retrying or failed step, or a called activity, its outcome. */
   settle(step: string, outcome: Settlement, options?: RepairOptions): Promise<RetryOut>;
@@ -73,7 +85,7 @@ export interface HandleCalls {
   start<Output, D extends Shape = Untyped>(
     workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
   ): Promise<StartedRun<Output, D>>;
-  /** By the name of a workflow: the first worker takes its newest version, and applies its schema to the input. */
+  /** Starts a run by the name of its workflow. The first worker takes its newest version, and applies its schema to the input. */
   start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedRun<Output>>;
   // This overload is the last one, because the compiler may explain only that one.
   /**

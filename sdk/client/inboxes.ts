@@ -24,6 +24,7 @@ import type { CallOptions, MutationOptions } from "./request.js";
 
 /** Options of `client.tell`. */
 export interface TellOptions extends MutationOptions {
+  /** Strings that the run gets together with the value. */
   readonly headers?: Readonly<ProcessHeaders>;
 }
 
@@ -37,9 +38,9 @@ export interface AskOptions extends TellOptions {
 export interface StartAndTellOptions extends RunOptions, MutationOptions {
   /** The key of the run. */
   readonly id: string;
-  /** `restart`: if the run has ended, it is deleted, and a new one starts. Default: the call throws `ended`. */
+  /** With `restart`, an ended run is deleted, and a new one starts. Default: the call throws `ended`. */
   readonly ifEnded?: "restart";
-  /** The URL that the service calls to run a new run. Default: a worker polls for it. */
+  /** For a new run: the URL of a `serve` handler. Default: a worker polls for the run. */
   readonly callback?: string;
 }
 
@@ -63,7 +64,7 @@ async function messageOf<T>(
 export function inboxCalls(access: Access) {
   return {
     /**
-     * Stores a message for `p.inbox(name)`. It waits neither for the process nor for a worker.
+     * Sends a signal to `p.inbox(name)`. It waits neither for the run nor for a worker.
      * @throws SlctError `ended`, `not_found`, `invalid_value`; `too_many` if the inbox is full
      */
     async tell<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: TellOptions = {}): Promise<void> {
@@ -77,7 +78,7 @@ export function inboxCalls(access: Access) {
       });
     },
 
-    /** As `client.run(id).ask(name, value)`. */
+    /** The same as `client.run(id).ask(name, value)`. */
     async ask<T = Json>(id: string, name: Topic<T, unknown>, value: T, options: AskOptions = {}): Promise<Json> {
       const { requestId, wait = askWaitMs, ...others } = options;
       const headers = { ...options.headers };

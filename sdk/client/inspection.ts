@@ -10,33 +10,52 @@ export function inspectionCalls(requester: Requester) {
     requester.call<T>("GET", path, options, { query });
   const about =
     <T>(kind: string, what: string) =>
-    (name: string, options: ReadOptions & { readonly cursor?: string; readonly limit?: number } = {}) =>
+    (
+      name: string,
+      options: ReadOptions & {
+        /** The `Cursor` of the previous page, for the calls that list. */
+        readonly cursor?: string;
+        /** The size of a page, for the calls that list. */
+        readonly limit?: number;
+      } = {},
+    ) =>
       read<T>(`/${kind}/${encodeURIComponent(name)}/${what}`, options, {
         cursor: options.cursor,
         limit: options.limit,
       });
   const list =
     <T>(path: string) =>
-    (options: ReadOptions & { prefix?: string; cursor?: string; limit?: number; older?: Duration } = {}) => {
+    (
+      options: ReadOptions & {
+        /** Only names that begin with this. */
+        prefix?: string;
+        /** The `Cursor` of the previous page. */
+        cursor?: string;
+        /** The size of a page. */
+        limit?: number;
+        /** For `listFindings`: a shorter wait is not reported. Default 60 s. */
+        older?: Duration;
+      } = {},
+    ) => {
       const { prefix, cursor, limit, older } = options;
       return read<T>(path, options, { prefix, cursor, limit, older: seconds(older) });
     };
   return {
-    /** Tells what a state waits for, and who could serve it. @throws SlctError `not_found` */
+    /** Tells what a run or a state waits for, and who could unblock it. @throws SlctError `not_found` */
     why: about<out.WhyOut>("state", "why"),
     /** Reads the last 100 changes of a state. @throws SlctError `not_found` */
     getHistory: about<out.HistoryOut>("state", "history"),
-    /** Reads who has used a channel. */
+    /** Reads the recent senders and receivers of a channel. */
     getTraffic: about<out.TrafficOut>("channel", "traffic"),
-    /** Reads a page of the queues of a channel. */
+    /** Lists one page of the senders and receivers that are blocked on a channel. */
     listWaiters: about<out.WaitersOut>("channel", "waiters"),
-    /** Reads a page of the buffer of a channel, and takes nothing. */
+    /** Lists one page of the values in the buffer of a channel, without receiving them. */
     listValues: about<out.ValuesOut>("channel", "values"),
-    /** Reads a page of circles, orphans, full buffers and failures. Waits shorter than `older` are normal. */
+    /** Lists one page of diagnostics, such as deadlocks, missing workers, full buffers and failures. */
     listFindings: list<out.FindingsOut>("/findings"),
-    /** Reads a page of waiting cases, in groups of similar names. */
+    /** Lists one page of waiting cases, grouped by channels with similar names. */
     listWaits: list<out.GroupsOut>("/waits"),
-    /** Reads a page of timers, the next first. */
+    /** Lists one page of timers, the next one first. */
     listTimers: list<out.TimersOut>("/timers"),
     /** Reads the name and the rights of this client's token. */
     getToken: (options: CallOptions = {}) => read<out.TokenOut>("/token", options),

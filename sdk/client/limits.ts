@@ -12,13 +12,16 @@ import type { CallOptions, ReadOptions } from "./request.js";
 
 /** What `client.setLimit` changes. `Infinity` or `"none"` lifts a limit, and `null` restores the value of the definition. */
 export interface LimitValues {
-  /** With 0, no run starts. */
+  /**
+   * The new concurrency limit. 0 stops all starts, `Infinity` lifts the limit, and `null` restores the value of the
+   * code.
+   */
   readonly concurrency?: number | string | null | undefined;
-  /** Such as `100/15m`. */
+  /** The new rate, such as `100/15m`. `null` restores the value of the code. */
   readonly rate?: number | string | null | undefined;
   /** Changes the limit only for this key. `undefined` is refused, because it would change all keys. */
   readonly key?: string;
-  /** If a definition has a limit for each key and one for all: true changes the first. Default: the second. */
+  /** If a definition has a limit for each key and one for all runs, true changes the first. Default: the second. */
   readonly keyed?: boolean | undefined;
 }
 
@@ -32,7 +35,8 @@ export function limitCalls(access: Access) {
     },
 
     /**
-     * Changes a limit at once, also for runs that wait. The value stays until a worker declares another one than before, and 0 stays even then.
+     * Changes a declared limit at once, including for runs that wait. The value stays until a deployment changes the
+     * value in the code. 0 stays even then.
      * @param name a workflow, `queue:activity`, or the name of a shared limit
      * @throws SlctError `not_found`, `bad_request`; `too_many` if 100 keys have a value of their own
      */

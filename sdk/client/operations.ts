@@ -9,8 +9,9 @@ import type * as web from "../values/web.js";
 export interface ListLeasesOptions extends CallOptions {
   /** Only states whose ID begins with this. */
   readonly prefix?: string;
+  /** The `Cursor` of the previous page. */
   readonly cursor?: string;
-  /** 1–1000, default 100. */
+  /** The size of a page: 1–1000, default 100. */
   readonly limit?: number;
 }
 
@@ -21,7 +22,7 @@ export function operationCalls(requester: Requester) {
     /** Reads the role, indexes, lag and clock skew of every node. */
     cluster: (options: CallOptions = {}) => requester.call<ClusterOut>("GET", "/cluster", options),
 
-    /** Adds a member. `member` is the body of `POST /cluster/members` (docs/api/reference.md). */
+    /** Adds a node to the cluster. `member` is the body of `POST /cluster/members`. */
     addMember: (member: object, options: MutationOptions = {}) =>
       requester.call<Json>("POST", "/cluster/members", options, { body: member }),
 
@@ -37,32 +38,42 @@ export function operationCalls(requester: Requester) {
     transferLeadership: (to: string, options: MutationOptions = {}) =>
       requester.call<Json>("POST", "/cluster/transfer", options, { body: { To: to } }),
 
-    /** Streams a backup of all records. */
-    async backup(options: { readonly signal?: web.AbortSignal } = {}): Promise<web.ByteStream> {
+    /** Streams a backup of all records of the cluster. */
+    async backup(
+      options: {
+        /** Aborts the download. */
+        readonly signal?: web.AbortSignal;
+      } = {},
+    ): Promise<web.ByteStream> {
       const { signal } = options;
       const response = await requester.transport.open({ method: "GET", path: "/cluster/backup", signal });
       return response.body ?? new ReadableStream({ start: (controller) => controller.close() });
     },
 
-    /** Resolves if the node that gets the request is alive. With `ready` it must also know a leader and be up to date. */
-    async health(options: CallOptions & { readonly ready?: boolean } = {}): Promise<void> {
+    /** Resolves if the node that gets the request is alive. */
+    async health(
+      options: CallOptions & {
+        /** The node must also know a leader and be up to date. */
+        readonly ready?: boolean;
+      } = {},
+    ): Promise<void> {
       await requester.send("GET", "/healthz", options, { needsReady: options.ready });
     },
 
     /**
-     * The check of a load balancer: resolves if the node knows a leader, is up to date, and does not stop. A node that is
-     * asked repeatedly waits for the balancer when it stops, so other programs call `health({ ready: true })`.
+     * The check for a load balancer: it resolves if the node knows a leader, is up to date, and is not stopping.
+     * Repeated calls delay the shutdown of a node, so other programs should call `health({ ready: true })`.
      */
     async ready(options: CallOptions = {}): Promise<void> {
       await requester.send("GET", "/readyz", options);
     },
 
-    /** Says that `worker` is alive. Repeat it every second: after 3.5 s without, all leases of that name end. */
+    /** Sends a worker heartbeat. Repeat it every second: after 3.5 s without one, all leases of `worker` end. */
     async pulse(worker: string, options: CallOptions = {}): Promise<void> {
       await requester.send("POST", "/pulse", { ...options, worker });
     },
 
-    /** Reads a page of the leases of `worker`, with their locks. A page can be empty and have a cursor. */
+    /** Lists one page of the leases of `worker`, with their locks. A page can be empty and still have a cursor. */
     listLeases(worker: string, options: ListLeasesOptions = {}): Promise<LeasesOut> {
       const { prefix, cursor, limit } = options;
       return requester.call("GET", "/leases", { ...options, worker }, { query: { prefix, cursor, limit } });

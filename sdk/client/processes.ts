@@ -47,36 +47,42 @@ import { create, checkChange } from "../../runs/states.js";
 
 /** Options of the start of a process. */
 export interface StartOptions extends RunOptions {
-  /** The process' key. A second start with the same key has no effect. Default: a random key. */
+  /**
+   * The key of the run: `17` starts `order/17`. A second start with the same key has no effect. Default: a random key.
+   */
   readonly id?: string;
-  /** `restart`: if the process with this key has ended, it is deleted, and a new one starts. */
+  /** With `restart`, an ended run with this key is deleted, and a new one starts. */
   readonly ifEnded?: "restart";
-  /** The URL that the service calls to run the process. Default: a worker polls for it. */
+  /** The URL of a `serve` handler, which the service calls to execute the run. Default: a worker polls for the run. */
   readonly callback?: string;
   /**
-   * What the caller was asked to do, such as the body of a request. A start with the key of a process that was started for
-   * another one throws `exists`. Default: a second start has no effect, whatever its input.
+   * A value that identifies this start, such as the body of your HTTP request. If the run was started with another one,
+   * the call throws `exists`. Default: a second start has no effect, whatever its input.
    */
   readonly request?: Json;
+  /** Aborts the call. The run may have started anyway. */
   readonly signal?: web.AbortSignal;
 }
 
 /** Options of the wait for a result. */
 export interface ResultOptions extends ReadOptions {
-  /** How long to wait. Default Infinity. */
+  /** How long to wait. Default: without a limit. */
   readonly wait?: Duration;
 }
 
 /** Options of `client.vars`. `wait` is the time for `until`. */
 export interface VarsOptions<Vars> extends ResultOptions {
-  /** Waits until this gives a true value for the variables. */
+  /**
+   * Waits until this function returns a true value for the variables. It can miss a value that changes again at once.
+   */
   readonly until?: (vars: Vars) => unknown;
 }
 
 /** Options of a cancellation. */
 export interface CancelOptions {
-  /** Also cancels a process that will be started with this ID later, if there is none now. */
+  /** If the run does not exist yet, a run that starts later with this ID is cancelled at once. */
   readonly ahead?: boolean;
+  /** Aborts the call. The run may have been cancelled anyway. */
   readonly signal?: web.AbortSignal;
 }
 
@@ -152,9 +158,9 @@ function runs(access: Access) {
   const { calls, codecs, clock, interceptors } = access;
   return {
     /**
-     * Waits for a process to end and gives its result.
-     * @throws Failure if the process threw one; SlctError `not_ready` if it has not ended within `wait`, or is paused
-     * because of a bug in its code; `not_found` if there is none or its state is deleted after the retention time
+     * Waits for the end of a run, and returns its result.
+     * @throws Failure if the run has failed; SlctError `not_ready` after `wait`, or if a bug has paused the run;
+     *   `not_found` if the run does not exist or was deleted
      */
     async result<Output = Json>(process: string | Started<Output>, options: ResultOptions = {}): Promise<Output> {
       const id = typeof process === "string" ? process : process.id;
@@ -169,9 +175,9 @@ function runs(access: Access) {
     },
 
     /**
-     * Cancels a process. Whatever its code waits for throws a {@link Failure} with the code `cancelled`, and `p.signal`
-     * aborts. A paused process is resumed for that.
-     * @returns false if there is nothing to cancel: no process has this ID, it has ended, or was cancelled before
+     * Cancels a run: its open wait throws the {@link Failure} `cancelled`, and `p.signal` aborts. A paused run is
+     * resumed for that.
+     * @returns false if the run does not exist, has ended, or was cancelled before
      */
     async cancel(id: string, reason: Json = null, options: CancelOptions = {}): Promise<boolean> {
       const { ahead = false, ...others } = options;
@@ -191,8 +197,8 @@ function runs(access: Access) {
     },
 
     /**
-     * Reads the variables that a process shows in `p.vars`.
-     * @throws SlctError `not_ready` if they do not meet `until` within `wait`; `ended` if the process ends before they do
+     * Reads `p.vars` of a run.
+     * @throws SlctError `not_ready` if the variables do not meet `until` within `wait`; `ended` if the run ends first
      */
     async vars<Vars = { readonly [name: string]: Json }>(id: string, given: VarsOptions<Vars> = {}): Promise<Vars> {
       const { until, wait = Infinity, ...options } = given;
@@ -213,7 +219,10 @@ function runs(access: Access) {
 function promises(access: Access) {
   const { calls: channels, codecs } = access;
   return {
-    /** Resolves a promise of a process. @throws SlctError `closed` if the promise is settled already */
+    /**
+     * Resolves a promise of a run, or completes an activity by its token.
+     * @throws SlctError `closed` if it is settled already
+     */
     async resolve(promise: string, value: unknown, options: MutationOptions = {}): Promise<void> {
       const [what, coding] = ["the value of a promise", codingOf(access, options)];
       const stored = store(value, what);
@@ -223,23 +232,26 @@ function promises(access: Access) {
     },
 
     /**
-     * Reports that an activity is still being worked on, after its function returned `pending()`. `details` says how
-     * far it is.
-     * @returns false if the activity did not take the heartbeat within `wait` (default 10 s): it has ended or was
-     * cancelled
+     * Reports the progress of an activity whose function has returned `pending()`.
+     * @returns false if the activity did not take the heartbeat within `wait`, because it has ended or was cancelled
      */
     async heartbeat(
       token: string,
       details: Json = null,
-      options: { readonly wait?: Duration; readonly signal?: web.AbortSignal } = {},
+      options: {
+        /** How long the activity has to take the heartbeat. Default 10 s. */
+        readonly wait?: Duration;
+        /** Aborts the call. */
+        readonly signal?: web.AbortSignal;
+      } = {},
     ): Promise<boolean> {
       const sent = channels.send(heartbeatChannel(token), details, { wait: heartbeatWait, ...options });
       return (await sent.then(() => true, unless("not_ready"))) ?? false;
     },
 
     /**
-     * Rejects a promise of a process. The code that awaits it gets a {@link Failure}.
-     * @throws SlctError `closed` if the promise is settled already
+     * Rejects a promise of a run, or an activity by its token. The code that awaits it gets a {@link Failure}.
+     * @throws SlctError `closed` if it is settled already
      */
     async reject(promise: string, error: unknown, options: MutationOptions = {}): Promise<void> {
       await channels.closeChannel(promise, await sealed(codecs, { error: writeThrown(error) }), options);

@@ -15,7 +15,7 @@ import type { MutationOptions } from "./request.js";
 
 /** Options of `client.settle` and `client.resumeRun`. */
 export interface RepairOptions extends MutationOptions {
-  /** The timeline shows it beside the name of the token. */
+  /** The timeline shows it, together with the name of the token. */
   readonly reason?: string;
   /** Only tells what would happen. */
   readonly dryRun?: boolean;
@@ -72,7 +72,7 @@ export function repairCalls(access: Access) {
       return reset(service, run as string, { ...own, ...(await repairOf(access, options)) });
     },
 
-    /** Ends the pause of a run. `Resumed` is false if it was not paused. @throws SlctError `not_found`, `ended` */
+    /** Resumes a paused run. `Resumed` is false if it was not paused. @throws SlctError `not_found`, `ended` */
     async resumeRun(run: string | { readonly id: string }, options: RepairOptions = {}): Promise<RetryOut> {
       return resumeRun(serviceOf(access, options), run as string, await repairOf(access, options));
     },

@@ -12,34 +12,37 @@ import type * as web from "../values/web.js";
 
 /** Options of every call. */
 export interface CallOptions {
-  /** Aborts the call, which then throws the signal's reason. A change may have been applied all the same. */
+  /** Aborts the call, which then throws the reason of the signal. A change may have been applied anyway. */
   readonly signal?: web.AbortSignal;
-  /** Time for all attempts together, without the time of `wait`, ms. Default 30 000. */
+  /**
+   * The time for all attempts of this call together, in ms. The time of `wait` is added. Default: `retry.timeoutMs` of
+   * the client.
+   */
   readonly timeoutMs?: number;
-  /** False: only one attempt. */
+  /** With false, the call makes only one attempt. */
   readonly retry?: boolean;
-  /** The node must have applied this log index before it answers. */
+  /** The node must have applied this log index before it responds. */
   readonly minIndex?: number;
-  /** The name under which the caller holds the states that it gets, at most 128 bytes. Default: its address. */
+  /** The name under which the caller holds its leases, at most 128 bytes. Default: its address. */
   readonly worker?: string | undefined;
   /**
-   * Called each time that all endpoints have failed and the call goes on: with a 429 if one gave it, otherwise with the
-   * last error. If it throws, the call ends with that error.
+   * Called each time that all endpoints have failed and the call continues. It gets a 429 if there was one, and
+   * otherwise the last error. If it throws, the call ends with that error.
    */
   readonly onRetry?: (error: SlctError) => void;
-  /** Called when an attempt has failed that may have been applied: its answer is lost. */
+  /** Called when the response to an attempt is lost, so that the change may have been applied. */
   readonly onUnknown?: (error: SlctError) => void;
 }
 
 /** Options of calls that change something. */
 export interface MutationOptions extends CallOptions {
-  /** Identifies the change, so that it takes effect only once: 1–128 characters. Default: a new ID for each call. */
+  /** For changes: calls with the same ID take effect once. It has 1–128 characters. Default: a new ID for each call. */
   readonly requestId?: string;
 }
 
 /** Options of reads, which are linearizable unless `stale` is set. */
 export interface ReadOptions extends CallOptions {
-  /** The node answers from its own records, without asking the leader. They may be old. */
+  /** For reads: the node responds from its own records, without asking the leader. The data may be old. */
   readonly stale?: boolean;
 }
 

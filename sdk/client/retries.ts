@@ -17,19 +17,21 @@ import type { StateFilter } from "./states.js";
 /** Options of `client.retry`. */
 export interface RetryRunOptions extends MutationOptions {
   /**
-   * An `Op` of the timeline, or the name of a step, a called process or a queue. All from its first use on runs again, with new
-   * idempotency keys.
+   * Repeats everything from this point on, with new idempotency keys. It is the name of a step, a child workflow or a
+   * queue, or an `Op` of the timeline. `end` repeats only the code after the last operation.
    */
   readonly from?: string;
-  /** In an open run, the steps in backoff try at once. So do those of the runs and activities that it awaits. */
+  /**
+   * In an open run, the steps in backoff try at once. This includes the children and activities that the run awaits.
+   */
   readonly now?: boolean;
-  /** The timeline shows it beside the name of the token. */
+  /** The timeline shows it, together with the name of the token. */
   readonly reason?: string;
 }
 
 /** Which failed runs to retry. At least one member must be there, and none may be undefined or empty. */
 export interface RetryFilter extends StateFilter {
-  /** True: the other members may be missing. Without them, all failed runs are retried. */
+  /** With true, the other fields may be missing. Without any of them, all failed runs are retried. */
   readonly all?: boolean;
 }
 
@@ -43,17 +45,17 @@ export function retryCalls(access: Access) {
     });
 
   /**
-   * Continues a failed process at the step or call that failed. If it has undone its work, it begins at its first step.
-   * If a compensation has failed, the retry only finishes that, also for a cancelled process.
+   * Continues a failed run at the step or call that failed. If it has compensated its work, it begins at its first step.
+   * If a compensation has failed, the retry only finishes that, even in a cancelled run.
    * @returns false if the run has not failed, and with `now` has no step in backoff either
    * @throws SlctError `not_found`; `bad_request` if it has kept no journal, if that does not have `from`, or if the retry would
    *   repeat nothing; `busy` while a child that it would start again may still compensate
    */
   function retry(run: string | { readonly id: string }, options?: RetryRunOptions): Promise<boolean>;
   /**
-   * Retries all failed processes that match and can be retried, and returns how many. Tasks of activities count only with a
-   * `prefix` or a `type`: their callers retry them.
-   * @throws SlctError `bad_request` for an empty filter, and for a member that is unknown, undefined or empty
+   * Retries all failed runs that match, and returns their number. Without a `prefix` or a `type` it skips activities, because
+   * their callers retry them.
+   * @throws SlctError `bad_request` for an empty filter, and for a field that is unknown, undefined or empty
    */
   function retry(filter: RetryFilter, options?: RetryRunOptions): Promise<number>;
   async function retry(given: string | object, options: RetryRunOptions = {}): Promise<boolean | number> {

@@ -41,7 +41,7 @@ export interface GetRunOptions extends ReadOptions {
   readonly until?: RunStatus | "ended";
   /** Waits for a higher `Version`. */
   readonly after?: number;
-  /** How long to wait. Default 0. */
+  /** How long to wait for `until` or `after`. Then the call returns the run as it is. Default 0. */
   readonly wait?: Duration;
   /** `none` leaves out `Input` and `Output`, which may be large. */
   readonly values?: "full" | "none";
@@ -49,14 +49,15 @@ export interface GetRunOptions extends ReadOptions {
 
 /** Options of `client.getTimeline`. */
 export interface TimelineOptions extends ReadOptions {
+  /** The `Cursor` of the previous page. */
   readonly cursor?: string;
-  /** Entries of the journal: 1–1000, default 1000. */
+  /** The number of journal entries in a page: 1–1000, default 1000. */
   readonly limit?: number;
-  /** `newest`: the first page has the end of the timeline. */
+  /** With `newest`, the first page has the end of the timeline. Default `oldest`. */
   readonly order?: "oldest" | "newest";
-  /** Default `cut`: at 1,024 characters. */
+  /** How much of each value is shown. The default, `cut`, shows 1,024 characters. */
   readonly values?: "cut" | "full" | "none";
-  /** The items of a `p.map` get records of their own. Default: only those that have failed or are retrying. */
+  /** Shows each item of a `p.map`. Default: only those that have failed or are retrying. */
   readonly items?: boolean;
 }
 
@@ -64,24 +65,29 @@ export interface TimelineOptions extends ReadOptions {
 export interface ListRunsOptions extends Omit<ListStatesOptions, "status" | "data"> {
   /** Only runs with this version of their workflow. */
   readonly codeVersion?: string | number;
+  /** Only runs with this status. It can also be `open`, `retrying` or `owed`. */
   readonly status?: RunStatusFilter;
 }
 
 /** Options of `client.fork`. */
 export interface ForkOptions extends MutationOptions {
-  /** The key or the ID of the new run. The same fork is made once with it. Default: a random key. */
+  /** The key or the ID of the new run. A second fork with the same one has no effect. Default: a random key. */
   readonly id?: string;
   /** The first operation that runs again: its `Op`, or the name of a step or a called run. Default: the beginning. */
   readonly from?: string;
-  /** Default: that of the original. */
+  /** The version of the workflow for the new run. Default: that of the original. */
   readonly version?: string | number;
 }
 
 /** Which runs an action changes. It needs a `type` or a `prefix`, and no member may be undefined or empty. */
 export interface RunFilter {
+  /** The name of a workflow, or of the queue of an activity. */
   readonly type?: string;
+  /** Only runs whose ID begins with this. */
   readonly prefix?: string;
+  /** Only runs that have all of these labels. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** Only runs with this status. It can also be `open`, `retrying` or `owed`. */
   readonly status?: RunStatusFilter;
   /** Only runs with this version of their workflow. */
   readonly codeVersion?: string | number;
@@ -91,9 +97,11 @@ export interface RunFilter {
 export interface ChangeRunsOptions extends RetryRunOptions {
   /** Only tells which runs would be changed. */
   readonly dryRun?: boolean;
-  /** For `tell`: the name of the signal, its value, and its headers. */
+  /** For `tell`: the name of the signal. */
   readonly name?: string;
+  /** For `tell`: the value of the signal. */
   readonly value?: unknown;
+  /** For `tell`: the headers of the signal. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
@@ -110,10 +118,7 @@ export function runCalls(access: Access) {
 function reads(access: Access) {
   const { requester, codecs } = access;
   return {
-    /**
-     * Reads a run: its status, input, output, open steps and waits, and its problem. After `wait` it gives the run as it is.
-     * @throws SlctError `not_found`
-     */
+    /** Reads a run: its status, input, output, open steps and waits, and its problem. @throws SlctError `not_found` */
     async getRun(run: RunRef, options: GetRunOptions = {}): Promise<RunOut> {
       const { until, after, values, wait = 0 } = options;
       let found!: RunOut;
@@ -137,7 +142,7 @@ function reads(access: Access) {
       };
     },
 
-    /** Reads a page of the steps, waits, messages and children of a run. @throws SlctError `not_found`, `encoded` */
+    /** Reads one page of the steps, waits, signals and children of a run. @throws SlctError `not_found`, `encoded` */
     async getTimeline(run: RunRef, options: TimelineOptions = {}): Promise<TimelineOut> {
       const { cursor, limit, order, values, items } = options;
       const query = { cursor, limit, order, values, items };
@@ -146,7 +151,7 @@ function reads(access: Access) {
       return (await asked.catch(unless("encoded"))) ?? readTimeline(serviceOf(access, options), run as string, query);
     },
 
-    /** Lists one page of runs. `Cursor` in the answer leads to the next. */
+    /** Lists one page of runs. Pass its `Cursor` as `cursor` to get the next page. */
     listRuns(options: ListRunsOptions = {}): Promise<RunsOut> {
       const query = {
         ...listQuery(requester, options),
@@ -163,13 +168,23 @@ function reads(access: Access) {
 function roster({ requester }: Access) {
   return {
     /** Lists the workers that have polled in the last five minutes. */
-    listWorkers(options: ReadOptions & { readonly prefix?: string } = {}): Promise<WorkersOut> {
+    listWorkers(
+      options: ReadOptions & {
+        /** Only the workers for IDs that begin with this. */
+        readonly prefix?: string;
+      } = {},
+    ): Promise<WorkersOut> {
       return requester.call("GET", "/workers", options, { query: { prefix: options.prefix } });
     },
 
-    /** Reads how many runs of each type wait for a worker or have one. `types` are names of workflows and queues. */
+    /** Reads how many runs of each type wait for a worker or have one. */
     listQueues(
-      options: ReadOptions & { readonly prefix?: string; readonly types?: readonly string[] } = {},
+      options: ReadOptions & {
+        /** Only the queues for IDs that begin with this. */
+        readonly prefix?: string;
+        /** Only these workflows and queues of activities. */
+        readonly types?: readonly string[];
+      } = {},
     ): Promise<QueuesOut> {
       const { prefix, types } = options;
       return requester.call("GET", "/queues", options, { query: { prefix, types: types?.join() } });
@@ -181,15 +196,19 @@ function changes(access: Access) {
   const { requester } = access;
   return {
     /**
-     * Ends a run at once, without its code and without a worker. Nothing is undone. Its callers get the Failure `terminated`.
-     * @returns false if it had ended in another way. @throws SlctError `not_found`
+     * Ends a run at once, without a worker and without compensations. Its callers get the Failure `terminated`.
+     * @returns false if it had ended in another way
+     * @throws SlctError `not_found`
      */
     async terminate(run: RunRef, reason?: string, options: MutationOptions = {}): Promise<boolean> {
       const asked = requester.call("POST", runPath(run as string, "/terminate"), options, { body: { Reason: reason } });
       return (await asked.catch(unless("ended"))) !== undefined;
     },
 
-    /** Tells what `retry` would run again, and changes nothing. @throws SlctError `not_failed`, and as `retry` */
+    /**
+     * Tells what `retry` would repeat, and changes nothing.
+     * @throws SlctError `not_failed`, and the errors of `retry`
+     */
     async previewRetry(run: RunRef, { from, now: isNow, ...options }: RetryRunOptions = {}): Promise<RetryOut> {
       const service = serviceOf(access, options);
       checkChange(service, run as string, "retry");
@@ -215,9 +234,10 @@ function changes(access: Access) {
     },
 
     /**
-     * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when it began. If it is
-     * interrupted, repeat it with the same `requestId`: it changes each run once.
-     * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a member that is unknown, undefined or empty
+     * Cancels, terminates, retries, resumes or signals all runs that pass the filter and existed when the call began.
+     * If it is interrupted, repeat it with the same `requestId`: it changes each run once.
+     * @throws SlctError `bad_request` without a `type` or a `prefix`, and for a field that is unknown, undefined or
+     *   empty
      */
     changeRuns: (
       action: "cancel" | "terminate" | "retry" | "resume" | "tell",

@@ -28,15 +28,21 @@ export type JournalHead = Pick<StateOut, "ID" | "JournalLength" | "JournalID">;
 export interface StateOptions extends MutationOptions {
   /** The version that the state must have. If it has another, the call throws `version_mismatch`. */
   readonly ifVersion?: number;
-  /** True: a repetition does no harm, as with `ifVersion`. The call gets no request ID, so the service stores no answer. */
+  /**
+   * Says that a repetition does no harm, as with `ifVersion`. The call then has no request ID, so the service stores no
+   * response for it.
+   */
   readonly idempotent?: boolean;
 }
 
 /** Options of put and patch. */
 export interface PutOptions extends StateOptions {
-  /** Waits for the state to be pending and takes it, like a poll: the answer is then a `StateOut`. At most 40 s. */
+  /**
+   * Waits until the state is pending again, and leases it as a poll does. The result is then a `StateOut`. At most 40
+   * s.
+   */
   readonly wait?: Duration;
-  /** How long the lock of a state taken in this way lasts. Default 30 s. */
+  /** The length of the lease that `wait` gets. Default 30 s. */
   readonly lease?: Duration;
 }
 
@@ -44,66 +50,75 @@ export interface PutOptions extends StateOptions {
 export interface GetOptions extends ReadOptions {
   /** How long to wait for `until` or `after`. Any length is possible, also Infinity. Default 0. */
   readonly wait?: Duration;
-  /** `ended`: done or failed. With `done`, a state that has failed counts as done, and is shown so. */
+  /**
+   * Waits for this status. `ended` means done or failed. With `done`, a failed state counts as done, and is shown so.
+   */
   readonly until?: Status | "ended";
   /** Waits until the version is higher than this. */
   readonly after?: number;
-  /** False: without the entries of its journal, which take requests of their own. */
+  /** With false, the state comes without its journal, which takes further requests. */
   readonly journal?: boolean;
 }
 
 /** Options of a poll for pending states. */
 export interface PollOptions extends CallOptions {
+  /** Only states whose ID begins with this. */
   readonly prefix?: string;
   /** How long to wait for a state. Any length is possible, also Infinity. Default 0. */
   readonly wait?: Duration;
-  /** The most states to take: 1–100, default 1. */
+  /** The most states to lease: 1–100, default 1. */
   readonly max?: number;
-  /** How long their locks last: 1 s – 1 h, default 30 s. */
+  /** The length of their leases: 1 s to 1 h, default 30 s. */
   readonly lease?: Duration;
-  /** The versions or activities that the caller can run, for the list of workers. It does not choose the states. */
+  /**
+   * The versions or activities that the caller can execute. `listWorkers` shows them. They do not filter the states.
+   */
   readonly serves?: readonly string[] | undefined;
 }
 
 /** Which states to list or count. */
 export interface StateFilter {
+  /** Only IDs that begin with this. */
   readonly prefix?: string;
-  /** The name of a process: the part of an ID before its first `/`. */
+  /** The name of a workflow: the part of an ID before its first `/`. */
   readonly type?: string;
-  /** A state must have all of them. */
+  /** Only those that have all of these labels. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Limits for the last change of a state: a date, unix ms, or a time ago such as `"1h"`. */
+  /** Only those whose last change is at this time or later: a date, unix ms, or a time ago such as `"1h"`. */
   readonly since?: Date | number | string;
+  /** Only those whose last change is before this time, given as for `since`. */
   readonly before?: Date | number | string;
 }
 
 /** Options of a list of states. */
 export interface ListStatesOptions extends StateFilter, ReadOptions {
-  /** By ID, or by the last change. Default `id`; with `since` or `before`, `oldest`. */
+  /** Sorts by ID, or by the last change. Default `id`; with `since` or `before`, `oldest`. */
   readonly order?: "id" | "oldest" | "newest";
-  /** The answer also has the numbers of `countStates`. */
+  /** The response also has a number for each status. */
   readonly counts?: boolean;
-  /** False: without the `Data` of the states. */
+  /** With false, the states come without their `Data`. */
   readonly data?: boolean;
-  /** `open`: neither done nor failed. */
+  /** Only states with this status. `open` means neither done nor failed. */
   readonly status?: Status | "open";
-  /** Only states that wait on this channel. */
+  /** Only those that are blocked on this channel. */
   readonly chan?: string;
+  /** The `Cursor` of the previous page. */
   readonly cursor?: string;
-  /** 1–1000, default 100. */
+  /** The size of a page: 1–1000, default 100. */
   readonly limit?: number;
 }
 
 /** Which paused states to resume. */
 export interface ResumeFilter {
+  /** Only states whose ID begins with this. */
   readonly prefix?: string;
-  /** The beginning of their callback's URL. */
+  /** Only states whose callback URL begins with this. */
   readonly uri?: string;
-  /** A part of their `LastError`. */
+  /** Only states whose `LastError` contains this. */
   readonly error?: string;
-  /** Their `PausedReason`. */
+  /** Only states with this `PausedReason`. */
   readonly reason?: string;
-  /** Their new callback. */
+  /** Gives the resumed states this callback. */
   readonly callback?: CallbackBody | null;
 }
 
@@ -131,18 +146,23 @@ function stateWrites(requester: Requester) {
 
   return {
     /**
-     * Creates a state, or puts it back if the body has its `Lock`.
-     * @throws SlctError `lock_error` if it exists and the lock is not right
+     * Creates a state, or commits it if the body has its `Lock`.
+     * @throws SlctError `lock_error` if the state exists and the lock is not valid
      */
     putState: (id: string, body: PutBody, options: PutOptions = {}) => write("PUT", id, body, options),
 
-    /** Puts a state back. The body has its `Lock` and only what changes. @throws SlctError `lock_error` */
+    /** Commits a state. The body has its `Lock`, and only the parts that change. @throws SlctError `lock_error` */
     patchState: (id: string, body: PatchBody, options: PutOptions = {}) => write("PATCH", id, body, options),
 
-    /** Deletes a state. Needs its `lock`, or `force`. @throws SlctError `lock_error`, `not_found` */
+    /** Deletes a state. It needs the option `lock` or `force`. @throws SlctError `lock_error`, `not_found` */
     async deleteState(
       id: string,
-      options: StateOptions & { readonly lock?: string; readonly force?: boolean } = {},
+      options: StateOptions & {
+        /** The `Lock` of your lease. */
+        readonly lock?: string;
+        /** Deletes the state without its lock. */
+        readonly force?: boolean;
+      } = {},
     ): Promise<void> {
       await requester.send("DELETE", statePath(id), options, { query: { force: options.force } });
     },
@@ -152,7 +172,7 @@ function stateWrites(requester: Requester) {
 function pauses(requester: Requester) {
   return {
     /**
-     * Pauses a state: nobody can take it until it is resumed. `reason` is shown as `PausedReason`.
+     * Pauses a state, so that no worker gets it until you resume it. `reason` is shown as `PausedReason`.
      * @throws SlctError `not_found`
      */
     async pauseState(id: string, reason?: string, options: StateOptions = {}): Promise<StateAnswerOut> {
@@ -161,7 +181,7 @@ function pauses(requester: Requester) {
     },
 
     /**
-     * Resumes a paused state and counts its attempts from 1 again. No effect if it is not paused.
+     * Resumes a paused state, and counts its attempts from 1 again. It has no effect on other states.
      * @throws SlctError `not_found`
      */
     async resumeState(id: string, options: StateOptions = {}): Promise<StateAnswerOut> {
@@ -169,9 +189,9 @@ function pauses(requester: Requester) {
     },
 
     /**
-     * Resumes all paused states that match, page by page. By default those that ran out of attempts, or whose callback failed for too long.
-     * Returns how many.
-     * @throws SlctError `bad_request` if a member of the filter is unknown, undefined or empty
+     * Resumes all paused states that match, and returns their number. By default these are the states that ran out of
+     * attempts, or whose callback failed for too long.
+     * @throws SlctError `bad_request` if a field of the filter is unknown, undefined or empty
      */
     async resumeStates(filter: ResumeFilter = {}, options: CallOptions = {}): Promise<number> {
       const { prefix: Prefix, uri: URI, error: Error, reason: Reason, callback: Callback } = filter;
@@ -242,13 +262,13 @@ function stateReads(requester: Requester) {
 
   return {
     /**
-     * Reads a state with its journal. With `wait`, waits until `until` or `after` is met; when the wait is over, gives
+     * Reads a state with its journal. With `wait`, it waits for `until` or `after`. When that time is over, it returns
      * the state as it is.
      * @throws SlctError `not_found`
      */
     getState,
 
-    /** Reads the journal that `state` has. Gives undefined if entries of it were dropped since `state` was read. */
+    /** Reads the journal of `state`. It returns undefined if entries were dropped since `state` was read. */
     getJournal,
 
     /** Whether a state exists. */
@@ -256,7 +276,7 @@ function stateReads(requester: Requester) {
       return (await requester.send("GET", statePath(id), options).catch(unless("not_found"))) !== undefined;
     },
 
-    /** Lists one page of states. `Cursor` in the answer leads to the next. */
+    /** Lists one page of states. Pass its `Cursor` as `cursor` to get the next page. */
     listStates,
 
     /** Counts states by status. */
@@ -275,7 +295,9 @@ function stateReads(requester: Requester) {
 
 function leases(requester: Requester) {
   return {
-    /** Takes pending states without a callback, by priority and age, and locks them. Empty when `wait` is over. */
+    /**
+     * Leases pending states that have no callback, by priority and age. The list is empty if none came within `wait`.
+     */
     async poll(options: PollOptions = {}): Promise<readonly StateOut[]> {
       const { prefix, max, lease, serves = [] } = options;
       const query = { prefix, max, lease: seconds(lease), serves: writeServes(serves) };
@@ -286,13 +308,17 @@ function leases(requester: Requester) {
       return states ?? [];
     },
 
-    /**
-     * Extends a lock: it lasts `for` from now, default 30 s. `details` are shown to the next holder as `LastDetails`.
-     * @throws SlctError `lock_error`
-     */
+    /** Extends a lease. @throws SlctError `lock_error` */
     async extendLock(
       id: string,
-      lease: { readonly lock: string; readonly for?: Duration; readonly details?: unknown },
+      lease: {
+        /** The `Lock` of your lease. */
+        readonly lock: string;
+        /** The length of the lease from now. Default 30 s. */
+        readonly for?: Duration;
+        /** The next owner of a lease gets them as `LastDetails`. */
+        readonly details?: unknown;
+      },
       options: StateOptions = {},
     ): Promise<LeaseOut> {
       const body = { Lock: lease.lock, For: seconds(lease.for), Details: lease.details };
@@ -300,21 +326,27 @@ function leases(requester: Requester) {
     },
 
     /**
-     * Locks a state by hand, with or without a result.
-     * @throws SlctError `lock_error` while it is locked; `busy` while it is paused
+     * Leases one state, even if it is not pending.
+     * @throws SlctError `lock_error` while it has a lease; `busy` while it is paused
      */
-    async takeLock(id: string, options: StateOptions & { readonly for?: Duration } = {}): Promise<StateOut> {
+    async takeLock(
+      id: string,
+      options: StateOptions & {
+        /** The length of the lease. Default 30 s. */
+        readonly for?: Duration;
+      } = {},
+    ): Promise<StateOut> {
       return requester.call("POST", `${statePath(id)}/lock`, options, { body: { For: seconds(options.for) } });
     },
 
-    /**
-     * Gives a lock back and changes nothing else. No poll gets the state for the time of `delay`.
-     * @throws SlctError `lock_error`
-     */
+    /** Ends a lease, and changes nothing else. @throws SlctError `lock_error` */
     async unlockState(
       id: string,
       lock: string,
-      options: StateOptions & { readonly delay?: Duration } = {},
+      options: StateOptions & {
+        /** No poll gets the state for this time. Default 0. */
+        readonly delay?: Duration;
+      } = {},
     ): Promise<StateAnswerOut> {
       const query = { delay: seconds(options.delay) };
       return requester.call("DELETE", `${statePath(id)}/lock`, { ...options, lock }, { query });
@@ -322,7 +354,7 @@ function leases(requester: Requester) {
   };
 }
 
-/** Whether a put or patch with `wait` has also taken the state: the answer is then the state itself. */
+/** Whether the response of `putState` or `patchState` with `wait` has a new lease. It is then the state itself. */
 export function isHandedOut(answer: PutAnswerOut | StateOut): answer is StateOut {
   return "Results" in answer;
 }

@@ -30,9 +30,11 @@ export interface Published<T> extends Provenance {
 export interface SubscribeOptions extends CallOptions {
   /** The offset of the first value. Default 0. */
   readonly from?: number;
-  /** The `run` of the values that the reader has already. If another run has the ID by now, the call throws `not_found`. */
+  /**
+   * The field `run` of the values that you have read. If another run has the ID by now, the call throws `not_found`.
+   */
   readonly run?: string | undefined;
-  /** False: it ends after the values that are stored now. Default true. */
+  /** With false, the iteration ends after the values that are stored now. Default true. */
   readonly follow?: boolean;
 }
 
@@ -51,8 +53,8 @@ const silenceMs = 40_000;
 export function streamCalls(access: Access) {
   return {
     /**
-     * Follows a stream of a run: each value once, in order. Ends when the run has ended and all values are read.
-     * @throws SlctError `not_found`, also if the run is deleted or replaced meanwhile; the reason of `signal` when it aborts
+     * Yields each value of a stream once, in order. It ends when the run has ended and all values are read.
+     * @throws SlctError `not_found`, even if the run is deleted or replaced while you read
      */
     async *subscribe<T = Json>(
       id: string,

@@ -25,7 +25,7 @@ export interface PutLimitOptions extends CallOptions {
 
 /** Options of a select that may have a take. */
 export interface TakeOptions extends SelectOptions {
-  /** The place is freed after this time, in case the program dies: 1 s – 1 h, default 10 min. */
+  /** The place of a take is freed after this time, in case the program dies: 1 s to 1 h, default 10 min. */
   readonly lease?: Duration;
 }
 
@@ -48,8 +48,10 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock) {
   return {
     /**
      * Creates a limit for takes, or changes it at once. Holders keep their places. It needs cluster version 3.
-     * @param value so many at once, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take passes
-     * @throws SlctError `bad_request`; `exists` if a state with this ID is no limit; `not_ready` in an older cluster
+     * @param value a number for a concurrency limit, a rate such as `1000/m`, or `Infinity`. With 0 or `0/m`, no take
+     *   passes
+     * @throws SlctError `bad_request`; `exists` if the state with this ID is not a limit; `not_ready` in an older
+     *   cluster
      */
     async putLimit(
       name: string,
@@ -84,7 +86,10 @@ export function takeCalls(calls: StateCalls & ChannelCalls, clock: Clock) {
       });
     },
 
-    /** Gives back the place that a take of `select` has got. A rate still counts it for one period. A second call has no effect. */
+    /**
+     * Frees the place that a `take` in `select` has got. A rate still counts it for one period. A second call has no
+     * effect.
+     */
     async free(place: Place, options: CallOptions = {}): Promise<void> {
       const id = holderPrefix + selectOf(place, "client.free");
       await calls.deleteState(id, { ...options, force: true }).catch(unless("not_found"));

@@ -26,39 +26,52 @@ import type * as web from "../values/web.js";
 
 /** When a client tries again, and when it gives up. */
 export interface RetryOptions {
-  /** Time for all attempts together, without the time of `wait`, ms. Default 30 000. */
+  /** The time for all attempts of a call together, in ms. The time of `wait` is added. Default 30,000. */
   readonly timeoutMs?: number;
-  /** Time for one attempt, without the time of `wait`, ms. Default 15 000. */
+  /** The time for one attempt, in ms. The time of `wait` is added. Default 15,000. */
   readonly attemptTimeoutMs?: number;
-  /** First pause after all endpoints have failed, ms. It doubles up to `pauseMaxMs`. Defaults: 50 and 2 000. */
+  /** The first backoff after all endpoints have failed, in ms. It doubles up to `pauseMaxMs`. Default 50. */
   readonly pauseMs?: number;
+  /** The longest backoff, in ms. Default 2,000. */
   readonly pauseMaxMs?: number;
 }
 
 /** Endpoints, retries and freshness of a client. */
 export interface TransportOptions {
-  /** Base URLs of nodes. Any node answers every request. */
+  /** The base URLs of the nodes. Any node accepts every request. */
   readonly endpoints: string | readonly string[];
-  /** Default: the global `fetch`; on Node.js the dispatcher below it, unless the program has replaced `fetch`. */
+  /**
+   * Sends the requests. Default: the global `fetch`. On Node.js the client uses the global dispatcher of undici
+   * directly, which takes less CPU, unless the program has replaced `fetch`. The proxy and the certificates of that
+   * dispatcher apply.
+   */
   readonly fetch?: Fetch;
-  /** Many calls at the same time share requests. Default: true, unless `fetch` is given. */
+  /** Whether concurrent calls share HTTP requests. Default: true, unless `fetch` is given. */
   readonly batch?: boolean;
-  /** Token of the client, if the service has any. Default: the variable `SLCT_TOKEN`. */
+  /** The token, if the cluster has tokens. Default: the environment variable `SLCT_TOKEN`. */
   readonly token?: string;
-  /** Keeps the states and channels of this application apart from those of others. Default: none, all names. */
+  /**
+   * Keeps the runs and channels of this application apart from those of others. Default: none, so the client sees all
+   * names.
+   */
   readonly namespace?: string | undefined;
-  /** Headers of every request. */
+  /** HTTP headers for every request. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** The timeouts and the backoff of all calls. */
   readonly retry?: RetryOptions;
   /**
-   * Gets each `Slct-Warning` of an answer, such as `ignored Customer` for a field that the service has dropped. It also
-   * gets the warnings about options, each once. Without it, the console gets these.
+   * Gets each `Slct-Warning` of a response, such as `ignored Customer` for a field that the service has dropped. It
+   * also gets each warning about a wrong option once. Without it, only the warnings about options go to the console.
    */
   readonly onWarning?: (warning: string) => void;
-  /** Reads are as new as everything that anyone has seen (`linearizable`, default) or this client (`session`). */
+  /**
+   * With `linearizable` (default), a read sees every acknowledged write. With `session`, it sees at least all that this
+   * client has seen.
+   */
   readonly freshness?: "linearizable" | "session";
+  /** The source of time and timers, for tests. Default: `systemClock`. */
   readonly clock?: Clock;
-  /** Gives numbers in [0, 1). Default `Math.random`. */
+  /** Gives random numbers in [0, 1), for tests. Default: `Math.random`. */
   readonly random?: () => number;
 }
 

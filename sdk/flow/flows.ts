@@ -54,7 +54,7 @@ export interface FlowView {
   readonly effects: { readonly [step: string]: "done" | "undone" | "unknown" };
 }
 
-/** The processes that run flows, for a worker: `worker({ processes: flowProcesses({ fetch }), endpoints })`. */
+/** The workflows that execute flows, for a worker: `worker({ workflows: flowWorkflows({ fetch }), endpoints })`. */
 export function flowProcesses(options: CallOptions = {}): readonly AnyProcess[] {
   const own = [flowProcess, stepProcess(options), commandProcess] as readonly unknown[] as readonly AnyProcess[];
   return [...own, ...savedFlows.processes, ...registeredSteps.processes] as readonly AnyProcess[];
@@ -68,7 +68,7 @@ type Commands = ReturnType<typeof commands>;
 type Library = ReturnType<typeof library>;
 
 /**
- * Gives the calls about flows. The flows run on workers that have {@link flowProcesses}.
+ * Gives the methods that start, read and change flows. A worker must have `flowWorkflows()`.
  * ```ts
  * const id = await flows(client).execute(trip, { from: "BER" }, { id: "17" });
  * ```

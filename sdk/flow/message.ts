@@ -12,7 +12,7 @@ import type { WrittenError } from "../../protocol/run.js";
 /** Names and values that go along with a message, for example a trace ID. */
 export type Header = Readonly<Record<string, string>>;
 
-/** A JSON text. Immutable. */
+/** An immutable JSON text: the body of a message in a flow. */
 export class RawMessage {
   readonly text: string;
 
@@ -109,7 +109,7 @@ export function inputText({ request, responses, response, ...rest }: StepInputDa
   return `${JSON.stringify(rest).slice(0, -1)},${members.join(",")}}`;
 }
 
-/** Makes an answer that has a header. Return it from an endpoint. */
+/** Adds a header to the response of a step of a flow. Return its result from the endpoint. */
 export function withHeader(header: Header, body: unknown): { readonly [name: string]: Json } {
   return { slct: mark, header: { ...header }, body: JSON.stringify(body ?? null) };
 }

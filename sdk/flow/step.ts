@@ -101,7 +101,7 @@ export function readSaved(steps: readonly Json[]): Flow["steps"] {
   return steps.map((one) => (typeof one === "string" ? one : readStep(one)));
 }
 
-/** One line about a step: `hotel (pending): activity://hotels/book, after flight, or else motel` */
+/** Describes a step of a flow in one line: `hotel (pending): activity://hotels/book, after flight, or else motel`. */
 export function stepText({ id, endpoint, requires, fallback }: FlowStep, status: string): string {
   const after = requires.length > 0 ? `, after ${requires.join(" and ")}` : "";
   return `${id} (${status}): ${endpoint.uri}${after}${fallback === undefined ? "" : `, or else ${fallback}`}`;

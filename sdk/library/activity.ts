@@ -21,26 +21,32 @@ import { taskVersion, type TaskInput } from "../../protocol/run.js";
 
 /** Limits of an activity. Times and retries are sent with each task, so the caller's apply. */
 export interface ActivityOptions<Output, Input = never> extends Limits<Input> {
-  /** Default for the `priority` of its calls. */
+  /** The priority of a task, unless its call gives another one. Default 0. */
   readonly priority?: number;
-  /** What a task keeps after its end, as for processes. The definition that the worker has counts. */
+  /** What a task keeps after its end, as for a workflow. The definition that the worker has counts. */
   readonly keep?: "timeline" | "result";
-  /** Default: as for steps. */
+  /** The number of attempts and the backoff, as for a step. */
   readonly retry?: RetryPolicy;
-  /** Time for one attempt, and after {@link ActivityContext.pending} also for the completion from outside. */
+  /**
+   * The time for one attempt, from when a worker takes the task. After `a.pending()` it also limits the completion from
+   * outside. Default: no limit.
+   */
   readonly timeout?: Duration;
   /**
-   * Time from the call to the result, with all attempts and the wait for a worker. Then the call throws the Failure
-   * `timeout`, and the task is cancelled. It holds for `p.call`.
+   * The time from `p.call` to the result, including the wait for a worker and all attempts. Then the call throws the
+   * Failure `timeout`, and the task is cancelled. Default: no limit.
    */
   readonly within?: Duration;
-  /** The longest time without a heartbeat. After {@link ActivityContext.pending} use `client.heartbeat`. */
+  /**
+   * The longest time between two heartbeats of an attempt. After `a.pending()`, send them with `client.heartbeat`.
+   * Default: no limit.
+   */
   readonly heartbeat?: Duration;
   /** The schema of the input, as for {@link accepts}. A task with a wrong one fails with `invalid_value`. */
   readonly accepts?: StandardSchema;
   /**
-   * The schema of the result. The function returns its output; with a wrong one it is tried again. A completion from outside
-   * gives its input; a wrong one ends the activity with the Failure `invalid_value`.
+   * The schema of the result. The function must return its output, or the attempt fails and is retried. A completion
+   * from outside gives its input, and a wrong one fails the activity with `invalid_value`.
    */
   readonly result?: StandardSchema<unknown, Output>;
 }
@@ -55,9 +61,9 @@ export interface Activity<Input, Output> extends ProcessRef<Input, Output> {
 
 /** The second argument of the function of an activity. */
 export interface ActivityContext extends StepContext {
-  /** For `client.resolve`, `client.reject` and `client.heartbeat`, to complete the activity from outside. */
+  /** Identifies this activity for `client.resolve`, `client.reject` and `client.heartbeat`. */
   readonly token: string;
-  /** Return its value from the function to complete the activity later, by the `token`. */
+  /** Return its result from the function to complete the activity later, by its `token`. */
   pending(): Pending;
 }
 
@@ -87,8 +93,8 @@ type End = { readonly value?: Json } | { readonly pending: true };
 const endless = Number.MAX_SAFE_INTEGER;
 
 /**
- * Names a task for the workers of a queue, with the types of its input and result. Processes call it, and {@link
- * implement} gives it a function.
+ * Names a task for the workers of a queue, with the types of its input and result. Workflows call it with `p.call`, and
+ * {@link implement} gives it a function.
  * ```ts
  * const charge = activity<{ amount: number }, string>("bank", "charge", { timeout: "1m", heartbeat: "10s" });
  * const receipt = await p.call(charge, { amount: 30 });

@@ -6,14 +6,13 @@ import type { Duration } from "../values/duration.js";
 import { process, type ProcessDefinition } from "../process/definition.js";
 
 /**
- * A process that regularly deletes unused channels of ended processes, see `client.collect`. Its input is the list of
- * their names.
+ * Makes a workflow that calls `client.collect` regularly. Its input is a list of names of workflows. The option `every`
+ * is the time between two rounds, by default one day.
  * ```ts
  * const collecting = collector(client);
  * worker({ processes: [order, collecting], client });
  * await client.start(collecting, ["order"], { id: "orders" });
  * ```
- * @param every pause between two rounds; default one day
  */
 export function collector(
   client: Pick<Client, "collect">,

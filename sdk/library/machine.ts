@@ -93,14 +93,14 @@ export function goto<Data, Name extends string = string>(state: Name, data: Data
   return { goto: state, data };
 }
 
-/** Ends a machine. `output` is the result of the process. */
+/** Ends a machine. `output` is the result of the run. */
 export function end<Output>(output: Output): { readonly end: Output } {
   return { end: output };
 }
 
 // Of `wait`, `act` and `machine`, the first signature is for States. The second one infers the names of the states.
 
-/** A state that waits for one of several cases. */
+/** Makes a state of a machine that waits for one of several cases. */
 export function wait<Data, Output, C extends Cases, To = never>(
   state: Waiting<Data, Output, C, NoInfer<To>>,
 ): MachineState<Data, Output, To>;
@@ -114,7 +114,7 @@ export function wait<Data, Output, C extends Cases>(state: Waiting<Data, Output,
   };
 }
 
-/** A state that runs a step. */
+/** Makes a state of a machine that executes a step. */
 export function act<Data, Output, T, To = never, C extends Cases = Cases>(
   state: Acting<Data, Output, T, NoInfer<To>, C>,
 ): MachineState<Data, Output, To>;
@@ -147,8 +147,8 @@ function shown<T>(state: string, { vars }: LoopContext, event: Promise<T>): Prom
 }
 
 /**
- * Defines a process as a state machine. Each state waits for one select, or runs one step. `p.vars.state` is the name of
- * the state, unless a transition has set a variable of that name.
+ * Defines a workflow as a state machine. Each state waits for one select, or executes one step. `p.vars.state` is the
+ * name of the current state, unless a transition has set a variable of that name.
  * ```ts
  * const door = machine<string, States<{ closed: { name: string } }>, string>("door", { version: 1 }, {
  *   start: (name) => goto("closed", { name }),

@@ -26,8 +26,11 @@ import { wrapping } from "../process/wrapping.js";
 
 /** The `p` of a handler, with the key and the state of the object. */
 export interface ObjectContext<State> extends ProcessContext {
+  /** The key of this object. */
   readonly key: string;
-  /** JSON and dates. Change or replace it. If the handler throws, its changes are dropped. */
+  /**
+   * The state of the object: JSON and dates. Change or replace it. If the handler throws, its changes are rolled back.
+   */
   state: State;
 }
 
@@ -50,9 +53,9 @@ export interface ObjectDefinition<H> {
 
 /** The version of an object, and how to take over the state of earlier ones. */
 export interface ObjectOptions<State> {
-  /** Change it when a handler does something else than before. Existing keys take the new code after their message. */
+  /** Raise it when you change a handler. Existing keys switch to the new code between two messages. */
   readonly version: number | string;
-  /** Turns the state of an earlier version into one of this version. Default: the same. */
+  /** Converts the state of an earlier version. Default: the state stays as it is. */
   readonly migrate?: (old: { readonly version: string; readonly state: Json }) => State;
 }
 
@@ -90,7 +93,15 @@ interface Delivered extends Partial<StoredInput> {
 export function object<State, H extends { readonly [name: string]: ObjectHandler<State> }>(
   name: string,
   settings: ObjectOptions<State>,
-  { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
+  {
+    initial,
+    handlers,
+  }: {
+    /** Gives the first state of a new key. */
+    readonly initial: (key: string) => State;
+    /** The functions that handle messages. Each gets the context `o` and the input. */
+    readonly handlers: H;
+  },
 ): ObjectDefinition<H> {
   checkProcessName(name);
   const { version: given, migrate } = settings;

@@ -25,7 +25,7 @@ export interface ServiceDefinition<H> {
 }
 
 /**
- * Defines stateless handlers. Each is a process called `service.handler`.
+ * Defines a group of stateless handlers. Each is a workflow with the name `service.handler`.
  * ```ts
  * const mail = service("mail", { version: 1 }, {
  *   welcome: async (p, address: string) => p.step("send", () => send(address)),

@@ -22,21 +22,27 @@ import type { Sender, StoredTarget, Target } from "./window-runs.js";
 
 /** When the window of a {@link debounce} ends. */
 export interface DebounceOptions {
-  /** The time without a new event. */
+  /** The window ends after this time without an event. */
   readonly quiet: Duration;
-  /** The time since its first event, although events keep coming. Default: no limit. */
+  /** The window ends this long after its first event, even if events keep coming. Default: no limit. */
   readonly maxWait?: Duration;
 }
 
 /** When the window of a {@link batch} ends: at the first of these limits. */
 export interface BatchOptions {
-  /** The number of its events, at most 10,000. */
+  /** The window ends with this many events: 1 to 10,000. */
   readonly maxSize: number;
-  /** The time since its first event. */
+  /** The window ends this long after its first event. */
   readonly maxWait: Duration;
-  /** The time without a new event. With it, a batch is a debounce that keeps all events. Default: no limit. */
+  /**
+   * The window ends after this time without an event. With it, a batch is a debounce that keeps all events. Default: no
+   * limit.
+   */
   readonly quiet?: Duration;
-  /** The size of its events as JSON: default 256 KiB, at most 1 MiB. A larger event gets a window of its own. */
+  /**
+   * The window ends before its events exceed this size as JSON, or 20,000 JSON values. A larger event gets a window of
+   * its own. Default 256 KiB, at most 1 MiB.
+   */
   readonly maxBytes?: number;
 }
 
@@ -111,13 +117,14 @@ const batchKinds: KindsOf<BatchOptions> = {
 };
 
 /**
- * Starts `target`, a workflow or an activity, with the last event of a key when no further one has come for a while.
+ * Starts `target`, a workflow or an activity, with the last event of a key, when no further event has come for some
+ * time.
  * ```ts
  * const edits = debounce("edits", reindex, { quiet: "5s", maxWait: "1m" });
  * worker({ processes: [edits, reindex], client });
  * await edits.add(client, "doc-17", { id: "doc-17", text });
  * ```
- * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is fit for a process
+ * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is a valid name for a workflow
  */
 export function debounce<Event>(
   name: string,
@@ -129,13 +136,13 @@ export function debounce<Event>(
 }
 
 /**
- * Starts `target`, a workflow or an activity, with a list of the events of a key, in their order.
+ * Collects the events of each key, and starts `target`, a workflow or an activity, with their list.
  * ```ts
  * const rows = batch("rows", insert, { maxSize: 100, maxWait: "5s" });
  * worker({ processes: [rows, insert], client });
  * await rows.add(client, "acme", row);
  * ```
- * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is fit for a process
+ * @throws SlctError `bad_request` for wrong options; `bad_id` unless `name` is a valid name for a workflow
  */
 export function batch<Event>(
   name: string,

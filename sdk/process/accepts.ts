@@ -22,9 +22,9 @@ export interface Accepting {
 }
 
 /**
- * Adds a schema for the input to a process, or to a handler of a service or object. The handler gets what the schema
- * makes of an input from {@link ingress}, `slct run start` or {@link external}; that must be JSON or dates. Other callers in code give
- * what the handler gets, and the worker checks it. In an object, write down the type of the context: `accepts(count, (o: ObjectContext<number>, n) => …)`.
+ * Adds a schema for the input to the function of a workflow, or to a handler of a service or an object. The function
+ * gets the output of the schema, which must be JSON or dates. In an object, write the type of the context:
+ * `accepts(count, (o: ObjectContext<number>, n) => …)`.
  * ```ts
  * const mail = service("mail", { version: 1 }, { welcome: accepts(address, async (p, { to }) => …) });
  * ```

@@ -99,46 +99,58 @@ export interface Child<T> {
 
 /** Options of a process that another one starts. */
 export interface SpawnOptions extends RunOptions {
-  /** The process' key. If a process with this key exists, it is not started again. Default: a new key for each call. */
+  /** The key of the child. If a run with this key exists, it is not started again. Default: a new key for each call. */
   readonly id?: string;
-  /** Those of an earlier child. The steps of this one get the same idempotency keys, so that others see a repetition. */
+  /** The `keys` of an earlier child. The steps of this child then get the same idempotency keys. */
   readonly keys?: string;
 }
 
 /** When a failed attempt is repeated. The pauses grow from `first` by `factor` up to `max`. */
 export interface RetryPolicy {
-  /** The most attempts, with the first one; default 10. */
+  /** The most attempts, including the first one. It may be `Infinity`. Default 10. */
   readonly attempts?: number;
-  /** Pause after the first attempt; default 1 s. */
+  /** The backoff after the first attempt. Jitter shortens each backoff by up to 20 %. Default 1 s. */
   readonly first?: Duration;
-  /** Longest pause; default 1 min. */
+  /** The longest backoff. Default 1 min. */
   readonly max?: Duration;
-  /** Factor between two pauses; default 2. */
+  /** Each backoff is this many times as long as the one before. Default 2. */
   readonly factor?: number;
-  /** Errors that are not retried: a list of values of their `code`, or a test. A {@link Failure} is never retried. */
+  /**
+   * The errors that are not retried: a list of values of their `code`, or a function that tests an error. A
+   * {@link Failure} is never retried.
+   */
   readonly never?: readonly string[] | ((error: unknown) => boolean);
 }
 
 /** Retries and limits of a step. */
 export interface StepOptions {
+  /** The number of attempts and the backoff between them. */
   readonly retry?: RetryPolicy;
-  /** Time for one attempt. After it the attempt has failed, and its `signal` aborts. */
+  /** The time for one attempt. Then the attempt fails, and its `signal` aborts. Default: no limit. */
   readonly timeout?: Duration;
-  /** The longest time between two calls of {@link StepContext.heartbeat}. After it the attempt has failed. */
+  /** The longest time between two calls of `step.heartbeat`. Then the attempt fails. Default: no limit. */
   readonly heartbeat?: Duration;
 }
 
 /** The options of `p.step`. */
 export interface NotedStepOptions<T> extends StepOptions {
-  /** Says how the timeline shows the result. It runs when the step has returned, and must not be async. If it throws, the worker warns and stores no notes. */
+  /**
+   * Says how the timeline shows the result. It must not be async. If it throws, the worker warns and stores no notes.
+   */
   readonly notes?: (result: T) => StepNotes;
 }
 
 /** Limits of a part of a process. */
 export interface ScopeOptions {
-  /** Time for the part. After it, its open waits throw, its steps are aborted, and it can still clean up. */
+  /**
+   * The time for the scope. Then its open waits throw the Failure `timeout` and its steps are aborted. It can still
+   * clean up. Default: no limit.
+   */
   readonly timeout?: Duration;
-  /** `ignore`: the part goes on to its end if the process is cancelled or fails. The code behind it is told then. */
+  /**
+   * With `ignore`, the scope continues to its end if the run is cancelled or fails. The code after it then gets the
+   * error.
+   */
   readonly cancel?: "ignore";
 }
 
@@ -155,32 +167,34 @@ export interface StepContext {
    * recognize a repeated request.
    */
   readonly idempotencyKey: string;
-  /** Number of this attempt, from 1. */
+  /** The number of this attempt, from 1. */
   readonly attempt: number;
-  /** Aborts when the process is cancelled, the attempt exceeds a limit, or the worker loses the lock of the process. */
+  /** Aborts when the run is cancelled, the attempt times out, or the worker loses the lease of the run. */
   readonly signal: web.AbortSignal;
-  /** Reports that the attempt still runs. The next attempt gets `details` as {@link lastDetails}, on any worker. */
+  /**
+   * Reports that the attempt still makes progress. The next attempt gets `details` as {@link lastDetails}, on any
+   * worker. Call it as often as you like: the worker sends one a second.
+   */
   heartbeat(details?: Json): void;
   /** The `details` of the last heartbeat of the previous attempt. */
   readonly lastDetails: Json | undefined;
-  /**
-   * Sets the pause before the next attempt, in case this one fails and is retried. It replaces the pause of the policy.
-   */
+  /** Sets the backoff before the next attempt, in place of that of `retry`. Call it before the step throws. */
   retryAfter(pause: Duration): void;
-  /** As {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
+  /** Like {@link retryAfter}, for a point in time: unix ms, a date, or RFC 3339. */
   retryAt(time: number | string | Date): void;
   /**
-   * As {@link retryAfter}, and no other run passes the limits of this one for that time: at most a day.
+   * Like {@link retryAfter}. It also lets no other run pass the limits of this run for that time, which is at most a
+   * day.
    * @param limit the name of the only limit to hold
    */
   holdQueue(pause: Duration, limit?: string): void;
   /**
-   * Appends a value to a stream of the process, for `client.subscribe`. Resolves when it is stored, or the worker has lost the
-   * process. Values that are not awaited are collected for 50 ms, and stored at the latest with the result of the step.
-   * @throws SlctError `too_large` if too much is not stored yet
+   * Appends a value to a stream of the run, for `client.subscribe`. It resolves when the value is stored, or when the
+   * worker has lost the run. Values that you do not await are collected for 50 ms.
+   * @throws SlctError `too_large` if too many values wait to be stored
    */
   readonly publish: <T = Json>(stream: Topic<T, unknown>, value: T, options?: PublishOptions) => Promise<void>;
-  /** Those of the process. */
+  /** The headers of the run. */
   readonly headers: Readonly<ProcessHeaders>;
   /** Writes to the `logger` of the worker, in every attempt. */
   readonly log: Log;
@@ -188,16 +202,19 @@ export interface StepContext {
 
 /** Identity of a process. */
 export interface ProcessInfo {
-  /** ID of its state: `name/key`. */
+  /** The ID of the run: `name/key`. */
   readonly id: string;
+  /** The name of the workflow. */
   readonly name: string;
+  /** The key of the run, such as `17` in `order/17`. */
   readonly key: string;
+  /** The version of the workflow. */
   readonly version: string;
-  /** Log time of its start, unix ms. */
+  /** The time of its start, in unix ms. */
   readonly startedAt: number;
   /**
-   * How many workers have taken the process since it was last put back, with this one. A replay may give another
-   * number, so do not branch on it.
+   * The number of task deliveries since the last commit, including this one. A replay may give another number, so do
+   * not branch on it.
    */
   readonly attempt: number;
 }
@@ -222,17 +239,22 @@ export interface LoopContext extends ProcessContext {
  */
 export interface ProcessContext {
   /**
-   * Waits until one of the cases fires; the others are withdrawn, steps and threads among them aborted. Of several ready
-   * ones, `choice` takes a random one (default) or the first.
+   * Waits until one of the cases fires. The other cases are withdrawn, and steps and branches among them are aborted.
    */
-  select<C extends Cases>(cases: C, options?: { readonly choice?: "random" | "order" }): Promise<Selected<C>>;
+  select<C extends Cases>(
+    cases: C,
+    options?: {
+      /** Which case fires if several are ready: a `random` one (default), or the first in `order`. */
+      readonly choice?: "random" | "order";
+    },
+  ): Promise<Selected<C>>;
   /** Receives a value. @throws SlctError when awaited: `closed` if the channel is closed and empty, `invalid_value` */
   recv<T = Json, End = Json | undefined>(chan: ChannelLike<never, T, End>, options?: CaseOptions): Receiving<T, End>;
   /** Sends a value. @throws SlctError when awaited: `closed`, `invalid_value` */
   send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options?: CaseOptions): Sending;
-  /** Takes the next message that was told to this process under `name`, also long before. */
+  /** Receives the next signal with this name, even if it came long before. */
   inbox<T = Json>(name: Topic<never, T>): Incoming<T>;
-  /** Stores a message in an inbox of another process. Waits only if that is full. @throws SlctError `ended` */
+  /** Sends a signal to another run. It waits only if that inbox is full. @throws SlctError `ended` */
   tell<T = Json>(id: string, name: Topic<T, unknown>, value: T): Promise<void>;
   /**
    * Waits for a place at each of 1 to 16 limits, and gets all or none. The run holds the place until {@link free}, or until the
@@ -242,43 +264,45 @@ export interface ProcessContext {
    * ```
    */
   take(...needs: readonly (string | Need)[]): Taking;
-  /** Gives a place back. A rate still counts it for one period. A second call has no effect. */
+  /** Frees a place. A rate still counts it for one period. A second call has no effect. */
   free(place: Place): void;
   /** A timer that starts when it is awaited or selected. It starts again with every select. */
   after(duration: Duration): Timer;
-  /** A timer that starts now, for several selects: `duration` is the time for all of them. */
+  /** A timer that starts at this call. Use it for one deadline across several selects. */
   deadline(duration: Duration): Timer;
   /**
-   * A timer for `p.select` that loses to every case that fires before what follows from it is stored. So a run that
-   * returns on it ends only if the inboxes of that select are empty. It starts now.
+   * A timer for `p.select` that starts at this call. It loses to any case that fires before the next commit of the run.
+   * So a run that returns on it leaves no unread signals in the inboxes of that select.
    */
   idle(duration: Duration): Running<void>;
-  /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that is past. */
+  /** A timer for a point in time: unix ms, a date, or RFC 3339. It fires at once if that time has passed. */
   at(time: number | string | Date): Timer;
-  /** Pauses the process. Throws the {@link Failure} `cancelled` if the process is cancelled in the meantime. */
+  /** Waits for this time. @throws Failure `cancelled` if the run is cancelled meanwhile */
   sleep(duration: Duration): Promise<void>;
   /** Receives values until the channel is closed and empty. */
   range<T = Json>(chan: ChannelLike<never, T>): AsyncIterable<T>;
 
   /**
-   * Starts a thread: `run` runs at the same time as the rest of the process, with its own `p`. It ends with the
-   * process, or with the iteration of the loop in which it began.
+   * Starts a branch: `run` executes concurrently with the rest of the workflow, and must use the `p` that it gets. The
+   * branch ends with its run, scope or loop iteration.
    */
   go<T>(run: (p: ProcessContext) => PromiseLike<T>): Running<T>;
 
   /**
-   * Runs `body` as a part of the process, with its own `p`. Its threads and calls end with it. What it has spawned is
-   * cancelled unless `body` returns.
-   * @throws Failure `timeout` from the waits and steps of the part when its time is over
+   * Executes `body` with its own `p`, timeout and rule for cancellation. Its branches and calls end with it. The
+   * children that it has spawned are cancelled, unless `body` returns.
+   * @throws Failure `timeout` when its time is over
    */
   scope<T>(body: (p: ProcessContext) => PromiseLike<T>, options?: ScopeOptions): Running<T>;
 
   /**
-   * Runs `each` for all items, some at a time, and gives the results in the order of the items. `each` must use the `p` that it gets.
+   * Executes `each` for all items, some at a time, and gives the results in the order of the items. `each` must use the
+   * `p` that it gets.
    * ```ts
    * const sums = await p.map(rows, (row, p) => p.step("book", () => book(row)), { concurrency: 100 });
    * ```
-   * @throws Failure the first one of an item, after the other running items have stopped; RangeError for a wrong concurrency
+   * @throws the first Failure of an item, after the other running items have stopped; RangeError for a wrong
+   *   concurrency
    */
   map<T, R>(
     items: Iterable<T>,
@@ -287,9 +311,8 @@ export interface ProcessContext {
   ): Running<R[]>;
 
   /**
-   * Runs a function that may do anything, and stores its result, which must be JSON or dates. It runs at least once, and only
-   * after everything before it is stored. If it throws, it is retried as `options.retry` says, except for a {@link
-   * Failure}.
+   * Executes a function with side effects, and stores its result. The function executes at least once, and only after
+   * everything before it is stored. An error is retried as `options.retry` says, except for a {@link Failure}.
    */
   step<T>(
     name: string,
@@ -297,22 +320,22 @@ export interface ProcessContext {
     options?: NotedStepOptions<T>,
   ): Promise<T> & Running<T>;
 
-  /** Starts a process. It begins when this one is put back. */
+  /** Starts a child workflow or an activity, and does not wait for it. It begins with the next commit of this run. */
   spawn<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Child<Output>;
   spawn<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Child<Output>;
-  /** Starts a process and waits for its result. */
+  /** Starts a child workflow or an activity, and waits for its result. */
   call<Output>(process: ProcessRef<null, Output> | ProcessRef<undefined, Output>): Awaiting<Output>;
   call<Input, Output>(process: ProcessRef<Input, Output>, input: Input, options?: SpawnOptions): Awaiting<Output>;
   /** The handle of the run with this ID, such as `order/17`. It has no types. */
   run(id: string): OtherRun<Json, Untyped>;
   /** The handle of the run of `workflow` with this key. */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): OtherRun<Output, D>;
-  /** Waits for the result of any process, given the ID of its state. */
+  /** Waits for the result of the run with this ID. */
   result<T = Json>(id: string): Awaiting<T>;
-  /** Cancels another process. @throws SlctError `closed` if it was cancelled before */
+  /** Cancels another run, even one that starts later. @throws SlctError `closed` if it was cancelled before */
   cancel(id: string, reason?: Json): void;
 
-  /** Makes a channel with a name of its own. Others can use it once they know the name. */
+  /** Makes a private channel with a unique name. Other runs can use it if you give them that name. */
   chan<T = Json, End = Json | undefined>(buffer?: number): Channel<T, T, End>;
   chan<T>(buffer: number, schema: StandardSchema<unknown, T>): Channel<T>;
   /** Gives a channel a buffer for `buffer` values. @throws SlctError `exists` if it has another one; `closed` */
@@ -328,48 +351,51 @@ export interface ProcessContext {
   reject(promise: string, error: Error): void;
 
   /**
-   * Runs `body` until it returns `p.done(value)`. Only the returned value is kept from one iteration to the next, so
-   * the journal does not grow with the number of iterations. `body` must use the `p` that it gets.
+   * Executes `body` until it returns `p.done(value)`. Each iteration gets the value that the previous one has returned,
+   * the loop state. The journal of finished iterations is dropped. `body` must use the `p` that it gets.
    */
   loop<Carry, R = void>(
     carry: Carry,
     body: (carry: Carry, p: LoopContext) => PromiseLike<Carry | LoopDone<R>>,
   ): Promise<R>;
 
-  /** Log time of the last event that the process received, unix ms. It stands still while code runs. */
+  /** The time of the last event that the run has received, in unix ms. It does not advance while code executes. */
   now(): number;
-  /** A random number in [0, 1). */
+  /** A random number in [0, 1), which is the same in each replay. */
   random(): number;
-  /** A random UUID, version 4. */
+  /** A random UUID of version 4, which is the same in each replay. */
   uuid(): string;
 
   /**
-   * Marks a change that came with `version`. False only for a run of an earlier version that had passed such a call when
-   * `migrate` moved it. That run keeps the old way to its end, or to the end of its loop iteration.
+   * Marks a change that came with `version`. It is false only for a run of an earlier version that had already passed
+   * this point when `migrate` moved it. `slct run check` tells when you can delete the call.
    * ```ts
    * if (p.since(2)) await p.step("screen", screen);
    * ```
-   * `slct run check` tells when the call can be deleted.
-   * @param version that of the workflow, or a lower one. Any other pauses the run
+   * @param version that of the workflow, or a lower one. A higher one pauses the run
    */
   since(version: number | string): boolean;
 
-  /** A small object that the API and the console show. It is stored when the process is put back. */
+  /** The variables: a small JSON object that clients and the console can read. It is stored with each commit. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no interface is assignable to Json
   readonly vars: Record<string, any>;
-  /** Aborts when the process is cancelled. */
+  /** Aborts when the run is cancelled. */
   readonly signal: web.AbortSignal;
   /**
-   * Runs `undo` if the process fails or is cancelled, the last one first, after all threads have stopped. In a loop use
-   * the carry instead.
+   * Registers a compensation, which executes if the run fails or is cancelled. Compensations execute in reverse order,
+   * after all branches have stopped. It is refused in a loop.
    */
   defer(undo: () => PromiseLike<unknown>): void;
+  /** The identity of the run. */
   readonly info: ProcessInfo;
-  /** Those of its start, or in an object those of the message. They travel on with all that it starts and tells. */
+  /**
+   * The headers of the run's start, or in an object those of the message. The run passes them on to all that it starts
+   * and signals.
+   */
   readonly headers: Readonly<ProcessHeaders>;
   /**
-   * Writes to the `logger` of the worker, and not again when the code is replayed. Only what was written since the last
-   * put-back can come twice, after a crash or a pause.
+   * Writes to the `logger` of the worker, and stays silent during a replay. Only lines since the last commit can appear
+   * twice, after a crash or a pause.
    */
   readonly log: Log;
 }

@@ -12,15 +12,20 @@ import { processKinds } from "./options.js";
 
 /** The version of a process, how to take over earlier ones, and its limits. */
 export interface ProcessOptions<Input> extends Limits<Input>, Pick<ProcessRef<Input, unknown>, "timeout" | "priority"> {
-  /** Change it when the code waits for or does something else than before. A process that runs keeps its version. */
+  /**
+   * Raise it when you change the steps, waits or calls of the code. An open run keeps its version, unless a newer one
+   * has `migrate`.
+   */
   readonly version: number | string;
   /**
-   * Moves open runs of earlier versions to this one. The new code must ask for everything that their journals have, so mark
-   * each change with `p.since`. A function can also change their input and carry. An iteration of a loop that has only
-   * waited begins again, so it may wait for something else.
+   * Moves open runs of earlier versions to this one. The new code must fit their journals, so mark each change with
+   * `p.since`. A function can also convert the input and the loop state (`carry`). Default false.
    */
   readonly migrate?: boolean | ((old: MigrationValues<Json>) => Partial<MigrationValues<Input>>);
-  /** What a run keeps after its end. Default `timeline`: input, steps and times. With `result`, only a failed run keeps its steps. */
+  /**
+   * What a run keeps after its end. With `timeline` (default), it keeps its input, steps and times. With `result`, only
+   * a failed run keeps its input and steps.
+   */
   readonly keep?: "timeline" | "result";
 }
 

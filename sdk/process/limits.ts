@@ -12,28 +12,41 @@ import { limitOptionKinds } from "./options.js";
 
 /** A limit with options. */
 export interface Keyed<Input, Limit> {
+  /** The value: a number for `concurrency`, or a string such as `100/15m` for `rate`. */
   readonly limit: Limit;
-  /** Gives the key of an input. Each key has its own limit. A text here is the same as `name`. */
+  /**
+   * Gives the key of an input, as a string or a number. Each key has its own limit. A string in place of the function
+   * means the same as `name`.
+   */
   readonly key?: string | { of(input: Input): string | number }["of"];
-  /** In place of `key`: the field of the input that has the key. Starts and workers without this code can read it too. */
+  /**
+   * In place of `key`: the field of the input that has the key, such as `tenant`. Programs without your code can read
+   * it too.
+   */
   readonly keyField?: string;
-  /** All workflows and activities with this name share the limit. */
+  /**
+   * All workflows and activities that use this name share the limit. If their values differ in one worker, the lower
+   * one counts.
+   */
   readonly name?: string;
-  /** How much of the limit a run uses, such as its tokens. Default 1. */
+  /**
+   * How much of the limit a run uses, such as its tokens. It is rounded up, and at least 1. A run that is heavier than
+   * the limit starts alone. Default 1.
+   */
   readonly weight?: { of(input: Input): number }["of"];
-  /** In place of `weight`: the field of the input that has the weight. */
+  /** In place of `weight`: the field of the input that has the weight, such as `usage.tokens`. */
   readonly weightField?: string;
-  /** At a full limit a new run waits (default), is cancelled (`drop`), or cancels the oldest run (`replace`). */
+  /** At a full limit, a new run waits (default), is cancelled (`drop`), or cancels the oldest run (`replace`). */
   readonly full?: "wait" | "drop" | "replace";
-  /** For the rate of an activity: every attempt counts, not only the first one. */
+  /** For the rate of an activity: every attempt waits for the rate, not only the first one. Default false. */
   readonly attempts?: boolean;
 }
 
 /** When runs may begin. A run must pass all limits of a list. The values of the highest version count. */
 export interface Limits<Input> {
-  /** The most runs between their start and their end. */
+  /** The most runs that have started and not ended, across all workers. Default: no limit. */
   readonly concurrency?: number | Keyed<Input, number> | readonly (number | Keyed<Input, number>)[];
-  /** The most starts in any period of this length: `2/s`, `100/15m`. */
+  /** The most starts in any period of this length, such as `2/s` or `100/15m`. Default: no limit. */
   readonly rate?: string | Keyed<Input, string> | readonly (string | Keyed<Input, string>)[];
 }
 

@@ -44,9 +44,9 @@ export type LabelNames<Vars> = {
 
 /** The options of {@link workflow}. */
 export interface WorkflowOptions<Input, S extends Signals, R extends Requests, Vars> extends ProcessOptions<Input> {
-  /** What `run.tell` can send and `p.inbox` takes. */
+  /** A schema for each signal that `run.tell` sends and `p.inbox` receives. */
   readonly signals?: S;
-  /** What `run.ask` can send and `p.request` takes. */
+  /** The schemas `input` and `output` for each request that `run.ask` sends and `p.request` receives. */
   readonly requests?: R;
   /** The type of `p.vars`. Only the compiler checks it. */
   readonly vars?: StandardSchema<unknown, Vars>;

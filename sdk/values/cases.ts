@@ -92,8 +92,9 @@ export function send<T = Json>(chan: ChannelLike<T, unknown>, value: T, options:
 }
 
 /**
- * A case that fires when `duration` has passed since the select began, by the clock of the log. It never fires early.
- * @throws RangeError when `duration` is not a duration
+ * A case that fires when `duration` has passed since the select began, by the clock of the cluster. It never fires
+ * early.
+ * @throws RangeError for an invalid duration
  */
 export function after(duration: Duration): Case<Fired> {
   const ms = durationMs(duration);
@@ -104,13 +105,13 @@ export function after(duration: Duration): Case<Fired> {
   };
 }
 
-/** A case that fires at a time: unix ms, a date, or RFC 3339. @throws RangeError for what is no time */
+/** A case that fires at a time: unix ms, a date, or RFC 3339. @throws RangeError for an invalid time */
 export function at(time: number | string | Date): Case<Fired> {
   const At = instant(time);
   return { body: () => ({ Op: 3, At }), label: labelOfCase({ Op: 3 }), read: readFired };
 }
 
-/** Go's `default`: fires at once if no other case is ready. */
+/** A case that fires at once if no other case is ready, like `default` in Go. */
 export function otherwise(): Case<Fired> {
   return { body: () => ({ Op: 4 }), label: labelOfCase({ Op: 4 }), read: readFired };
 }

@@ -105,7 +105,7 @@ export function encrypted(key: Uint8Array, keyName = "1"): Codec {
   };
 }
 
-/** A codec from a library that packs values into bytes: `packed("msgpack", msgpackr)`. */
+/** Makes a codec of a library with `pack` and `unpack`: `packed("msgpack", msgpackr)`. */
 export function packed(
   name: string,
   library: { readonly pack: (value: unknown) => Uint8Array; readonly unpack: (bytes: Uint8Array) => unknown },

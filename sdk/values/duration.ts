@@ -7,8 +7,8 @@ import { parseDuration } from "../../protocol/duration.js";
 export type Duration = number | string;
 
 /**
- * A duration in whole milliseconds.
- * @throws RangeError for what is negative, endless or no duration
+ * Converts a duration to whole milliseconds.
+ * @throws RangeError for a duration that is negative, infinite or invalid
  */
 export function durationMs(duration: Duration): number {
   const ms = typeof duration === "number" ? duration : (parseDuration(duration) ?? NaN);

@@ -9,7 +9,7 @@ import { detailsOf, Excerpt, wellFormed } from "./excerpt.js";
 import type { Fields, WrittenError } from "../../protocol/run.js";
 import { causesMax, titleOf, traceIn, withBoundedTrace, type Trace } from "../../protocol/trace.js";
 
-/** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/sdk/errors-and-limits.md). */
+/** Codes of the service (docs/api/errors.md), followed by those of the SDK (docs/reference/errors.md). */
 export type SlctErrorCode =
   | ProblemOut["code"]
   /** No endpoint answered before the deadline. A change may have been applied all the same. */
@@ -30,10 +30,11 @@ export type SlctErrorCode =
 /** A problem that the service or the SDK reports. Branch on `code`, never on `message`. */
 export class SlctError extends Error {
   override readonly name = "SlctError";
+  /** Says what has happened. It is stable, while `message` may change. */
   readonly code: SlctErrorCode;
-  /** The HTTP status of the answer, if there was one. */
+  /** The HTTP status of the response, if there was one. */
   readonly status: number | undefined;
-  /** Further members of the problem document, named as in the API: `reason`, `Version`, `Selects`, `Result`… */
+  /** The other fields of the error response, with their names in the API, such as `reason` and `Version`. */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(
@@ -50,7 +51,7 @@ export class SlctError extends Error {
 
 joinCopies(SlctError, "SlctError");
 
-/** Whether `error` is a {@link SlctError}, and has one of `codes` if any are given. */
+/** Whether `error` is a {@link SlctError}. With `codes`, it must also have one of them. */
 export function isSlctError(error: unknown, ...codes: readonly SlctErrorCode[]): error is SlctError {
   return error instanceof SlctError && (codes.length === 0 || codes.includes(error.code));
 }
@@ -85,23 +86,27 @@ export interface FailureOptions {
 }
 
 /**
- * An outcome that a retry would not change. A step that throws it is not retried. A process that throws it ends with
- * it.
- * `code` is your own. The SDK uses `cancelled` in a cancelled process, and `timeout` for a step that took too long.
+ * An error that a retry would not change. A step that throws it is not retried, and a run that throws it fails. Give it
+ * your own code: `new Failure("card declined", { code: "declined", details })`.
  */
 export class Failure extends Error {
   override readonly name = "Failure";
+  /** Your own code, or one of the SDK. Default `failed`. */
   readonly code: string;
+  /** Any JSON that describes the failure. Callers of the run get it too. */
   readonly details: Json | undefined;
-  /** What a step threw may have fields, such as `status` or `errors`. They are kept here, in short. */
+  /**
+   * The other fields of the error that a step has thrown, such as `status`, or `errors` of an `AggregateError`. They
+   * have at most 4,096 characters and no objects, because an object can hold a request with its secrets.
+   */
   readonly fields?: Fields;
-  /** The effect may have happened all the same: time, connection or worker were lost, or a bug came after it. */
+  /** The step may have had its effect anyway. This is true after every error, except a Failure at the first attempt. */
   readonly maybeDone?: true;
-  /** Of the error of a step or of another run: the class of what was thrown there, such as `TypeError`. */
+  /** For the error of a step or of another run: the class of what was thrown there, such as `TypeError`. */
   declare readonly className?: string;
   /**
-   * Where that was thrown: the frames of your code, the innermost first. `stack` has them too. `className` and `frames` are not
-   * enumerable, so JSON leaves them out.
+   * The stack frames of your code where it was thrown, the innermost first. `stack` has them too. `JSON.stringify`
+   * leaves out `className` and `frames`.
    */
   declare readonly frames?: readonly string[];
 

@@ -23,8 +23,9 @@ export interface ProcessRef<Input, Output> {
   readonly task?: true;
   /** How long a call waits for the result. Then the process is cancelled. */
   readonly within?: Duration;
-  /** Defaults for the options of its start. */
+  /** The time for a whole run, unless its start gives another one. Default: no limit. */
   readonly timeout?: Duration;
+  /** The priority of a run, unless its start gives another one. Default 0. */
   readonly priority?: number;
   /** Never set. It carries the types. */
   readonly "~types"?: { readonly input: (input: Input) => void; readonly output: Output };

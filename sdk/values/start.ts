@@ -26,15 +26,21 @@ import { texts, time, timeLimit, whole, type KindsOf } from "./options.js";
 
 /** Options of `client.start`, `p.spawn` and `p.call`. */
 export interface RunOptions {
-  /** When the process starts: unix ms, a date, or RFC 3339. Default: now. */
+  /** When the run starts: unix ms, a date, or RFC 3339. Default: at once. */
   readonly startAt?: number | string | Date;
-  /** Time from the start to the end, with all waits. Then the process is interrupted with the Failure `timeout`. */
+  /**
+   * The time from the start to the end, including all waits. Then the run gets the Failure `timeout`. Default: that of
+   * the workflow.
+   */
   readonly timeout?: Duration;
-  /** To find it with `listStates`: at most 16. */
+  /** Up to 16 labels, by which `listRuns` finds the run. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** A whole number. Higher ones go first, at workers and at limits. Default 0. */
+  /**
+   * A whole number. Runs with a higher one go first, at busy workers and at limits. Default: that of the workflow, or
+   * 0.
+   */
   readonly priority?: number | undefined;
-  /** They travel to the steps of the process and to all that it starts. At most 8,192 characters. */
+  /** Strings that the run passes on to its steps and to all that it starts. At most 8,192 characters in all. */
   readonly headers?: Readonly<ProcessHeaders>;
 }
 
@@ -42,7 +48,7 @@ export interface RunOptions {
 export interface Started<Output = unknown> {
   /** ID of the process' state. */
   readonly id: string;
-  /** False if the process existed already. It keeps the input of the first start. */
+  /** False if the run existed already. It then keeps the input of its first start. */
   readonly created: boolean;
   /** Never set. It carries the type. */
   readonly "~output"?: Output;
@@ -91,8 +97,8 @@ interface Limited {
 }
 
 /**
- * The same process, activity or handler, for an input in the form that its schema takes, such as the body of a request. The
- * worker applies the schema, once.
+ * Marks a workflow, an activity or a handler for a caller that gives the input of its schema, such as the body of a
+ * request. The worker then applies the schema, once.
  * ```ts
  * await client.start(external(greet), { first_name: "Ada" });
  * ```

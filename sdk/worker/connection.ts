@@ -7,8 +7,12 @@ import { randomHex, workerHeader } from "../client/request.js";
 
 /** A `client`, or the `endpoints`, the `token` and the `namespace` to make one. */
 export interface Connection extends Partial<Pick<ClientOptions, "endpoints" | "token" | "namespace" | "clock">> {
+  /** A client, in place of `endpoints`, `token` and `namespace`. */
   readonly client?: Client;
-  /** Names this program in the history of states, at most 119 bytes. Default: its host and process ID. */
+  /**
+   * The name in `slct workers` and in the history of a run, at most 119 bytes. A worker that sends heartbeats adds `#`
+   * and a random part. Default: the host and the process ID.
+   */
   readonly name?: string;
 }
 

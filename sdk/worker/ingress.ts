@@ -22,13 +22,15 @@ export type Handlers = { readonly [handler: string]: ProcessRef<never, unknown> 
 
 /** The handlers that can be called over HTTP, and how long a request waits for its result. */
 export interface IngressOptions extends Connection {
+  /** The services whose handlers HTTP clients may call. */
   readonly services?: readonly { readonly name: string; readonly handlers: Handlers }[];
+  /** The objects whose handlers HTTP clients may call. */
   readonly objects?: readonly { readonly name: string; readonly of: (key: string) => Handlers }[];
   /** Prefix of all paths, such as `/api`. Default: none. */
   readonly path?: string;
   /** How long a request waits for its result, at most 45 s. A request can change it with `?wait=`. Default 30 s. */
   readonly wait?: Duration;
-  /** The URL that the service calls to run the processes. Default: a worker polls for them. */
+  /** The URL of a `serve` handler that executes the calls. Default: a worker polls for them. */
   readonly callback?: string;
 }
 
@@ -49,8 +51,8 @@ const bodyBytesMax = 4 * 1024 * 1024;
 const passing = ["unreachable", "timeout", "no_leader", "overloaded"] as const;
 
 /**
- * Makes a web handler that calls services and objects: `POST /mail/welcome` with an `Idempotency-Key` starts a call,
- * `GET /mail/welcome/<key>` reads its result. Errors are answered as `application/problem+json`, see docs/sdk/http.md.
+ * Makes the HTTP gateway, a web handler for services and objects. `POST /mail/welcome` with an `Idempotency-Key` starts
+ * a call, and `GET /mail/welcome/<key>` reads its result.
  * ```ts
  * http.createServer(nodeHandler(ingress({ services: [mail], objects: [account], endpoints }))).listen(3000);
  * ```

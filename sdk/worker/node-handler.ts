@@ -27,9 +27,8 @@ const readBefore =
 const bytesMax = 8 * 1024 * 1024;
 
 /**
- * Makes a web handler usable with `node:http` and express: `http.createServer(nodeHandler(serve({ … })))`,
- * `app.post("/slct", nodeHandler(…))`. Put it before any body parser: otherwise it answers 500 and says so. A body of more
- * than 8 MiB is answered with 413.
+ * Adapts a web handler for `node:http` and express: `app.post("/slct", nodeHandler(serve({ … })))`. Put it before any
+ * body parser, or it responds with 500. A body of more than 8 MiB gets 413.
  */
 export function nodeHandler(handler: Handler): (req: NodeRequest, res: NodeResponse) => void {
   let isWarned = false;

@@ -13,22 +13,26 @@ import type { RuntimeOptions } from "./runtime.js";
 
 /** Options of a worker. */
 export interface WorkerOptions extends RuntimeOptions, Connection {
-  /** The most processes that run at the same time. Waiting ones do not count. Default 100. */
+  /** The most runs that execute at the same time. Waiting runs do not count. Default 100. */
   readonly concurrency?: number;
   /**
-   * How long a process stays locked when its worker has crashed, is blocked or is cut off. Then another worker gets it.
-   * Default: 30 s, but only 3.5 s after the last pulse, or 2 s after a crash. A worker with a lease of its own sends no pulses.
+   * How long other workers wait before they take over the runs of a silent worker. With this option, the worker sends
+   * no heartbeats. Default: 30 s, which heartbeats shorten to a few seconds after a crash.
    */
   readonly lease?: Duration;
-  /** How long a put-back waits for the next result. 0: not at all. Default 1 s. */
+  /**
+   * How long the commit of a run waits for the run's next event. If that comes in time, the run usually continues on
+   * this worker. 0 turns this off. Default 1 s.
+   */
   readonly linger?: Duration;
   /**
-   * Steps that run longer than this are told at once when the process is cancelled or gets other results. Default 1 s.
+   * When a step has run for this time, the worker begins to watch its run. So the step notices a cancellation, or
+   * another case of its select. Default 1 s.
    */
   readonly newsAfter?: Duration;
-  /** Signals of the operating system that stop the worker, such as `["SIGTERM", "SIGINT"]`. Default: none. */
+  /** The signals of the operating system that stop the worker, such as `["SIGTERM", "SIGINT"]`. Default: none. */
   readonly stopOn?: readonly string[];
-  /** How long running processes may continue after a stop. Then they are given back. Default 10 s. */
+  /** How long runs may continue after a stop. Then the worker aborts their steps and releases them. Default 10 s. */
   readonly grace?: Duration;
 }
 

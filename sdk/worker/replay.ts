@@ -26,11 +26,11 @@ import { originOf } from "./opening.js";
 export interface ReplayOptions {
   /** The codec of the workers. Default: plain JSON. */
   readonly codec?: Codec | Codecs;
-  /** Reads the large values of the run. A run without any needs none. */
+  /** Reads the large values and the chat history of the run, if it has any. */
   readonly client?: Client;
-  /** How long the code may await something that is not an operation of `p`, ms. Default 2000. */
+  /** How long the code may await a promise that is not from `p`, in ms. Default 2,000. */
   readonly foreignMs?: number;
-  /** Those of the workers that use `p`, or change results. */
+  /** The interceptors of the workers, if they use `p` or change results. */
   readonly interceptors?: readonly Interceptor[];
 }
 
@@ -58,28 +58,29 @@ export interface Mismatch {
 
 /** Result of a replay. */
 export interface Replayed {
+  /** Each operation that the code has asked for, with its result and its line. The last ones are open. */
   readonly trace: readonly Traced[];
+  /** `p.vars` at the end of the replay. */
   readonly vars: { readonly [name: string]: Json };
   /**
    * Calls that a replay cannot repeat, such as `Date.now()`, and awaits of something that is not an operation of `p`.
    */
   readonly warnings: readonly string[];
-  /** How the process ended, if it has. */
+  /** How the run ends, if the stored results take the code to its end. */
   readonly outcome?: Completion;
-  /** Set if the code does not fit the journal. */
+  /** Where the code does not fit the journal, with both sides. */
   readonly mismatch?: Mismatch;
   /** Why the replay stopped early: `bug`, `journal_mismatch` or `not_durable`. */
   readonly error?: SlctError;
 }
 
 /**
- * Runs the code of a process with the journal of a saved state, without effects.
+ * Executes a workflow with the journal of a saved run. It executes no step, and stores nothing. Give it any version of
+ * the workflow, or a list, of which it takes the version of the run.
  * ```ts
  * const { mismatch, trace } = await replay(order, JSON.parse(await readFile("order-17.json", "utf8")));
  * ```
- * @param process any version, to try new code with an old journal. Of several, the one with the version of the state
- * @throws SlctError `bad_request` if the state belongs to another process, or the process has ended and its journal is
- * deleted
+ * @throws SlctError `bad_request` if the run belongs to another workflow, or has ended without keeping its journal
  */
 export async function replay(
   process: Runnable | readonly Runnable[],

@@ -24,30 +24,42 @@ import { Unread } from "./unread.js";
 
 /** Options of workers and of {@link serve}. */
 export interface RuntimeOptions {
-  /** The workflows that this program runs. */
+  /** The workflows that this program executes, in all their versions. */
   readonly workflows?: readonly Runnable[];
   /** The earlier name of `workflows`. */
   readonly processes?: readonly Runnable[];
-  /** Activities that this program runs. Their callers can be processes on any worker. */
+  /** The activities that this program executes: results of `implement`. */
   readonly activities?: readonly Implementation[];
-  /** Hooks around processes, steps and activities. */
+  /** Hooks around workflows, steps and activities. */
   readonly interceptors?: readonly Interceptor[];
-  /** The same as in the clients that start the processes. Default: plain JSON. */
+  /** The same codec as in the clients that start the runs. Default: plain JSON. */
   readonly codec?: Codec | Codecs;
-  /** For clocks, random numbers and network in process code outside of steps: `warn` (default), `throw`, `off`. */
+  /**
+   * What happens if workflow code reads a clock, makes random numbers or uses the network outside of a step. Default
+   * `warn`.
+   */
   readonly guard?: "warn" | "throw" | "off";
-  /** The most processes kept in memory while they wait. Others are restored from their journal. Default 1000. */
+  /** The most waiting runs that stay in memory. The others are replayed when they continue. Default 1,000. */
   readonly cached?: number;
-  /** How long process code may await other things than operations of `p`, ms. Default 2000. */
+  /** How long workflow code may await a promise that is not from `p`, in ms. Then the run is paused. Default 2,000. */
   readonly foreignMs?: number;
-  /** Gets a line for each failure, and what processes write with `p.log`. Default: `console`. */
+  /** Gets a line for each failure, and the lines of `p.log`. Default: `console`. */
   readonly logger?: Logger;
-  /** Gets the lines about failures as text. Without a `logger`, the console does not get them then. */
+  /**
+   * Gets the lines about failures as strings, without stacks. If you set it without a `logger`, they do not go to
+   * `console`.
+   */
   readonly warn?: (message: string) => void;
-  /** Where the metrics of the worker are read: a `Registry` of prom-client, or anything with `registerMetric`. */
+  /**
+   * Gets the metrics of the worker: a `Registry` of prom-client, or any object with `registerMetric`. Default: none.
+   */
   readonly metrics?: MetricsRegister;
+  /** The source of time and timers, for tests. Default: `systemClock`. */
   readonly clock?: Clock;
-  /** Called if the code of a process goes on by itself after it was put back. Default: `warn`. */
+  /**
+   * Called if workflow code continues by itself after its run was committed, for example after a timer that is not from
+   * `p`. It replaces the default handling of that error.
+   */
   readonly onLate?: (id: string, error: SlctError) => void;
 }
 

@@ -24,16 +24,25 @@ import type * as web from "../values/web.js";
 
 /** What to run for calls of the service, and which calls to accept. */
 export interface ServeOptions extends RuntimeOptions, Connection {
-  /** The service's callback secrets, `whsec_…`. While a secret is being changed, give both. Other calls are refused. */
+  /**
+   * The `--callback-secrets` of the nodes, `whsec_…`. A call without a valid signature gets 401. While you rotate a
+   * secret, give both.
+   */
   readonly secrets?: readonly string[];
-  /** Accepts calls without a signature. Only for a private network, or if something else checks them. */
+  /**
+   * Accepts calls without a signature. Use it only in a private network, or if something else checks the calls. Default
+   * false.
+   */
   readonly unsigned?: boolean;
   /**
-   * With endpoints: work that takes longer is answered with 202 and continues. Must be shorter than the service's
-   * timeout for calls. Default 8 s.
+   * With endpoints: if the work takes longer, the handler responds with 202 and continues. It must be shorter than the
+   * timeout of the nodes for callbacks. Default 8 s.
    */
   readonly respondWithin?: Duration;
-  /** Gets the work that continues after the answer, as `waitUntil` of edge platforms needs it. */
+  /**
+   * Gets the work that continues after a 202. On an edge platform, pass its `waitUntil`, so that it does not end this
+   * work.
+   */
   readonly waitUntil?: (work: Promise<void>) => void;
 }
 
@@ -58,8 +67,7 @@ const settings: Settings = {
 const bodyLengthMax = 8 * 1024 * 1024;
 
 /**
- * Makes a handler that runs processes when the service calls, instead of polling. With endpoints, results are stored
- * through the API; without, the answer has them.
+ * Makes a web handler that executes runs when the service calls it, for platforms that cannot poll.
  * @throws SlctError `bad_request` without secrets, unless `unsigned` is set
  */
 export function serve(options: ServeOptions): Handler {

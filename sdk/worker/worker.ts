@@ -10,19 +10,18 @@ import type { Runtime } from "./runtime.js";
 
 /** A running worker. Made by {@link worker}. */
 export interface Worker {
-  /** Number of processes that run now, without those whose put-back waits for the next result. */
+  /** The number of runs that execute now. */
   readonly running: number;
-  /** Takes no new work, and waits until running processes are put back or given back. */
+  /** Takes no new tasks, and resolves when all runs are committed or released. */
   stop(): Promise<void>;
   /** Resolves when the worker has stopped. */
   readonly stopped: Promise<void>;
 }
 
 /**
- * Starts a worker, which polls for its processes and runs them until it is stopped.
- * @throws TypeError without endpoints or a client
- * @throws SlctError `bad_request` if a process is given twice in the same version
- * @throws Error if an activity is given twice
+ * Starts a worker, which polls for runs and executes them until it is stopped.
+ * @throws TypeError without endpoints or a client; SlctError `bad_request` if a workflow is given twice in the same
+ *   version; Error if an activity is given twice
  */
 export function worker(options: WorkerOptions): Worker {
   const client = clientOf(options);

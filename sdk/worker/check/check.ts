@@ -21,20 +21,21 @@ import type { Usage } from "./usage.js";
 
 /** Options of {@link check}. */
 export interface CheckOptions extends ReplayOptions {
-  /** It needs only the right to read. */
+  /** A client of the cluster. It needs only the right to read. */
   readonly client: Client;
   /** All that the workers will have after the deployment: workflows in all their versions, objects and windows. */
   readonly workflows: readonly (Runnable | Implementation | { readonly processes: readonly Runnable[] })[];
   /** With them, open tasks of their queues are checked too. */
   readonly activities?: readonly Implementation[];
-  /** Only the runs of these workflows. Default: all, so that a workflow that was dropped is noticed. */
+  /** Checks only these workflows. Default: all, so that the check notices a workflow that you have dropped. */
   readonly types?: readonly string[];
-  /** Workflows that other workers run. */
+  /** Leaves out these workflows, because other workers execute them. */
   readonly ignore?: readonly string[];
   /** How many completed runs are replayed of each version that has open ones. Default 100. */
   readonly samples?: number;
   /** Called after each run. `total` is the number of open states when the check began. */
   readonly onProgress?: (progress: CheckCounts & { readonly total: number }) => void;
+  /** Aborts the check. */
   readonly signal?: web.AbortSignal;
 }
 
