@@ -34,6 +34,6 @@ test("each code of the SDK is explained", () => {
   const union = errors.slice(errors.indexOf("export type SlctErrorCode"), errors.indexOf("export class SlctError"));
   const codes = [...union.matchAll(/\| "(\w+)"/g)].map(([, code = ""]) => code);
   expect(codes).toContain("not_durable");
-  const explained = read("docs/sdk/errors-and-limits.md");
+  const explained = read("docs/reference/errors.md");
   expect(codes.filter((code) => !explained.includes(`| \`${code}\` |`))).toEqual([]);
 });

@@ -1,0 +1,69 @@
+/**
+ * docs/reference/client.md: `createClient`, the client, the handle of a run, and the other exports of `slct/client`.
+ */
+import type { Declarations, Described } from "./declarations.js";
+import { callOptionsTable, code, exportsTable, membersTable, optionsTable } from "./markdown.js";
+import { page, sectionsOf, without } from "./markdown.js";
+
+const module = "sdk/client.ts";
+
+const sections = {
+  "Start and read runs": "start startAndTell run result vars getRun getTimeline getValue listRuns subscribe",
+  "Signals, requests and promises": "tell ask resolve reject heartbeat",
+  "Stop and repair runs": "cancel terminate resumeRun retry previewRetry settle reset fork changeRuns",
+  Limits: "listLimits setLimit listDefinitions removeDefinition putLimit free",
+  Channels:
+    "select send recv makeChannel closeChannel getChannel listChannels channels deleteChannel deleteChannels collect",
+  Inspection:
+    "why listFindings listWorkers listQueues getHistory listTimers listWaits listWaiters listValues getTraffic " +
+    "listEvents events getToken",
+  States:
+    "getState hasState getJournal listStates states countStates putState patchState deleteState pauseState " +
+    "resumeState resumeStates poll takeLock extendLock unlockState pulse listLeases",
+  Cluster: "cluster health ready metrics openapi backup addMember moveMember removeMember transferLeadership",
+  Fields: "namespace clusterVersion index",
+};
+
+export function clientPage(declarations: Declarations): string {
+  const members = (type: string) => declarations.members(module, type);
+  const [client, handle] = [members("Client"), members("StartedRun")];
+  const [every, changes, reads] = [members("CallOptions"), members("MutationOptions"), members("ReadOptions")];
+  const common = [...every, ...without(changes, every), ...without(reads, every)];
+  return page(
+    "Client reference",
+    "the docstrings of `slct/client`",
+    'A `Duration` is a number of milliseconds, or a string such as `"500ms"`, `"1h30m"` or `"3 days"`. Methods that send a request return a promise of the value under "gives". ' +
+      "Types that end in `Out` are the responses of the [HTTP API](../api/reference.md). [Error codes](errors.md) explains what the calls throw.",
+    "## Options of `createClient`",
+    optionsTable(requiredFirst(members("ClientOptions"))),
+    "The option `retry` has these fields:",
+    optionsTable(members("RetryOptions")),
+    "## Options of most calls",
+    optionsTable(common),
+    `These calls take only the options that their section lists: ${namesWithout(client, "timeoutMs")}.`,
+    "## The handle of a run",
+    "`client.start` and `client.run` return the handle. Its methods have the types of the workflow.",
+    ...callsAndOptions("run", handle, common),
+    ...sectionsOf(client, sections).flatMap(([heading, calls]) => [
+      `## ${heading}`,
+      ...callsAndOptions("client", calls, common),
+    ]),
+    "## Exports",
+    exportsTable(declarations.values(module)),
+  );
+}
+
+function callsAndOptions(owner: string, calls: readonly Described[], common: readonly Described[]): string[] {
+  const hasOptions = calls.some((call) => without(call.options(), common).length > 0);
+  return [membersTable(owner, calls), ...(hasOptions ? [callOptionsTable(calls, common)] : [])];
+}
+
+function requiredFirst(options: readonly Described[]): Described[] {
+  return [...options].sort((a, b) => Number(a.isOptional) - Number(b.isOptional));
+}
+
+/** The calls that have options, but not this one. */
+function namesWithout(calls: readonly Described[], option: string): string {
+  const lacks = (options: readonly Described[]) => options.length > 0 && options.every(({ name }) => name !== option);
+  return [...new Set(calls.filter((call) => lacks(call.options())).map(({ name }) => code(name)))].join(", ");
+}

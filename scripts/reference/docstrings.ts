@@ -1,0 +1,27 @@
+/**
+ * Turns the docstring of a declaration into one line of Markdown, without its examples.
+ */
+import ts from "typescript";
+
+/** Empty if the declaration has no docstring. */
+export function docstringOf(declaration: ts.Node | undefined): string {
+  const comments = declaration ? ts.getJSDocCommentsAndTags(declaration).filter(ts.isJSDoc) : [];
+  const parts = comments.flatMap(({ comment, tags = [] }) => [textOf(comment), ...tags.map(tagText)]);
+  return oneLine(parts.join(" ").replace(/```[^]*?```/g, ""));
+}
+
+export function oneLine(text: string): string {
+  return text.replace(/\s+/g, " ").trim();
+}
+
+function textOf(comment: ts.JSDoc["comment"]): string {
+  return (ts.getTextOfJSDocComment(comment) ?? "").replace(/\{@link[\s*]+([^\s}]+)\s*\}/g, "`$1`");
+}
+
+function tagText(tag: ts.JSDocTag): string {
+  const text = textOf(tag.comment).replace(/\.?$/, ".");
+  if (ts.isJSDocParameterTag(tag)) return `\`${tag.name.getText()}\`: ${text}`;
+  // The table of errors says which class a code has.
+  if (ts.isJSDocThrowsTag(tag)) return `Throws ${text.replace(/SlctError (?=`)/g, "")}`;
+  return ts.isJSDocReturnTag(tag) ? `Returns ${text}` : "";
+}

@@ -1,0 +1,19 @@
+/**
+ * The generated reference of the SDK. test/sdk/examples/reference.test.ts compares it with docs/reference/, or writes it there.
+ */
+import { clientPage } from "./client-page.js";
+import { Declarations } from "./declarations.js";
+import { errorsPage } from "./errors-page.js";
+import { workerPage } from "./worker-page.js";
+import { workflowsPage } from "./workflows-page.js";
+
+/** The text of each page, by its path from `root`. */
+export function referencePages(root: string): Readonly<Record<string, string>> {
+  const declarations = new Declarations(root, ["sdk/client.ts", "sdk/sdk.ts"]);
+  return {
+    "docs/reference/client.md": clientPage(declarations),
+    "docs/reference/workflows.md": workflowsPage(declarations),
+    "docs/reference/worker.md": workerPage(declarations),
+    "docs/reference/errors.md": errorsPage(declarations),
+  };
+}
