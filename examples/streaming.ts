@@ -14,7 +14,7 @@ export const answer = workflow("answer", { version: 1 }, (p, topic: string) =>
   }),
 );
 
-/** Reads on after the values that the reader has, and drops those that a retry makes void. */
+/** Continues after the values that the reader has, and drops those that a retry has superseded. */
 async function read(client: Client, id: string, valid: Published<string>[] = []): Promise<Published<string>[]> {
   const last = valid.at(-1);
   for await (const next of client.subscribe(id, words, last && { from: last.offset + 1, run: last.run }))

@@ -1,5 +1,5 @@
 /**
- * The ten questions of docs/sdk/debugging.md, each answered by the command.
+ * The questions of docs/sdk/debugging.md, each answered by the command.
  */
 import { expect, test } from "vitest";
 import { activity, Failure, implement, process as durable } from "../../../sdk/sdk.js";
