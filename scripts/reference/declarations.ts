@@ -89,12 +89,13 @@ export class Declarations {
 
   /** @param required other overloads leave out the parameters after so many */
   #signature(call: ts.Signature, required = Infinity): Pick<Described, "parameters" | "type" | "options"> {
-    const { parameters } = call.getDeclaration();
+    const { parameters, type } = call.getDeclaration();
     const taken = parameters.filter((one) => optionsNames.test(nameOf(one)));
     const result = this.#checker.typeToString(call.getReturnType(), undefined, ts.TypeFormatFlags.NoTruncation);
     return {
       parameters: `(${parameters.map((one, at) => parameterText(one, at >= required)).join(", ")})`,
-      type: resultText(result),
+      // Web types are `any` without the library DOM, so the declared type says more.
+      type: resultText(result === "Promise<any>" && type ? type.getText() : result),
       options: () => taken.flatMap((one) => this.#membersOf(this.#checker.getTypeAtLocation(one))),
     };
   }

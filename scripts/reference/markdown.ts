@@ -34,7 +34,7 @@ export function membersTable(owner: string, members: readonly Described[]): stri
 }
 
 export function optionsTable(options: readonly Described[]): string {
-  const rows = current(options).map((one) => [optionName(one), code(one.type), textOf(one)]);
+  const rows = current(options).map((one) => [optionName(one), optionType(one), textOf(one)]);
   return table(["option", "type", "description"], rows);
 }
 
@@ -51,7 +51,7 @@ export function callOptionsTable(calls: readonly Described[], except: readonly D
   const cells = [...rows.values()].map(({ option, takers }) => [
     optionName(option),
     [...takers].join(", "),
-    code(option.type),
+    optionType(option),
     textOf(option),
   ]);
   return table(["option", "of", "type", "description"], cells);
@@ -86,6 +86,10 @@ function current(all: readonly Described[]): Described[] {
 
 function optionName({ name, isOptional }: Described): string {
   return isOptional ? code(name) : `${code(name)} (required)`;
+}
+
+function optionType({ parameters, type }: Described): string {
+  return code(parameters === "" ? type : "function");
 }
 
 function textOf({ name, text, declaration }: Described): string {
