@@ -21,7 +21,7 @@ export interface Described {
 }
 
 /** The parameters whose fields are options. */
-const optionsNames = /^(options|settings|filter|values|lease)$/;
+const optionsNames = /^(options|filter|values|lease)$/;
 /** The parameters whose names in the source would not help a reader. */
 const shownNames = new Map(Object.entries({ given: "options", process: "target" }));
 

@@ -93,15 +93,7 @@ interface Delivered extends Partial<StoredInput> {
 export function object<State, H extends { readonly [name: string]: ObjectHandler<State> }>(
   name: string,
   settings: ObjectOptions<State>,
-  {
-    initial,
-    handlers,
-  }: {
-    /** Gives the first state of a new key. */
-    readonly initial: (key: string) => State;
-    /** The functions that handle messages. Each gets the context `o` and the input. */
-    readonly handlers: H;
-  },
+  { initial, handlers }: { readonly initial: (key: string) => State; readonly handlers: H },
 ): ObjectDefinition<H> {
   checkProcessName(name);
   const { version: given, migrate } = settings;
