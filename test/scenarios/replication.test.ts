@@ -2,7 +2,7 @@
  * Rows of group N that depend on replication: requests during a change of leader, and the order on all replicas.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { problems } from "../../api/problem.js";
+import { problems } from "../../api/error-table.js";
 import type { Command } from "../../select/command.js";
 import type { Answer } from "../../select/outcome.js";
 import type { SelectSpec } from "../../select/types.js";
