@@ -1,5 +1,5 @@
 /**
- * `npm run soak`: all features at once, while nodes and workers are killed. Exit code 1 after a violation. See docs/chaos.md.
+ * `npm run soak`: all features at once, while nodes and workers are killed. Exit code 1 after a violation. See docs/internals/chaos.md.
  */
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { soak } from "../tools/soak/soak.js";
 import { numberFlag, parseFlags } from "./flags.js";
 
-const usage = `usage: npm run soak -- [--minutes M] [--rate R] [--kill-seconds S] [--python PATH] [--seed S] [--data DIR]
+const usage = `usage: npm run soak -- [--minutes M] [--rate R] [--kill-seconds S] [--python PATH] [--seed S] [--data DIR] [--store URL]
 
   --minutes M       duration of the load (60)
   --rate R          orders, chats and bursts that begin in a second (1)
@@ -16,6 +16,7 @@ const usage = `usage: npm run soak -- [--minutes M] [--rate R] [--kill-seconds S
   --python PATH     Python 3.11 or newer, with httpx (python3)
   --seed S          decides the pauses (random)
   --data DIR        a folder on a disk, for data and logs. They stay after a violation (bench-out)
+  --store URL       a bucket for the backup and the large values, which stay there (a folder in DIR)
 `;
 
 const { values: flags } = parseFlags(usage, {
@@ -26,6 +27,7 @@ const { values: flags } = parseFlags(usage, {
     python: { type: "string", default: "python3" },
     seed: { type: "string", default: String(randomInt(2 ** 31)) },
     data: { type: "string", default: "bench-out" },
+    store: { type: "string" },
   },
 });
 const options = {
@@ -45,7 +47,7 @@ if (spawnSync(flags.python, ["-c", "import sys, httpx; assert sys.version_info >
 mkdirSync(flags.data, { recursive: true });
 const dir = mkdtempSync(resolve(flags.data, "soak-"));
 options.print(`seed ${options.seed}, data and logs in ${dir}`);
-const report = await soak({ ...options, dir });
+const report = await soak({ ...options, dir, store: flags.store ?? `file:${resolve(dir, "store")}` });
 const isClean = report.violations.length === 0;
 if (isClean) rmSync(dir, { recursive: true });
 process.stdout.write(`${JSON.stringify(report, null, 2)}\n`, () => process.exit(isClean ? 0 : 1));

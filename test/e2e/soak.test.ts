@@ -1,4 +1,4 @@
-/** The short form of `npm run soak`: each story, and a kill of each kind of process. */
+/** The short form of `npm run soak`: each story, a kill of each kind of process, and the restore. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
@@ -20,7 +20,15 @@ test.runIf(needs("python3.11"))(
     const { violations, counts } = JSON.parse(stdout) as SoakReport;
     expect(violations).toEqual([]);
     expect(Object.keys(counts)).toEqual(
-      expect.arrayContaining(["agent", "python", "retry", "fork", "terminate", "kills of leader"]),
+      expect.arrayContaining([
+        "agent",
+        "python",
+        "retry",
+        "fork",
+        "terminate",
+        "kills of leader",
+        "order, across the restore",
+      ]),
     );
   },
 );

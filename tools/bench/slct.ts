@@ -45,6 +45,11 @@ export interface SlctOptions {
   readonly watchSteps?: boolean;
   /** For {@link SlctCluster.liveHeapsMiB}. */
   readonly watchHeap?: boolean;
+  /** Fills the data directory of a node before its first start. */
+  readonly prepare?: (
+    cluster: ClusterFile,
+    node: { readonly id: string; readonly dataDir: string },
+  ) => Promise<unknown>;
 }
 
 export class SlctCluster implements Subject<Connection> {
@@ -60,6 +65,7 @@ export class SlctCluster implements Subject<Connection> {
     const file = await openCluster(join(options.dir, "slct"), { nodes, port: await freeRun(nodes) });
     const cluster = new SlctCluster(options, file);
     try {
+      for (const { id } of file.members) await options.prepare?.(file, { id, dataDir: cluster.dataDir(id) });
       for (const { id } of file.members) cluster.start(id);
       for (const { id } of file.members) await cluster.untilReady(id);
       cluster.#assertDefaults();
@@ -75,6 +81,10 @@ export class SlctCluster implements Subject<Connection> {
     this.#cluster = cluster;
     // This listener runs first, so the nodes end before another listener removes their directory.
     process.prependOnceListener("exit", () => this.#nodes.forEach((node) => node.kill()));
+  }
+
+  get clusterId(): string {
+    return this.#cluster.clusterId;
   }
 
   get ids(): readonly string[] {

@@ -1,6 +1,11 @@
 /**
- * Runs the soak test: stories on three nodes and four workers, of which some are killed again and again. See docs/chaos.md.
+ * Runs the soak test: stories on three nodes and four workers, of which some are killed again and again. At the end all
+ * disks are lost, and open runs continue on a cluster that is restored from the backup. See docs/internals/chaos.md.
  */
+import { randomBytes } from "node:crypto";
+import { EventEmitter, once } from "node:events";
+import { renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { createClient } from "../../sdk/client.js";
 import { schedules } from "../../sdk/schedules.js";
@@ -9,12 +14,16 @@ import { diskBytes, usageOf } from "../bench/load/usage.js";
 import { SlctCluster } from "../bench/slct.js";
 import { judge } from "../chaos/checks/convergence.js";
 import { Random } from "../random.js";
+import { chatStories } from "./chats.js";
 import { checkConcurrency, checkRate, checkSteps, endStep, firstAttempts } from "./checks.js";
+import { checkDeployment, exportedRuns, exportRuns, restore } from "./commands.js";
 import { readEffects } from "./effects.js";
-import { stories, type World } from "./stories.js";
+import { repairStories } from "./repairs.js";
+import { interruptible, userStories } from "./stories.js";
 import { checkGrowth, thirdsOf, type Sample } from "./usage.js";
 import { Workers } from "./workers.js";
 import { limits, tickMs, workflows } from "./workflows.js";
+import { patienceMs, type World } from "./world.js";
 
 export interface SoakOptions {
   readonly dir: string;
@@ -24,6 +33,8 @@ export interface SoakOptions {
   /** The mean pause between two kills. */
   readonly killSeconds: number;
   readonly python: string;
+  /** The URL of the bucket or folder for the backup and the large values. */
+  readonly store: string;
   readonly seed: number;
   readonly print: (line: string) => void;
 }
@@ -39,94 +50,172 @@ export interface SoakReport {
   readonly violations: readonly string[];
 }
 
-/** A story, or the work that is left at the end, is stuck after this time. */
-const patienceMs = 180_000;
+const stories = Object.entries({ ...userStories, ...chatStories, ...repairStories });
 const storiesMax = 200;
 const samplesMax = 120;
 /** Runs are deleted soon, so that the size of the store must level off. Growth counts only in a test that is long enough for that. */
 const keptMs = 300_000;
 const levelMinutes = 60;
-const flags = [
-  "--retention-ms",
-  keptMs,
-  "--request-memory-ms",
-  keptMs,
-  "--log-tail-bytes",
-  2 ** 23,
-  "--log-segment-bytes",
-  2 ** 22,
-].map(String);
+/** The pause between two rounds of the operator's commands. It is much shorter than the retention time, so the archive has no gap. */
+const roundMs = keptMs / 5;
 /** The first of each kind is never killed, so that a leak can show. */
 const workerNames = ["typescript-1", "typescript-2", "python-1", "python-2"];
 const victims = ["typescript-2", "leader", "python-2", "typescript-2", "follower"];
 /** States that stay when all work is done. */
-const lasting = /^(till|slct\.schedule|slct\.limit\/~(rule|def))\//;
+const lasting = /^(database$|(till|slct\.schedule|slct\.limit\/~(rule|def))\/)/;
 
 export async function soak(options: SoakOptions): Promise<SoakReport> {
-  const cluster = await SlctCluster.open({ dir: options.dir, flags });
-  const test = new Soak(options, cluster);
-  try {
-    return await test.run();
-  } finally {
-    await test.workers.stop();
-    await cluster.stop();
-  }
+  writeFileSync(keyFileIn(options.dir), randomBytes(32).toString("hex"), { mode: 0o600 });
+  const test = new Soak(options, await SlctCluster.open({ dir: options.dir, flags: flagsOf(options) }));
+  return test.run().finally(() => test.stop());
+}
+
+function flagsOf({ dir, store }: SoakOptions): string[] {
+  const values = {
+    "--retention-ms": keptMs,
+    "--request-memory-ms": keptMs,
+    "--log-tail-bytes": 2 ** 23,
+    "--log-segment-bytes": 2 ** 22,
+    "--backup-to": store,
+    "--backup-key-file": keyFileIn(dir),
+    "--backup-keep": `${2 * keptMs}ms`,
+    "--values-to": store,
+  };
+  return Object.entries(values).flat().map(String);
+}
+
+function keyFileIn(dir: string): string {
+  return join(dir, "backup-keys");
+}
+
+function clientOf({ apis }: SlctCluster) {
+  return createClient({ endpoints: apis, retry: { timeoutMs: patienceMs } });
 }
 
 class Soak {
-  readonly workers: Workers;
+  readonly #workers: Workers;
   readonly #options: SoakOptions;
-  readonly #cluster: SlctCluster;
+  #cluster: SlctCluster;
   readonly #world: World;
   readonly #counts: Record<string, number> = {};
   readonly #violations: string[] = [];
   #endMs = Infinity;
+  /** Gives each story a number of its own, for its IDs. */
+  #begun = 0;
 
   constructor(options: SoakOptions, cluster: SlctCluster) {
     const { dir, python, seed } = options;
-    const endpoints = cluster.apis;
-    const client = createClient({ endpoints, retry: { timeoutMs: patienceMs } });
+    const client = clientOf(cluster);
     this.#options = options;
     this.#cluster = cluster;
     this.#world = { ...workflows(dir), client, dir, random: new Random(seed), expected: new Map(), revenue: 0 };
-    this.workers = new Workers({ dir, endpoints, python, onViolation: (what) => this.#found(what) });
+    this.#workers = new Workers({ dir, python, onViolation: (what) => this.#found(what) });
   }
 
   async run(): Promise<SoakReport> {
     const { client, tick, expected } = this.#world;
-    for (const name of workerNames) this.workers.start(name);
+    await client.putLimit("database", limits.ofDatabase);
+    this.#startWorkers();
     const plans = schedules(client);
     const askedMs = Date.now();
     await plans.set("clock", tick, null, { every: tickMs, missed: "all", overlap: "allow" });
     const begunMs = Date.now();
     this.#endMs = begunMs + this.#options.minutes * 60_000;
-    const [samples] = await Promise.all([this.#watch(), this.#play(), this.#kill()]);
+    const [samples] = await Promise.all([this.#watch(), this.#play(), this.#kill(), this.#operate()]);
     await plans.remove("clock");
     for (let atMs = askedMs - (askedMs % tickMs); atMs < Date.now(); atMs += tickMs) {
       const optional = atMs > begunMs && atMs < this.#endMs - tickMs ? [] : ["tick"];
       expected.set(`tick/clock-${new Date(atMs).toISOString()}`, { steps: ["tick"], optional });
     }
+    await this.#checkArchive();
+    await this.#checkCluster();
+    await this.#playAcrossRestore();
     await this.#checkCluster();
     if (this.#options.minutes >= levelMinutes) this.#found(...checkGrowth(samples));
     return { counts: this.#counts, ...this.#checkEffects(), mib: thirdsOf(samples), violations: this.#violations };
   }
 
+  async stop(): Promise<void> {
+    await this.#workers.stop();
+    await this.#cluster.stop();
+  }
+
+  #startWorkers(): void {
+    for (const name of workerNames) this.#workers.start(name, this.#cluster.apis);
+  }
+
+  /** Counts the work if it ends right and in time. Otherwise it is a violation. */
+  async #judge(name: string, work: (n: number) => Promise<unknown>, withinMs = patienceMs): Promise<void> {
+    const n = this.#begun++;
+    const stuck = pause(withinMs, undefined, { ref: false }).then(() => Promise.reject(new Error("it is stuck")));
+    await Promise.race([work(n), stuck]).then(
+      () => this.#count(name),
+      (error: unknown) => this.#found(`story ${n}, ${name}: ${String(error)}`),
+    );
+  }
+
   async #play(): Promise<void> {
-    const all = Object.entries(stories);
     const open = new Set<Promise<unknown>>();
-    for (let n = 0; Date.now() < this.#endMs || n < all.length; n++) {
-      const [name, story] = all[n % all.length] as (typeof all)[number];
-      const stuck = pause(patienceMs, undefined, { ref: false }).then(() => Promise.reject(new Error("it is stuck")));
-      const played = Promise.race([story(this.#world, n), stuck])
-        .then(
-          () => this.#count(name),
-          (error: unknown) => this.#found(`story ${n}, ${name}: ${String(error)}`),
-        )
-        .finally(() => open.delete(played));
+    for (let at = 0; Date.now() < this.#endMs || at < stories.length; at++) {
+      const [name, story] = stories[at % stories.length] as (typeof stories)[number];
+      const played = this.#judge(name, (n) => story(this.#world, n)).finally(() => open.delete(played));
       if (open.add(played).size >= storiesMax) await Promise.race(open);
       await pause(this.#world.random.exponential(1000 / this.#options.rate));
     }
     await Promise.all(open);
+  }
+
+  async #operate(): Promise<void> {
+    while (Date.now() < this.#endMs) {
+      await pause(Math.min(roundMs, (this.#options.minutes * 60_000) / 2));
+      await this.#judge("exports", () => exportRuns(this.#cluster, this.#archive, keptMs));
+      await this.#judge("checks of a deployment", () => checkDeployment(this.#cluster));
+    }
+  }
+
+  get #archive(): string {
+    return join(this.#options.dir, "archive");
+  }
+
+  /** The archive has each run whose end a story has seen. */
+  async #checkArchive(): Promise<void> {
+    await exportRuns(this.#cluster, this.#archive, keptMs);
+    const exported = exportedRuns(this.#archive);
+    const lacking = readEffects(this.#options.dir).filter(({ run, step }) => step === endStep && !exported.has(run));
+    this.#found(...lacking.map(({ run }) => `the archive lacks ${run}`));
+  }
+
+  /** Stories begin on the first cluster, and end on the restored one. */
+  async #playAcrossRestore(): Promise<void> {
+    this.#startWorkers();
+    const stops = new EventEmitter();
+    const interrupted: Promise<unknown>[] = [];
+    const played = Object.entries(interruptible).map(([name, story]) => {
+      const meanwhile = async () => {
+        stops.emit(name);
+        await once(stops, "restored");
+      };
+      interrupted.push(once(stops, name));
+      return this.#judge(`${name}, across the restore`, (n) => story(this.#world, n, meanwhile), 2 * patienceMs);
+    });
+    await Promise.race([Promise.all(interrupted), Promise.all(played)]);
+    await this.#restore();
+    stops.emit("restored");
+    await Promise.all(played);
+  }
+
+  /** The workers are killed first, and the backup catches up. Otherwise finished steps could rightly run again. */
+  async #restore(): Promise<void> {
+    const [lost, { dir, store, print }] = [this.#cluster, this.#options];
+    await this.#workers.stop();
+    await poll(async () => (await this.#world.client.cluster()).Backup?.LagMs === 0 || undefined, patienceMs);
+    print("kill -9 of all nodes, which lose their disks");
+    await Promise.all(lost.ids.map((id) => lost.kill(id)));
+    for (const id of lost.ids) renameSync(lost.dataDir(id), `${lost.dataDir(id)}-lost`);
+    const backup = { url: store, keyFile: keyFileIn(dir), clusterId: lost.clusterId };
+    this.#cluster = await restore(backup, join(dir, "restored"), flagsOf(this.#options));
+    this.#world.client = clientOf(this.#cluster);
+    this.#startWorkers();
   }
 
   /** Each kind of process is killed at least once. */
@@ -137,12 +226,12 @@ class Soak {
       await pause(killSeconds * random.between(500, 1500));
       const kind = victims[n % victims.length] as string;
       const isWorker = workerNames.includes(kind);
-      const [group, name] = isWorker ? [this.workers, kind] : [cluster, await this.#nodeAs(kind)];
+      const [group, name] = isWorker ? [this.#workers, kind] : [cluster, await this.#nodeAs(kind)];
       print(`kill -9 ${name}`);
       await group.kill(name);
       this.#count(`kills of ${kind}`);
       await pause(killSeconds * random.below(300));
-      group.start(name);
+      group.start(name, cluster.apis);
       if (!isWorker) await cluster.untilReady(name, patienceMs);
     }
   }
@@ -167,8 +256,8 @@ class Soak {
     while (Date.now() < this.#endMs) {
       samples.push({
         "memory of a node": memoryOf(this.#cluster.pids[0]),
-        "memory of a TypeScript worker": memoryOf(this.workers.pidOf("typescript-1")),
-        "memory of a Python worker": memoryOf(this.workers.pidOf("python-1")),
+        "memory of a TypeScript worker": memoryOf(this.#workers.pidOf("typescript-1")),
+        "memory of a Python worker": memoryOf(this.#workers.pidOf("python-1")),
         "records of a node": await this.#backupMiB().catch(() => undefined),
         "disk of a node": Math.round(diskBytes(this.#cluster.dataDir("n1")) / 2 ** 20),
       });
@@ -198,7 +287,7 @@ class Soak {
     this.#found(...open);
     const total = await client.result(await client.start(till.of("shop").add, 0), { wait: patienceMs });
     if (total !== revenue) this.#found(`the till has ${total}, not ${revenue}`);
-    await this.workers.stop();
+    await this.#workers.stop();
     const agreed = await poll(
       async () => judge((await readCluster(apis[0] ?? "")) ?? [], apis.length),
       keptMs + patienceMs,
@@ -211,10 +300,13 @@ class Soak {
     const effects = all.filter(({ step }) => step !== endStep);
     const firsts = firstAttempts(effects);
     const mails = firsts.filter(({ step }) => step === "send");
+    const reports = firsts.filter(({ run }) => run.startsWith("report/"));
+    const queries = firsts.filter(({ run }) => !run.startsWith("report/"));
     this.#found(
       ...checkSteps(all, this.#world.expected),
-      ...checkConcurrency(firsts, limits.ofAll, () => "all"),
-      ...checkConcurrency(firsts, limits.ofTenant, (run) => run.split("/")[1]),
+      ...checkConcurrency(queries, limits.ofDatabase, () => "all"),
+      ...checkConcurrency(reports, limits.ofAll, () => "all"),
+      ...checkConcurrency(reports, limits.ofTenant, (run) => run.split("/")[1]),
       ...checkRate(mails, limits.startsPerSecond),
     );
     return { effects: firsts.length, repeated: effects.length - firsts.length };

@@ -1,69 +1,42 @@
 /**
- * What the users and the operator of the soak test do. Each story checks its results, and says which side effects it expects.
+ * What the users of the soak test do.
  */
-import { deepStrictEqual as same, rejects } from "node:assert";
-import { rmSync, writeFileSync } from "node:fs";
+import { deepStrictEqual as same, ok, rejects } from "node:assert";
+import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { readUIMessageStream, simulateReadableStream, type UIMessage, type UIMessageChunk } from "ai";
-import { supersedes, type Client, type Published } from "../../sdk/client.js";
-import type { Random } from "../random.js";
-import { answers } from "./agent.js";
-import { endStep, type Expected } from "./checks.js";
-import { addEffect } from "./effects.js";
-import { strikeFile, type Workflows } from "./workflows.js";
+import { supersedes, type Published } from "../../sdk/client.js";
+import { limits } from "./workflows.js";
+import { finish, patienceMs, type Story, type World } from "./world.js";
 
-export interface World extends Workflows {
-  readonly client: Client;
-  readonly dir: string;
-  readonly random: Random;
-  readonly expected: Map<string, Expected>;
-  /** What the approved orders have added to the till. */
-  revenue: number;
-}
+/** Afterwards the world may have another client. */
+type Meanwhile = () => Promise<void>;
 
-type Story = (world: World, n: number) => Promise<unknown>;
+export const beforeApproval = ["reserve", "pack", "tax"];
+const orderSteps = [...beforeApproval, "charge", "ship"];
+/** A value of this size goes to the store. */
+const largeBytes = 300_000;
 
-const atMostOnce = ["charge", "pay"];
-const beforeApproval = ["reserve", "pack", "tax"];
-
-/** Waits for the result. No step of the run may begin after that. */
-async function finish({ client, dir, expected }: World, run: string, steps: readonly string[]): Promise<unknown> {
-  expected.set(run, { steps, optional: atMostOnce, atMostOnce });
-  return client.result(run).finally(() => addEffect(dir, { run, step: endStep, key: run }));
-}
-
-async function startOrder({ client, order, random }: World, amount: number): Promise<string> {
+export async function startOrder({ client, order, random }: World, amount: number): Promise<string> {
   const { id } = await client.start(order, { run: `order/${amount}`, amount }, { id: `${amount}` });
   // What follows meets the run at any of its steps, or at its wait.
   await pause(random.below(1500));
   return id;
 }
 
-async function sell(world: World, n: number, meanwhile?: (id: string) => Promise<void>): Promise<void> {
-  const id = await startOrder(world, n);
-  await world.client.tell(id, "approve", "finance");
+export async function approve(world: World, n: number): Promise<void> {
+  await world.client.tell(`order/${n}`, "approve", "finance");
   world.revenue += n;
-  await meanwhile?.(id);
-  same(await finish(world, id, [...beforeApproval, "charge", "ship"]), `${2 * n}, approved by finance`);
 }
 
-async function chat(world: World, n: number): Promise<void> {
-  const { client } = world;
-  // The prompt is too large to be sent with each step.
-  const { id } = await client.start("agent", "Please refund. ".repeat(400), { id: `${n}` });
-  const chunks: UIMessageChunk[] = [];
-  for await (const { value } of client.subscribe<UIMessageChunk>(id, "ui")) {
-    chunks.push(value);
-    if (value.type === "tool-approval-request")
-      await client.tell(id, `approve-${value.toolCallId}`, true, { requestId: value.toolCallId });
-  }
-  let message: UIMessage | undefined;
-  for await (message of readUIMessageStream({ stream: simulateReadableStream({ chunks }) }));
-  same(
-    message?.parts.flatMap((part) => (part.type === "text" ? part.text : [])),
-    Object.values(answers),
-  );
-  same(await finish(world, id, ["ask", "refund", "answer"]), answers.answer);
+export async function finishOrder(world: World, n: number, steps = orderSteps): Promise<void> {
+  same(await finish(world, `order/${n}`, steps), `${2 * n}, approved by finance`);
+}
+
+export async function sell(world: World, n: number, meanwhile?: Meanwhile): Promise<void> {
+  await startOrder(world, n);
+  await meanwhile?.();
+  await approve(world, n);
+  await finishOrder(world, n);
 }
 
 /** Starts a run of the Python workflow, which calls a TypeScript one. */
@@ -73,9 +46,10 @@ async function startClaim({ client, expected }: World, n: number): Promise<strin
   return id;
 }
 
-async function payClaim(world: World, n: number): Promise<void> {
-  const { client, random } = world;
+async function payClaim(world: World, n: number, meanwhile?: Meanwhile): Promise<void> {
   const id = await startClaim(world, n);
+  await meanwhile?.();
+  const { client, random } = world;
   for (const team of ["sales", "finance"]) await pause(random.below(1000)).then(() => client.tell(id, "approve", team));
   same(await finish(world, id, ["file", "pack", "pay", "write"]), `${n}, approved by sales and finance`);
   let letter: Published<string>[] = [];
@@ -84,49 +58,61 @@ async function payClaim(world: World, n: number): Promise<void> {
   same(letter.map(({ value }) => value).join(" "), "Your claim is paid");
 }
 
+async function buySeats(world: World, n: number, meanwhile?: Meanwhile): Promise<void> {
+  const { id } = await world.client.start(world.licence, null, { id: `${n}` });
+  const add = (seats: number) => world.client.run(world.licence, `${n}`).ask("add", seats, { wait: patienceMs });
+  for (const seats of [4, 9]) world.expected.set(`${id}/${seats}`, { steps: ["bill"] });
+  same(await add(4), 4);
+  await meanwhile?.();
+  await rejects(add(limits.seats), { code: "full" });
+  same(await add(5), 9);
+  await world.client.tell(id, "stop", null);
+  same(await finish(world, id, []), 9);
+}
+
+async function scanImage(world: World, n: number, meanwhile?: Meanwhile): Promise<void> {
+  const image = new Uint8Array(randomBytes(largeBytes));
+  const { id } = await world.client.start(world.scan, image, { id: `${n}` });
+  await meanwhile?.();
+  await world.client.tell(id, "go", null);
+  const reversed = image.slice().reverse();
+  const result = (await finish(world, id, ["store"])) as Uint8Array;
+  ok(Buffer.concat([reversed, reversed]).equals(result), "the bytes have changed");
+}
+
 const atOnce = (count: number, one: (n: number) => Promise<unknown>) => Promise.all([...Array(count).keys()].map(one));
 
-export const stories: Readonly<Record<string, Story>> = {
-  order: sell,
-  agent: chat,
-  python: payClaim,
+/** These stories can stop in their middle, for as long as `meanwhile` takes. */
+export const interruptible = { order: sell, python: payClaim, requests: buySeats, "large values": scanImage };
+
+export const userStories: Readonly<Record<string, Story>> = {
+  ...interruptible,
+
+  async deployment(world, n) {
+    const { id } = await world.client.start(world.subscription, null, { id: `${n}` });
+    await pause(world.random.below(1500));
+    await world.client.tell(id, "stop", null);
+    await finish(world, id, ["subscribe", "welcome", "thank", "unsubscribe"], ["welcome", "thank"]);
+  },
+
+  async takes(world, n) {
+    const tables = [1, 2, 3, 4, 5];
+    const { id } = await world.client.start(world.query, tables, { id: `${n}` });
+    for (const table of tables) world.expected.set(`${id}/${table}`, { steps: ["open", "close"] });
+    same(await finish(world, id, []), [1, 4, 9, 16, 25]);
+  },
+
+  async "request and take in Python"(world, n) {
+    const { id } = await world.client.start("audit", null, { id: `${n}` });
+    same(await world.client.ask(id, "amount", n, { wait: patienceMs }), 3 * n);
+    await finish(world, id, ["open", "close"]);
+  },
 
   async "cancel in Python"(world, n) {
     const id = await startClaim(world, n);
     await world.client.vars(id, { until: (vars) => vars["isScanned"] });
     await world.client.cancel(id);
     await rejects(finish(world, id, ["file", "pack", "withdraw"]), { code: "cancelled" });
-  },
-
-  async retry(world, n) {
-    const strike = strikeFile(world.dir, `order/${n}`);
-    writeFileSync(strike, "");
-    await sell(world, n, async (id) => {
-      await rejects(world.client.result(id), { code: "strike" });
-      rmSync(strike);
-      same(await world.client.retry(id), true);
-    });
-  },
-
-  async fork(world, n) {
-    await sell(world, n);
-    await world.client.fork(`order/${n}`, { from: "ship", id: `${n}b` });
-    same(await finish(world, `order/${n}b`, ["ship"]), `${2 * n}, approved by finance`);
-  },
-
-  async terminate(world, n) {
-    const id = await startOrder(world, n);
-    world.expected.set(id, { steps: beforeApproval, optional: beforeApproval });
-    await world.client.terminate(id, "fraud");
-    await rejects(world.client.result(id), { code: "terminated" });
-    await rejects(world.client.tell(id, "approve", "finance"), { code: "ended" });
-  },
-
-  async cancel(world, n) {
-    const { id } = await world.client.start(world.booking, null, { id: `${n}` });
-    await world.client.vars(id, { until: (vars) => vars["isBooked"] });
-    await world.client.cancel(id);
-    await rejects(finish(world, id, ["book", "release"]), { code: "cancelled" });
   },
 
   concurrency: (world, n) =>

@@ -1,4 +1,4 @@
-"""A Python worker of the soak test: `worker.py DIR ENDPOINT…`. It ends when its standard input does."""
+"""A Python worker of the soak test: `worker.py DIR NAME ENDPOINT…`. It ends when its standard input does."""
 
 import asyncio
 import json
@@ -71,7 +71,28 @@ async def claim(amount: int) -> str:
     return f"{amount}, approved by {' and '.join(votes)}"
 
 
-worker = slct.Worker(slct.Client(sys.argv[2:]), workflows=[claim], concurrency=8)
+@slct.workflow(version=1)
+async def audit() -> None:
+    run = slct.info().id
+    request = await slct.request("amount", int)
+    place = await slct.take("database")
+    await work(run, "open")
+    await work(run, "close")
+    slct.free(place)
+    request.reply(3 * request.value)
+
+
+@slct.step
+async def twice(data: bytes) -> bytes:
+    return data + data
+
+
+@slct.workflow(version=1)
+async def double(data: bytes) -> bytes:
+    return await twice(data)
+
+
+worker = slct.Worker(slct.Client(sys.argv[3:]), workflows=[claim, audit, double], concurrency=8)
 
 
 @worker.activity("python", "tax")

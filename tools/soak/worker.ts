@@ -1,9 +1,7 @@
-/** A TypeScript worker of the soak test: `worker.js DIR ENDPOINT…`. It ends when its standard input does. */
-import { scheduler } from "../../sdk/schedules.js";
+/** A TypeScript worker of the soak test: `worker.js DIR NAME ENDPOINT…`. It ends when its standard input does. */
 import { worker } from "../../sdk/sdk.js";
-import { agentOf } from "./agent.js";
-import { workflows } from "./workflows.js";
+import { deployment } from "./deployment.js";
 
-const [dir = "", ...endpoints] = process.argv.slice(2);
-worker({ endpoints, processes: [...workflows(dir).processes, agentOf(dir), ...scheduler.processes] });
+const [dir = "", name, ...endpoints] = process.argv.slice(2);
+worker({ endpoints, workflows: deployment(dir, { isNew: name === "typescript-2" }) });
 process.stdin.on("end", () => process.exit()).resume();

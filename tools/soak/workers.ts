@@ -7,7 +7,6 @@ import { builtFile, projectDir } from "../../src/cli/local/project.js";
 
 export interface WorkersOptions {
   readonly dir: string;
-  readonly endpoints: readonly string[];
   /** An interpreter that has httpx. */
   readonly python: string;
   readonly onViolation: (what: string) => void;
@@ -22,14 +21,14 @@ export class Workers {
   }
 
   /** @param name begins with `python` for a Python worker */
-  start(name: string): void {
-    const { dir, endpoints, python, onViolation } = this.#options;
+  start(name: string, endpoints: readonly string[]): void {
+    const { dir, python, onViolation } = this.#options;
     const [program, file] = name.startsWith("python")
       ? [python, join(projectDir, "tools/soak/worker.py")]
       : [process.execPath, builtFile("tools/soak/worker.js")];
     const log = openSync(join(dir, `${name}.log`), "a");
     const env = { ...process.env, PYTHONPATH: join(projectDir, "python") };
-    const child = spawn(program, [file, dir, ...endpoints], { env, stdio: ["pipe", log, log] });
+    const child = spawn(program, [file, dir, name, ...endpoints], { env, stdio: ["pipe", log, log] });
     closeSync(log);
     child.once("exit", () => {
       this.#children.delete(name);

@@ -1,0 +1,13 @@
+/**
+ * All that a TypeScript worker of the soak test serves. `slct run check` imports this module too.
+ */
+import { scheduler } from "../../sdk/schedules.js";
+import { agentOf, greeter } from "./agent.js";
+import { workflows as workflowsOf } from "./workflows.js";
+
+export function deployment(dir: string, { isNew }: { readonly isNew: boolean }) {
+  return [...workflowsOf(dir, { isNew }).all, agentOf(dir), greeter, ...scheduler.processes];
+}
+
+/** A check executes no step, so it needs no folder. */
+export const workflows = deployment("", { isNew: true });

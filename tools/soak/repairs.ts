@@ -1,0 +1,91 @@
+/**
+ * What the operator of the soak test does with single runs.
+ */
+import { deepStrictEqual as same, rejects } from "node:assert";
+import { poll } from "../../src/cli/local/cluster-status.js";
+import { approve, beforeApproval, finishOrder, sell, startOrder } from "./stories.js";
+import { strike } from "./work.js";
+import { finish, patienceMs, type Story, type World } from "./world.js";
+
+/** Lets an order fail at its last step. */
+async function failToShip(world: World, n: number): Promise<void> {
+  const end = strike(world.dir, { run: `order/${n}`, step: "ship" });
+  const id = await startOrder(world, n);
+  await approve(world, n);
+  await rejects(world.client.result(id), { code: "strike" });
+  end();
+}
+
+async function cancelBooking({ client, booking }: World, n: number): Promise<string> {
+  const { id } = await client.start(booking, null, { id: `${n}` });
+  await client.vars(id, { until: (vars) => vars["isBooked"] });
+  await client.cancel(id);
+  return id;
+}
+
+export const repairStories: Readonly<Record<string, Story>> = {
+  async retry(world, n) {
+    await failToShip(world, n);
+    same(await world.client.retry(`order/${n}`), true);
+    await finishOrder(world, n);
+  },
+
+  async settle(world, n) {
+    await failToShip(world, n);
+    await world.client.run(world.order, `${n}`).settle("ship", { value: null });
+    await finishOrder(world, n, [...beforeApproval, "charge"]);
+  },
+
+  async reset(world, n) {
+    const end = strike(world.dir, { run: `letter/${n}`, step: "look up" });
+    const run = await world.client.start(world.letter, null, { id: `${n}` });
+    for (const address of ["old", "new"]) world.expected.set(`${run.id}/${address}`, { steps: ["post"] });
+    same(await run.result(), "old");
+    end();
+    await run.reset("look up");
+    same(await finish(world, run.id, ["draft"]), "new");
+  },
+
+  async "try now"(world, n) {
+    const end = strike(world.dir, { run: `transfer/${n}`, step: "connect" });
+    const run = await world.client.start(world.transfer, null, { id: `${n}` });
+    await poll(async () => (await run.get()).Problem, patienceMs);
+    end();
+    // An attempt whose worker is killed is followed by another hour of backoff.
+    await poll(async () => {
+      const { Status, Problem } = await run.get();
+      if (Problem !== undefined) await run.retry({ now: true });
+      return Status === "completed" || undefined;
+    }, patienceMs);
+    await finish(world, run.id, ["wire"]);
+  },
+
+  async "failed compensation"(world, n) {
+    const end = strike(world.dir, { run: `booking/${n}`, step: "release" });
+    const id = await cancelBooking(world, n);
+    await rejects(world.client.result(id));
+    same((await world.client.getRun(id)).Problem?.Code, "owed");
+    end();
+    same(await world.client.retry(id), true);
+    await rejects(finish(world, id, ["book", "release"]), { code: "cancelled" });
+  },
+
+  async fork(world, n) {
+    await sell(world, n);
+    await world.client.fork(`order/${n}`, { from: "ship", id: `${n}b` });
+    same(await finish(world, `order/${n}b`, ["ship"]), `${2 * n}, approved by finance`);
+  },
+
+  async terminate(world, n) {
+    const id = await startOrder(world, n);
+    world.expected.set(id, { steps: beforeApproval, optional: beforeApproval });
+    await world.client.terminate(id, "fraud");
+    await rejects(world.client.result(id), { code: "terminated" });
+    await rejects(world.client.tell(id, "approve", "finance"), { code: "ended" });
+  },
+
+  async cancel(world, n) {
+    const id = await cancelBooking(world, n);
+    await rejects(finish(world, id, ["book", "release"]), { code: "cancelled" });
+  },
+};

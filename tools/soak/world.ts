@@ -1,0 +1,37 @@
+/**
+ * What the stories of the soak test share.
+ */
+import type { Client } from "../../sdk/client.js";
+import type { Random } from "../random.js";
+import { endStep, type Expected } from "./checks.js";
+import { addEffect } from "./effects.js";
+import type { Workflows } from "./workflows.js";
+
+export interface World extends Workflows {
+  /** A restore replaces it. */
+  client: Client;
+  readonly dir: string;
+  readonly random: Random;
+  readonly expected: Map<string, Expected>;
+  /** What the approved orders have added to the till. */
+  revenue: number;
+}
+
+/** It checks its results, and says which side effects it expects. */
+export type Story = (world: World, n: number) => Promise<unknown>;
+
+/** A story, or the work that is left at the end, is stuck after this time. */
+export const patienceMs = 180_000;
+
+const atMostOnce = ["charge", "pay"];
+
+/** Waits for the result. No step of the run may begin after that. */
+export async function finish(
+  { client, dir, expected }: World,
+  run: string,
+  steps: readonly string[],
+  optional = atMostOnce,
+): Promise<unknown> {
+  expected.set(run, { steps, optional, atMostOnce });
+  return client.result(run).finally(() => addEffect(dir, { run, step: endStep, key: run }));
+}
