@@ -1,5 +1,5 @@
 /**
- * What the operator of the soak test does with the command `slct`: exports, checks of a deployment, and the restore.
+ * What the operator of the soak test does with the command `slct`: exports, sweeps, checks of a deployment, and the restore.
  */
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -38,6 +38,10 @@ export function exportedRuns(archive: string): Set<string> {
       .trimEnd()
       .split("\n");
   return new Set(files.flatMap((file) => linesOf(file).map((line) => (JSON.parse(line) as { ID: string }).ID)));
+}
+
+export function sweepValues({ apis }: SlctCluster): Promise<void> {
+  return slct("-e", apis.join(), "value", "sweep");
 }
 
 /** The newer code fits all open runs, so the check must not object. */

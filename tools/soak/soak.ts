@@ -16,7 +16,7 @@ import { judge } from "../chaos/checks/convergence.js";
 import { Random } from "../random.js";
 import { chatStories } from "./chats.js";
 import { checkConcurrency, checkRate, checkSteps, endStep, firstAttempts } from "./checks.js";
-import { checkDeployment, exportedRuns, exportRuns, restore } from "./commands.js";
+import { checkDeployment, exportedRuns, exportRuns, restore, sweepValues } from "./commands.js";
 import { readEffects } from "./effects.js";
 import { repairStories } from "./repairs.js";
 import { interruptible, userStories } from "./stories.js";
@@ -80,6 +80,7 @@ function flagsOf({ dir, store }: SoakOptions): string[] {
     "--backup-key-file": keyFileIn(dir),
     "--backup-keep": `${2 * keptMs}ms`,
     "--values-to": store,
+    "--values-keep": `${2 * keptMs}ms`,
   };
   return Object.entries(values).flat().map(String);
 }
@@ -169,6 +170,7 @@ class Soak {
     while (Date.now() < this.#endMs) {
       await pause(Math.min(roundMs, (this.#options.minutes * 60_000) / 2));
       await this.#judge("exports", () => exportRuns(this.#cluster, this.#archive, keptMs));
+      await this.#judge("sweeps", () => sweepValues(this.#cluster));
       await this.#judge("checks of a deployment", () => checkDeployment(this.#cluster));
     }
   }
@@ -208,7 +210,10 @@ class Soak {
   async #restore(): Promise<void> {
     const [lost, { dir, store, print }] = [this.#cluster, this.#options];
     await this.#workers.stop();
-    await poll(async () => (await this.#world.client.cluster()).Backup?.LagMs === 0 || undefined, patienceMs);
+    const { client } = this.#world;
+    const lastIndex = Math.max(...(await client.cluster()).Nodes.map(({ CommitIndex = 0 }) => CommitIndex));
+    const isSaved = async () => ((await client.cluster()).Backup?.Index ?? 0) >= lastIndex || undefined;
+    if (!(await poll(isSaved, patienceMs))) this.#found("the backup does not catch up");
     print("kill -9 of all nodes, which lose their disks");
     await Promise.all(lost.ids.map((id) => lost.kill(id)));
     for (const id of lost.ids) renameSync(lost.dataDir(id), `${lost.dataDir(id)}-lost`);
