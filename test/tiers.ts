@@ -92,7 +92,7 @@ export const tiers: readonly Tier[] = [
     name: "faults",
     runs: "alone",
     paths: [
-      ...below("e2e", "chaos", "disk/", "no-quorum", "overload", "run-memory", "stall"),
+      ...below("e2e", "chaos", "upgrade-to-version-3", "disk/", "no-quorum", "overload", "run-memory", "stall"),
       ...below("e2e/sdk", "cut-off-node", "frozen-node", "pulse", "sdk-storm"),
     ],
   },

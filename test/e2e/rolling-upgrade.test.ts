@@ -1,22 +1,21 @@
 /** The upgrade from a release and the way back, as docs/upgrades.md describes them, with real builds of both. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { afterAll, beforeAll, describe, expect, onTestFailed, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { createClient, type Fetch } from "../../sdk/client.js";
 import { process as workflow, worker } from "../../sdk/sdk.js";
 import { unless } from "../../sdk/values/errors.js";
 import { needs } from "../needs.js";
 import { waitFor } from "./harness.js";
-import type { Command } from "./released/customer.js";
-import { namespace, packersMax, tickEveryMs } from "./released/shop.js";
-import { Site, type Version } from "./released/site.js";
-import { agreedHash } from "./replicas.js";
+import { effectsOf, expectAllTicks } from "./released/effects.js";
+import { namespace } from "./released/shop.js";
+import type { Site, Version } from "./released/site.js";
+import { ids, replaceNode, startCluster, startPrograms } from "./released/upgrade.js";
 
-const ids = ["n1", "n2", "n3"];
 let site: Site;
 
 describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS", () => {
-  beforeAll(() => startCluster("0.2.0"));
+  beforeAll(async () => void (site = await startCluster("0.2.0")));
   afterAll(() => site.close());
 
   test("is refused by today's client, worker and command", async () => {
@@ -37,13 +36,13 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
   });
 
   test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
-    const { old, today, customers, both, across, replaceWorker, expectEnd } = await startPrograms("0.2.0");
+    const { old, today, customers, both, across, replaceWorker, expectEnd } = await startPrograms(site, "0.2.0");
     // Today's programs run only while no node is of 0.2.0.
     customers.delete(today);
     await old.ask("schedule");
     // These runs wait during the whole upgrade.
     await old.ask("begin");
-    for (const id of ids) await across(() => replaceNode(id, "today", { command: "0.3.0" }));
+    for (const id of ids) await across(() => replaceNode(site, id, "today", { command: "0.3.0" }));
     customers.add(today);
     await today.ask("begin");
     await across(() => replaceWorker("today"));
@@ -65,28 +64,23 @@ describe.runIf(needs("openssl", "jq"))("a cluster of 0.2.0 with tokens and TLS",
       return left;
     };
     await expect.poll(clear, { timeout: 60_000 }).toBe("");
-    for await (const { ID } of client.states({ prefix: "tick/" })) await client.result(ID);
-    const ticks = effectsOf("tick")
-      .map((line) => Date.parse(line.slice(-24)))
-      .sort();
-    expect(ticks.length).toBeGreaterThan(1);
-    expect(ticks, "the schedule has missed no time").toEqual(ticks.map((_, n) => (ticks[0] ?? 0) + n * tickEveryMs));
+    const ticks = await expectAllTicks(site);
     await replaceWorker("0.2.0");
     await replaceWorker("0.2.0");
     await old.ask("schedule");
     await both("finish", "begin", "finish");
     customers.delete(today);
     await across(async () => {
-      for (const id of ids) await replaceNode(id, "0.2.0");
+      for (const id of ids) await replaceNode(site, id, "0.2.0");
     });
-    await waitFor("a run of the new schedule", () => effectsOf("tick").length > ticks.length);
+    await waitFor("a run of the new schedule", () => effectsOf(site, "tick").length > ticks);
     await old.ask("unschedule");
     await expectEnd();
   });
 });
 
 describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () => {
-  beforeAll(() => startCluster("0.3.0"));
+  beforeAll(async () => void (site = await startCluster("0.3.0")));
   afterAll(() => site.close());
 
   test("takes today's checkpoints and signals once, with lost answers and late copies", async () => {
@@ -121,9 +115,9 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
   });
 
   test("is upgraded and rolled back under load, and each side effect happens once", { timeout: 600_000 }, async () => {
-    const { old, both, across, replaceWorker, expectEnd } = await startPrograms("0.3.0");
+    const { old, both, across, replaceWorker, expectEnd } = await startPrograms(site, "0.3.0");
     const replaceNodes = async (version: Version) => {
-      for (const id of ids) await replaceNode(id, version);
+      for (const id of ids) await replaceNode(site, id, version);
     };
     await old.ask("schedule");
     // These runs wait during the upgrade and the way back.
@@ -138,61 +132,12 @@ describe.runIf(needs("openssl"))("a cluster of 0.3.0 with tokens and TLS", () =>
       await replaceWorker("0.3.0");
     });
     await both("finish");
-    const ticks = effectsOf("tick").length;
-    await waitFor("a run of the schedule", () => effectsOf("tick").length > ticks);
+    const ticks = effectsOf(site, "tick").length;
+    await waitFor("a run of the schedule", () => effectsOf(site, "tick").length > ticks);
     await old.ask("unschedule");
     await expectEnd();
   });
 });
-
-async function startCluster(version: Version): Promise<void> {
-  site = await Site.open();
-  await Promise.all(ids.map((id) => site.startNode(id, version)));
-  const agreed = async () => (await site.cluster.call<{ ClusterVersion: number }>("/cluster")).body.ClusterVersion;
-  await waitFor("cluster version 2", async () => (await agreed()) === 2);
-}
-
-/** Starts three workers and a customer of a release, and a customer of today. */
-async function startPrograms(release: Version) {
-  onTestFailed(() => console.error(site.output));
-  // In cluster version 2, today's workers leave workflows with limits to those of a release.
-  const [limited, ...workers] = await Promise.all([
-    site.start("limited", release),
-    site.start("worker", release),
-    site.start("worker", release),
-  ]);
-  const [old, today] = await Promise.all([site.start("customer", release), site.start("customer", "today")]);
-  /** The customers that get the commands of `both` and `across`. */
-  const customers = new Set([old, today]);
-  const both = async (...commands: Command[]) => {
-    for (const command of commands) await Promise.all([...customers].map((one) => one.ask(command)));
-  };
-  /** Runs of every kind begin before the change and end after it. */
-  const across = async (change: () => Promise<void>) => {
-    await both("begin", "startLoad");
-    await Promise.all([change(), (customers.has(today) ? today : old).ask("burst")]);
-    await both("finish", "stopLoad");
-  };
-  const replaceWorker = async (version: Version) => {
-    await workers.shift()?.stop();
-    workers.push(await site.start("worker", version));
-  };
-  const expectEnd = async () => {
-    await Promise.all([limited, ...workers].map((one) => one.stop()));
-    expect((await site.cluster.call("/state?status=paused")).body).toMatchObject({ States: [] });
-    expectEffects();
-    await agreedHash(site.cluster);
-  };
-  return { old, today, customers, both, across, replaceWorker, expectEnd };
-}
-
-/** @param command the release of the command that waits for the node */
-async function replaceNode(id: string, version: Version, { command } = { command: version }): Promise<void> {
-  await site.cluster.kill(id, "SIGTERM");
-  await site.startNode(id, version);
-  // An alarm, such as that for replicas that differ, would make it fail.
-  await site.slct(command, "wait", "--healthy");
-}
 
 async function hasServedLines(): Promise<boolean> {
   const pages = await Promise.all(ids.map((node) => site.cluster.call<string>("/metrics", { node })));
@@ -205,32 +150,4 @@ async function statesForNewWorkers(): Promise<string> {
   const [, filter = ""] = /slct state ls -o json \| jq -r '([^']+)'/.exec(page) ?? [];
   const input = await site.slct("today", "state", "ls", "-o", "json");
   return execFileSync("jq", ["-r", filter], { input, encoding: "utf8" });
-}
-
-function linesOf(name: string): string[] {
-  return readFileSync(site.file(name), "utf8").trimEnd().split("\n");
-}
-
-function effectsOf(...names: readonly string[]): string[] {
-  return [...new Set(linesOf("effects"))].filter((line) => names.some((name) => line.startsWith(`${name} `)));
-}
-
-function expectEffects(): void {
-  const numbers = effectsOf("ship").map((_, n) => `number ${n + 1}`);
-  const all = linesOf("effects");
-  expect([...new Set(all)].sort()).toEqual([...linesOf("expected"), ...numbers, ...effectsOf("tick")].sort());
-  // Only an overloaded machine makes a worker lose a run. The step that it could not store may then run again.
-  const repeated = all.filter((line, at) => all.indexOf(line) !== at);
-  expect(repeated.length, repeated.join()).toBeLessThanOrEqual(site.output.match(/ was lost: /g)?.length ?? 0);
-  let packers = 0;
-  for (const line of effectsOf("enter", "leave")) {
-    packers += line.startsWith("enter") ? 1 : -1;
-    expect(packers, line).toBeLessThanOrEqual(packersMax);
-  }
-  const last = new Map<string, string>();
-  for (const line of effectsOf("open", "close")) {
-    const [verb = "", , tenant = ""] = line.split(" ");
-    expect(verb, `${tenant} has one report at a time`).not.toBe(last.get(tenant));
-    last.set(tenant, verb);
-  }
 }

@@ -9,6 +9,9 @@ import { receiptLength, shopOf, tickEveryMs, type Release, type Shop } from "./s
 /** Lets runs that wait go on, and checks their ends. */
 type Finish = () => Promise<unknown>;
 
+/** Brings a run to its middle. `newId` gives an ID, and notes the side effects that must happen with it. */
+export type Story = (newId: (...effects: readonly string[]) => string) => Promise<Finish>;
+
 export type Command =
   "startLoad" | "stopLoad" | "begin" | "beginWithoutLimits" | "finish" | "burst" | "schedule" | "unschedule";
 
@@ -30,11 +33,12 @@ export class Customer implements Record<Command, () => unknown> {
   #isLoading = false;
   #load: Promise<void> | undefined;
 
-  constructor(release: Release, client: Client, dir: string) {
+  constructor(release: Release, client: Client, dir: string, further: readonly Story[]) {
     this.#release = release;
     this.#client = client;
     this.#dir = dir;
     this.#shop = shopOf(release, dir);
+    this.#unlimited.push(...further.map((story) => () => story((...effects) => this.#newId(...effects))));
   }
 
   /** Runs one workflow after the other, of each kind in turn. A wrong result ends the process. */

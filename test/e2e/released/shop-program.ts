@@ -9,6 +9,7 @@ import { pathToFileURL } from "node:url";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { Customer, type Command } from "./customer.js";
 import { namespace, shopOf, type Release } from "./shop.js";
+import { openSupport } from "./support.js";
 
 const [role, version = "", dir = "", ...endpoints] = process.argv.slice(2);
 const files =
@@ -18,16 +19,21 @@ const files =
 const release = {} as Release;
 for (const file of files) Object.assign(release, await import(pathToFileURL(join(projectDir, file)).href));
 const client = release.createClient({ endpoints, namespace });
+const support = process.env["HAS_SUPPORT"]
+  ? await openSupport(version as "0.3.0" | "today", endpoints, dir)
+  : undefined;
 
 process.on("disconnect", () => process.exit(1));
 if (role !== "customer") {
   const shop = shopOf(release, dir);
   const { processes, activities } = role === "worker" ? shop : { processes: [shop.pack, shop.report], activities: [] };
   // Without a lease of its own, a worker that stalls for 3.5 s on a busy machine loses its runs, and steps may repeat.
-  const worker = release.worker({ processes, activities, client, lease: "20s", grace: "1m", stopOn: ["SIGTERM"] });
-  void worker.stopped.then(() => process.exit(0));
+  const options = { lease: "20s", grace: "1m", stopOn: ["SIGTERM"] } as const;
+  const workers = [release.worker({ processes, activities, client, ...options })];
+  if (support && role === "worker") workers.push(support.startWorker(options));
+  void Promise.all(workers.map(({ stopped }) => stopped)).then(() => process.exit(0));
 } else {
-  const customer = new Customer(release, client, dir);
+  const customer = new Customer(release, client, dir, support?.stories ?? []);
   process.on(
     "message",
     (command: Command) => void Promise.resolve(customer[command]()).then(() => process.send?.("done")),

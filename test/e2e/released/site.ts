@@ -1,5 +1,5 @@
 /** Three nodes with tokens, HTTPS and encrypted links, and the programs of shop.ts. Each process has its own release. */
-import { execFile, fork, type ChildProcess } from "node:child_process";
+import { execFile, fork, spawn, type ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,6 +19,13 @@ import { namespace } from "./shop.js";
 
 export type Version = "0.2.0" | "0.3.0" | "today";
 
+export interface SiteOptions {
+  /** Nodes can go back to a release only while the cluster has a version that it knows. Default: 2. */
+  readonly clusterVersionMax?: number;
+  /** The programs also use support.ts, which needs 0.3.0 and a Python worker. */
+  readonly hasSupport?: boolean;
+}
+
 export interface Program {
   /** @throws Error with the output of the program, if it has ended */
   ask(command: Command): Promise<void>;
@@ -32,17 +39,19 @@ const mainOf = (version: Version) =>
 export class Site {
   readonly cluster: TestCluster;
   readonly #children: ChildProcess[] = [];
+  readonly #options: SiteOptions;
   #flags: readonly string[] = [];
   /** What the workers and customers have written to stderr. */
   output = "";
 
-  private constructor(cluster: TestCluster) {
+  private constructor(cluster: TestCluster, options: SiteOptions) {
     this.cluster = cluster;
+    this.#options = options;
   }
 
   /** No node runs yet. From now on, `fetch` of this process trusts the nodes, and its token is that of an admin. */
-  static async open(): Promise<Site> {
-    const site = new Site(TestCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3));
+  static async open(options: SiteOptions = {}): Promise<Site> {
+    const site = new Site(TestCluster.over(mkdtempSync(join(tmpdir(), "slct-rolling-")), await freeRun(3), 3), options);
     await site.#configure();
     return site;
   }
@@ -56,8 +65,7 @@ export class Site {
   }
 
   startNode(id: string, version: Version): Promise<void> {
-    // Nodes can go back to a release only while the cluster has a version that it knows.
-    const limit = version === "today" ? ["--cluster-version-max", "2"] : [];
+    const limit = version === "today" ? ["--cluster-version-max", `${this.#options.clusterVersionMax ?? 2}`] : [];
     return this.cluster.startBuild(id, mainOf(version), [...this.#flags, ...limit]);
   }
 
@@ -70,7 +78,7 @@ export class Site {
   /** Its token allows only the namespace of the shop. */
   async start(role: "worker" | "limited" | "customer", version: Version): Promise<Program> {
     const args = [role, version, this.cluster.dir, ...this.endpoints];
-    const env = { ...this.#env, SLCT_TOKEN: "shop-token" };
+    const env = { ...this.#env, SLCT_TOKEN: "shop-token", HAS_SUPPORT: this.#options.hasSupport ? "yes" : "" };
     const child = fork(builtFile("test/e2e/released/shop-program.js"), args, { env, execArgv: [], silent: true });
     this.#children.push(child);
     child.stderr?.on("data", (text) => (this.output += `${role} of ${version}: ${String(text)}`));
@@ -82,6 +90,23 @@ export class Site {
       ask: (command) => (child.send(command, () => undefined), answer()),
       stop: async () => (child.kill(), expect(await ended).toEqual([0, null])),
     };
+  }
+
+  /** Starts support.py with the Python package of a release. */
+  startPython(version: Exclude<Version, "0.2.0">): Pick<Program, "stop"> {
+    const path = version === "today" ? "python" : `test/released/${version}/build/python.zip`;
+    const env = {
+      ...this.#env,
+      SLCT_TOKEN: "shop-token",
+      SLCT_NAMESPACE: namespace,
+      PYTHONPATH: join(projectDir, path),
+    };
+    const args = [join(import.meta.dirname, "support.py"), this.cluster.dir, ...this.endpoints];
+    const child = spawn("python3.11", args, { env, stdio: ["ignore", "ignore", "pipe"] });
+    this.#children.push(child);
+    child.stderr.on("data", (text) => (this.output += `Python worker of ${version}: ${String(text)}`));
+    const ended = once(child, "close");
+    return { stop: async () => (child.kill(), expect(await ended).toEqual([0, null])) };
   }
 
   close(): Promise<void> {
