@@ -1,6 +1,6 @@
 /**
  * Every relative link of the Markdown pages and of llms.txt leads to a file, and to a heading of it if it names one. That
- * also holds in the installed package, which has fewer files. The index and llms.txt name every page of the manual.
+ * also holds in the installed package, which has fewer files. The indexes and llms.txt name every page.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join, posix } from "node:path";
@@ -11,6 +11,8 @@ const read = (path: string) => readFileSync(join(root, path), "utf8");
 
 const pages = [...listFiles("*.md"), "llms.txt"];
 const manual = pages.filter((page) => page.startsWith("docs/"));
+const internals = manual.filter((page) => /^docs\/(internals|decisions)\//.test(page));
+const forUsers = manual.filter((page) => !internals.includes(page));
 const { files: shipped } = JSON.parse(read("package.json")) as { files: readonly string[] };
 
 /** The relative links of a page, each with the file that it leads to, from the root. */
@@ -47,10 +49,10 @@ function isShipped(file: string): boolean {
   return ["package.json", ...shipped].some((entry) => `${file}/`.startsWith(`${entry}/`));
 }
 
-/** The pages of the manual to which this page has no link. */
-function missingIn(page: string): string[] {
+/** The pages to which this page has no link. */
+function missingIn(page: string, wanted: readonly string[]): string[] {
   const linked = new Set([page, ...linksOf(page, read(page)).map(({ file }) => file)]);
-  return manual.filter((one) => !linked.has(one));
+  return wanted.filter((one) => !linked.has(one));
 }
 
 /** Anchors as GitHub makes them of headings: a heading that occurs again gets a number. */
@@ -101,10 +103,11 @@ test("the source files that the manual names without a link exist", () => {
   expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
 });
 
-test("the index links to every page of the manual", () => {
-  expect(missingIn("docs/README.md")).toEqual([]);
+test("the index links to every page for users, and that of contributors to all others", () => {
+  expect(missingIn("docs/README.md", forUsers)).toEqual([]);
+  expect(missingIn("docs/internals/README.md", internals)).toEqual([]);
 });
 
-test("llms.txt links to every page of the manual except the decisions", () => {
-  expect(missingIn("llms.txt").filter((page) => !page.startsWith("docs/decisions/"))).toEqual([]);
+test("llms.txt links to every page for users", () => {
+  expect(missingIn("llms.txt", forUsers)).toEqual([]);
 });
