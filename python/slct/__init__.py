@@ -40,7 +40,7 @@ from ._workflows.selects import Request, free, inbox, request, select
 from ._workflows.step_context import StepContext, current_step
 from ._workflows.steps import Retry, Step, step
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 __all__ = [
     "AsyncClient",
