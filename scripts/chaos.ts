@@ -1,7 +1,7 @@
 /**
  * `npm run chaos`: runs real nodes under load and causes faults of processes, network, disks and clocks.
  *
- * Exit code 1 if a violation was found. See docs/chaos.md.
+ * Exit code 1 if a violation was found. See docs/internals/chaos.md.
  */
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
  * `npm run sim`: runs seeds of the simulator, and reports those that break an invariant.
  *
- * Exit code 1 if an invariant was broken, or a planted bug was not found. See docs/simulation.md.
+ * Exit code 1 if an invariant was broken, or a planted bug was not found. See docs/internals/simulation.md.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
  * Three real nodes under mixed load, with faults of nodes, disks and links. Nothing acknowledged is lost, nothing
  * happens twice, no timer fires early, no lease has two holders, and the replicas are equal at the end. The test needs
- * no privileges. For longer runs with all faults there is `npm run chaos`: docs/chaos.md.
+ * no privileges. For longer runs with all faults there is `npm run chaos`: docs/internals/chaos.md.
  */
 import { expect, test } from "vitest";
 import { runChaos } from "../../tools/chaos/run.js";

@@ -1,5 +1,5 @@
 /**
- * The model test of runs (docs/simulation.md). `LIFE_SEED` sets the first seed, and `LIFE_SEEDS` how many run. Without
+ * The model test of runs (docs/internals/simulation.md). `LIFE_SEED` sets the first seed, and `LIFE_SEEDS` how many run. Without
  * `LIFE_SEEDS` it plays only a short part, to keep `npm test` quick.
  */
 import { expect, test } from "vitest";
