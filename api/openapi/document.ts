@@ -21,6 +21,7 @@ const tags: Readonly<Record<string, string>> = {
   select: "Channels",
   events: "Events",
   queue: "Runs",
+  definition: "Runs",
   session: "Runs",
   value: "Runs",
   findings: "Inspection",
