@@ -67,16 +67,16 @@ export function limitCalls(access: Access) {
     declareLimits(limits: Parameters<typeof declareLimits>[1], owners: readonly string[], options: CallOptions) {
       return declareLimits(serviceOf(access, options), limits, owners);
     },
-
-    /** @internal A worker calls it when it starts. */
-    declareDefinitions(definitions: readonly DefinitionOut[], options: CallOptions) {
-      const service = serviceOf(access, options);
-      // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
-      const has: Service["has"] = async (feature) =>
-        (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
-      return declareAll({ ...service, has }, definitions);
-    },
   };
+}
+
+/** A worker calls it when it starts. */
+export function declareDefinitions(access: Access, definitions: readonly DefinitionOut[], options: CallOptions) {
+  const service = serviceOf(access, options);
+  // A proxy can hide the cluster version. The worker then tries, because a node refuses what it cannot store.
+  const has: Service["has"] = async (feature) =>
+    (await service.has(feature)) || access.requester.transport.clusterVersion === undefined;
+  return declareAll({ ...service, has }, definitions);
 }
 
 /** A new run with what its definition says, as far as this client or the cluster knows that. */

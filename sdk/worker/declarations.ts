@@ -6,11 +6,14 @@ import type { NamedLimit } from "../../protocol/definitions.js";
 import { has } from "../../protocol/features.js";
 import { boundText, ruleId } from "../../protocol/limits.js";
 import type { Client } from "../client.js";
+import { accessOf } from "../client/access.js";
 import type { Clock } from "../client/clock.js";
+import { declareDefinitions } from "../client/limits.js";
 import type { CallOptions } from "../client/request.js";
 import type { Implementation } from "../library/activity.js";
 import type { AnyProcess } from "../process/definition.js";
 import { isSlctError } from "../values/errors.js";
+import { ownRequest, type ClientInterceptor } from "../values/intercept.js";
 import { optionsOf } from "../values/start.js";
 import type { Runnable } from "./registry.js";
 
@@ -19,25 +22,33 @@ type Warn = (message: string) => void;
 export class Declarations {
   readonly #all: readonly DefinitionOut[];
   readonly #warn: Warn;
+  readonly #interceptors: readonly ClientInterceptor[];
   /** The workflows and activities that have limits. */
   readonly limited: readonly string[];
   readonly hasOptions: boolean;
 
-  constructor(processes: readonly Runnable[], activities: readonly Implementation[], warn: Warn) {
+  constructor(
+    processes: readonly Runnable[],
+    activities: readonly Implementation[],
+    { warn, interceptors }: { readonly warn: Warn; readonly interceptors: readonly ClientInterceptor[] },
+  ) {
     const workflows = (processes as readonly AnyProcess[]).map((one) => definitionOf(one, { Version: one.version }));
     const tasks = activities.map(({ activity }) =>
       definitionOf({ ...activity, accepts: activity.options.accepts }, { Activity: activity.activity }),
     );
     this.#all = withStrictest([...workflows, ...tasks], warn);
     this.#warn = warn;
+    this.#interceptors = interceptors;
     this.limited = [...new Set(this.#all.filter(({ Limits }) => Limits.length > 0).map(ownerOf))];
     this.hasOptions = this.#all.some(hasOptions);
   }
 
   /** @returns false if the cluster version is too low */
   async declare(client: Client, options: CallOptions): Promise<boolean> {
+    const access = accessOf(client);
+    if (access === undefined) throw new TypeError("the client must be one that createClient has made");
     try {
-      const stored = await client.declareDefinitions(this.#all, options);
+      const stored = await ownRequest(this.#interceptors, () => declareDefinitions(access, this.#all, options));
       for (const own of highestOf(this.#all)) this.#warnOfHigher(own, stored ?? []);
       return stored !== undefined;
     } catch (error) {

@@ -111,7 +111,7 @@ export class Runtime {
     this.reports = new Reports({ logger: options.logger, warn: options.warn, metrics: options.metrics, clock, noun });
     this.unread = new Unread(clock, this.reports);
     this.warn = (message, key) => this.reports.advise(message, key);
-    this.declarations = new Declarations(processes, activities, this.warn);
+    this.declarations = new Declarations(processes, activities, { warn: this.warn, interceptors });
     const watch = guard === "off" ? undefined : { mode: guard, report: this.warn };
     this.surroundings = {
       guard: watch,

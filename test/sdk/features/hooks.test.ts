@@ -107,6 +107,15 @@ test("the requests of a worker have no spans, and those of its steps have", asyn
   expect(spanNames()).toEqual(["process test", "request", "step s", "end test"]);
 });
 
+test("the requests with which a worker declares its limits have no spans", async () => {
+  exporter.reset();
+  cluster.onRequest = ({ worker }) => void (worker && tracer.startSpan("request of the worker").end());
+  quietWorker({ processes: [process("one", { version: 1, concurrency: 1 }, () => Promise.resolve())], interceptors });
+  await cluster.untilQuiescent();
+  expect(await cluster.client.listDefinitions()).toMatchObject([{ Type: "one" }]);
+  expect(spanNames()).toEqual([]);
+});
+
 test("each time of a schedule leaves one trace, that of its run", async () => {
   exporter.reset();
   const report = process("report", { version: 1 }, () => Promise.resolve());
