@@ -235,7 +235,8 @@ export interface LoopContext extends ProcessContext {
 /**
  * `p`: all that the code of a process may wait for and do. The service stores the results, so that a replay repeats
  * them.
- * @throws SlctError from what is awaited: `journal_mismatch`, `not_durable`. The worker then pauses the process
+ * @throws SlctError from what is awaited. `journal_mismatch` pauses the run. `not_durable` usually fails it, but pauses
+ *   it for a promise that is not from `p`, and for a wrong value in `p.vars`
  */
 export interface ProcessContext {
   /**
