@@ -34,9 +34,13 @@ export const approvalInbox = "approve-";
 
 /** The tool call for which the wait `op` expects an approval. The step before the wait has asked for it. */
 export function askedCall(records: readonly RecordOut[], op: string): { tool: string; input: string } | undefined {
-  const before = op.replace(/\d+$/, (last) => String(Number(last) - 1));
+  const before = opBefore(op);
   const { Name, Output, Cut } = records.find(({ Op }) => Op === before) ?? {};
   if (!Name?.startsWith(agentSteps.ask)) return undefined;
   const input = Cut !== undefined && typeof Output === "string" ? Output : JSON.stringify(Output ?? null);
   return { tool: Name.slice(agentSteps.ask.length), input };
+}
+
+export function opBefore(op: string): string {
+  return op.replace(/\d+$/, (last) => String(Number(last) - 1));
 }

@@ -13,7 +13,7 @@ import { read } from "../values/coding.js";
 import { restore } from "../values/json.js";
 import { publishedSoFar } from "./answer.js";
 import { Chunks, type Turn } from "./chunks.js";
-import { agentSteps, readsHistories } from "./names.js";
+import { agentSteps, opBefore, readsHistories } from "./names.js";
 import { answerId } from "./posts.js";
 import { asItIs, isNote, type ModelOutput, type StoredMessage } from "./told.js";
 import type { Answer } from "./types.js";
@@ -84,10 +84,6 @@ export async function storedAnswer(reader: Reader, shown: Shown, journal: Journa
 function providerApprovalsIn(entry: JournalEntry): [string, string | undefined][] {
   const { calls = [] } = (readAs(entry, "step")?.result?.value ?? {}) as Partial<Answer>;
   return calls.map(({ shownId, providerApprovalId }) => [shownId, providerApprovalId]);
-}
-
-function opBefore(op: string): string {
-  return op.replace(/\d+$/, (last) => String(Number(last) - 1));
 }
 
 /**

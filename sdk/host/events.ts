@@ -1,7 +1,7 @@
 /**
  * Writes the events of a run, and guesses those that its replay has still to give. A guess is right only if it is the same text.
  */
-import { readEntry, type WaitEntry } from "../../protocol/format.js";
+import { isOperation, readEntry, type WaitEntry } from "../../protocol/format.js";
 import { isInboxOf, isPromiseOf, requestNameIn, resultOwner } from "../../protocol/names.js";
 import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { placeName, type JournalEntry, type Letter } from "../../protocol/run.js";
@@ -25,7 +25,7 @@ export function* guessedTurns(run: Run, isHidden: (op: string) => boolean): Iter
   let { nowMs } = run;
   for (const entry of comingEntries(run)) {
     const read = readEntry(entry);
-    if (!/^\d/.test(entry.op) || isHidden(entry.op)) return;
+    if (!isOperation(entry.op) || isHidden(entry.op)) return;
     if (read.kind === "wait") nowMs = Math.max(nowMs, read.firedAt);
     if (read.kind === "step" || read.kind === "loop") {
       const { result, error } = read;

@@ -2,7 +2,7 @@
  * Gives one stored run to the new code as a worker would, and says what goes wrong. No step runs, and no request is sent.
  */
 import type { StateOut } from "../../../protocol/answers.js";
-import { errorOf, readAs } from "../../../protocol/format.js";
+import { errorOf, isOperation, readAs } from "../../../protocol/format.js";
 import { stepNameIn } from "../../../protocol/operation.js";
 import { planRetry, retriedData } from "../../../protocol/retry.js";
 import { readRetrySelect, type DoneData, type RunningData } from "../../../protocol/run.js";
@@ -67,7 +67,7 @@ export async function rehearseCompleted(rehearsal: Rehearsal): Promise<Problem |
   const runner = await replayed({ ...settingsOf(withoutSelects(rehearsal)), mayHaveBegun: undefined });
   runner.close();
   const { unreplayed } = runner.run;
-  return unreplayed && isOfCode(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
+  return unreplayed && isOperation(unreplayed.op) ? endsBefore(runner, unreplayed.is) : undefined;
 }
 
 /** @param failed the steps that the retry repeats with their idempotency keys. @throws what breaks it */
@@ -148,7 +148,7 @@ function openWorkOf({ unreplayed, origin: { registered, data, mayHaveBegun } }: 
   if (unreplayed) return unreplayed.is;
   const [step] = [...Object.values(data.retries ?? {}), ...(mayHaveBegun?.steps.values() ?? [])];
   if (step) return "is" in step ? step.is : "a step";
-  return [...registered].find(([id]) => isOfCode(id) && !readRetrySelect(id))?.[1];
+  return [...registered].find(([id]) => isOperation(id) && !readRetrySelect(id))?.[1];
 }
 
 function endsBefore({ run, instance }: Runner, label: string): Problem {
@@ -165,10 +165,6 @@ function unknownStep({ origin: { move, mayHaveBegun }, open, older, retries }: R
   if (move === undefined || step === undefined || known > 0) return undefined;
   const text = `its running step is not recorded yet. Make sure that version ${move.from} has "${step.is}" there too`;
   return { code: "unknown_step", text, cause: kindOf(step.is), isWarning: true };
-}
-
-function isOfCode(op: string): boolean {
-  return /^\d/.test(op);
 }
 
 function lineIn(text: string): string | undefined {
