@@ -5,7 +5,8 @@ import { Help, type CommandUnknownOpts } from "@commander-js/extra-typings";
 import { examplesOf } from "../../src/cli/examples.js";
 import { notes } from "../../src/cli/notes.js";
 import { buildProgram } from "../../src/cli/program.js";
-import { codeOf, markdownOf, tableOf } from "./plain-text.js";
+import { code } from "./markdown.js";
+import { markdownOf, tableOf } from "./plain-text.js";
 
 export interface Listed {
   /** Such as `slct run start`. */
@@ -54,11 +55,11 @@ function linkOf(words: string): string {
 function sectionOf({ words, command }: Listed): string[] {
   const description = command.description().replace(/^./, (first) => first.toUpperCase());
   const described = command.registeredArguments.filter((one) => one.description !== "");
-  const rows = described.map((one) => [codeOf(`<${one.name()}>`), markdownOf(help.argumentDescription(one))]);
+  const rows = described.map((one) => [code(`<${one.name()}>`), markdownOf(help.argumentDescription(one))]);
   return [
     `## ${words}`,
     "",
-    codeOf(`${words} ${command.usage()}`),
+    code(`${words} ${command.usage()}`),
     "",
     `${markdownOf(description)}.`,
     "",
@@ -72,7 +73,7 @@ function flagsOf(command: CommandUnknownOpts): string[][] {
   return command.options
     .filter((option) => !option.hidden)
     .map((option) => [
-      codeOf(option.flags),
+      code(option.flags),
       markdownOf(help.optionDescription(option)) + (option.mandatory ? " (required)" : ""),
     ]);
 }

@@ -3,7 +3,8 @@
  */
 import { problems } from "../../api/error-table.js";
 import { errorCodes } from "../../protocol/errors.js";
-import { codeOf, tableOf } from "./plain-text.js";
+import { code } from "./markdown.js";
+import { tableOf } from "./plain-text.js";
 
 const introduction = `# HTTP errors
 
@@ -24,9 +25,9 @@ A request that gets an error has changed nothing, with these exceptions:
 `;
 
 export function httpErrorsPage(): string {
-  const rows = errorCodes.map((code) => {
-    const { status, meaning, remedy } = problems[code];
-    return [codeOf(code), String(status), meaning, remedy];
+  const rows = errorCodes.map((name) => {
+    const { status, meaning, remedy } = problems[name];
+    return [code(name), String(status), meaning, remedy];
   });
   return [introduction, ...tableOf(["code", "status", "meaning", "what to do"], rows)].join("\n");
 }

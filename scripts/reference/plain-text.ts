@@ -1,6 +1,7 @@
 /**
  * Turns texts that were written for a terminal or for OpenAPI into Markdown.
  */
+import { table } from "./markdown.js";
 
 /** Flags become code, and characters that Markdown would interpret are escaped. Code in backticks stays as it is. */
 export function markdownOf(text: string): string {
@@ -12,13 +13,7 @@ export function markdownOf(text: string): string {
     .join("`");
 }
 
-/** The lines of a table and an empty line, or nothing if there are no rows. */
+/** A table and an empty line, or nothing if there are no rows. */
 export function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  if (rows.length === 0) return [];
-  const line = (cells: readonly string[]) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
-  return [line(head), `|${"---|".repeat(head.length)}`, ...rows.map(line), ""];
-}
-
-export function codeOf(text: string): string {
-  return `\`${text}\``;
+  return rows.length === 0 ? [] : [table(head, rows), ""];
 }

@@ -5,7 +5,8 @@ import { bodySchemas } from "../../api/bodies.js";
 import { tagOf } from "../../api/openapi/document.js";
 import { parameters } from "../../api/openapi/parameters.js";
 import { routeDocs, type RouteDoc } from "../../api/openapi/routes.js";
-import { codeOf, markdownOf, tableOf } from "./plain-text.js";
+import { code } from "./markdown.js";
+import { markdownOf, tableOf } from "./plain-text.js";
 
 type ParameterName = keyof typeof parameters;
 
@@ -67,26 +68,26 @@ function sectionOf(route: string, doc: RouteDoc): string[] {
     "Status on success": statuses,
   };
   return [
-    `### ${codeOf(route)}`,
+    `### ${code(route)}`,
     "",
     markdownOf(doc.summary),
     "",
     ...tableOf(columns, all.filter((name) => !common.includes(name)).map(rowOf)),
     ...Object.entries(lists)
       .filter(([, names]) => names.length > 0)
-      .map(([title, names]) => `- ${title}: ${names.map(codeOf).join(", ")}`),
+      .map(([title, names]) => `- ${title}: ${names.map(code).join(", ")}`),
     "",
   ];
 }
 
 function rowOf(key: ParameterName): string[] {
   const parameter = parameters[key];
-  return [codeOf(parameter.name), parameter.in, valuesOf(parameter.schema), markdownOf(parameter.description)];
+  return [code(parameter.name), parameter.in, valuesOf(parameter.schema), markdownOf(parameter.description)];
 }
 
 function valuesOf(schema: Schema): string {
   const fallback = schema.default === undefined ? "" : `; default ${schema.default}`;
-  if (schema.enum !== undefined) return schema.enum.map(codeOf).join(", ");
+  if (schema.enum !== undefined) return schema.enum.map(code).join(", ");
   if (schema.maximum !== undefined) return `${schema.minimum ?? 0} to ${schema.maximum}${fallback}`;
   if (schema.maxLength !== undefined) return `up to ${schema.maxLength} characters`;
   return `${schema.type ?? ""}${fallback}`;
