@@ -102,7 +102,9 @@ function pauseOf({ state: { PausedReason = "", LastError, UpdatedAt: Since } }: 
   const step = Code === "too_large" ? /^the result of step .* \(operation (\S+)\) has /.exec(text)?.[1] : undefined;
   if (step !== undefined) return { Code, Message: text.replace(/^t/, "T"), Since, Op: step };
   // The reason of a bug has the line, and then the stack.
-  return { Code, Message: text.replace(/(:\d+\)) at .*/, "$1").replace(/^\w/, (first) => first.toUpperCase()), Since };
+  const line = text.replace(/(:\d+\)) at .*/, "$1");
+  // Code such as `p.vars.total` keeps its case.
+  return { Code, Message: line.replace(/^(?!p\.)\w/, (first) => first.toUpperCase()), Since };
 }
 
 /** A worker that lacks the version takes the run for a moment, so a running one counts too. */

@@ -32,6 +32,7 @@ describe("W30 W33 in a variable", () => {
     const { PausedReason } = await cluster.client.getState(id);
     expect(PausedReason).toMatch(message);
     expect(PausedReason).toMatch(/^bug: p\.vars\.order .*refusals\.test\.ts:\d+/);
+    expect((await cluster.client.getRun(id)).Problem?.Message).toMatch(/^p\.vars\.order /);
     shown = 30;
     await cluster.client.resumeState(id);
     await cluster.complete(result());
