@@ -1,6 +1,7 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
+import { present } from "../../protocol/present.js";
 import { batch, debounce } from "../library/windows.js";
 import { scheduler } from "../library/schedules/scheduler.js";
 import type { AnyProcess } from "../process/definition.js";
@@ -31,7 +32,7 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
   const { Name, Version, Timeout, Priority, Keep, Labels, Migrate, Concurrency, Rate } = declared;
   const options = {
     version: Version,
-    ...withoutMissing({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
+    ...present({ timeout: Timeout, priority: Priority, keep: Keep, labels: Labels as never, migrate: Migrate }),
     ...(Concurrency && { concurrency: [Concurrency].flat().map(limitOf) }),
     ...(Rate && { rate: [Rate].flat().map(limitOf) }),
   };
@@ -40,9 +41,5 @@ function hosted(declared: DeclaredWorkflow, surroundings: Surroundings): AnyProc
 }
 
 function limitOf<Value>({ Limit, Key, Weight, Name, Full }: DeclaredLimit<Value>): Keyed<never, Value> {
-  return { limit: Limit, ...withoutMissing({ keyField: Key, weightField: Weight, name: Name, full: Full }) };
-}
-
-export function withoutMissing<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
+  return { limit: Limit, ...present({ keyField: Key, weightField: Weight, name: Name, full: Full }) };
 }

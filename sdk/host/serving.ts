@@ -1,6 +1,7 @@
 /**
  * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
  */
+import { present } from "../../protocol/present.js";
 import type { AnyProcess } from "../process/definition.js";
 import type { Level } from "../process/log.js";
 import { schedules } from "../schedules.js";
@@ -10,7 +11,6 @@ import type { Logger } from "../worker/logger.js";
 import { settingsOf } from "../worker/options.js";
 import { Registry } from "../worker/registry.js";
 import type { Connection } from "./connect.js";
-import { withoutMissing } from "./definitions.js";
 import type { Hello } from "./messages.js";
 import { targetOf } from "./starts.js";
 import { Inheritance, leasesOf, withNewLock, type Lease } from "./takeover.js";
@@ -55,7 +55,7 @@ export class Serving {
     const { client, clock, watch, worker, hello, workflows, signal, log, onEnd } = options;
     const { Concurrency: concurrency, Cached: cached, Lease: lease, Attempts = [] } = hello;
     const given = { workflows, guard: "off", logger: loggerOf(log) } as const;
-    const own = { ...given, ...withoutMissing({ clock, concurrency, cached, lease }) };
+    const own = { ...given, ...present({ clock, concurrency, cached, lease }) };
     const settings = settingsOf(own);
     const inheritance = (this.#inheritance = new Inheritance(worker, Attempts));
     const hooks = {

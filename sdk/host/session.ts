@@ -3,12 +3,13 @@
  *
  * After its end it sends nothing to the cluster, not even a release, because another host may continue its runs.
  */
+import { present } from "../../protocol/present.js";
 import type { AnyProcess } from "../process/definition.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
 import { check } from "../worker/check/check.js";
 import { Attempts } from "./attempts.js";
 import type { Caller, Connection } from "./connect.js";
-import { definitionsOf, withoutMissing } from "./definitions.js";
+import { definitionsOf } from "./definitions.js";
 import type { Numbers } from "./dialogue.js";
 import type { Execution, Surroundings } from "./execution.js";
 import { Link, type Outlet } from "./link.js";
@@ -141,7 +142,7 @@ export class Session implements Surroundings {
     const { signal } = this.#life;
     // A wrong token is refused before the first line, also by a host that has no tokens itself.
     await client.getToken({ signal });
-    const options = { client, workflows: this.definitions, signal, ...withoutMissing({ types, ignore, samples }) };
+    const options = { client, workflows: this.definitions, signal, ...present({ types, ignore, samples }) };
     const run = async () => {
       this.link.send({ Is: "report", Report: await check(options) });
       this.end(stopped);

@@ -4,7 +4,7 @@
  * The workers of the plays are in this process. They all use the session of the program, which outlasts their deaths.
  */
 import { SlctError } from "../../../protocol/errors.js";
-import { withoutMissing } from "../../../sdk/host/definitions.js";
+import { present } from "../../../protocol/present.js";
 import type { Host } from "../../../sdk/host/host.js";
 import type { AnyProcess } from "../../../sdk/process/definition.js";
 import type { Instance, OwnContext } from "../../../sdk/process/instance.js";
@@ -44,13 +44,13 @@ export class Exploration {
     checkPlan(Plan);
     const tracked = (worker: string) => stage.definitionsOf(worker).map((one) => this.#tracked(one));
     const [workflows, deploy] = [tracked(Worker), Deploy === undefined ? undefined : tracked(Deploy)];
-    const given = withoutMissing({ deploy, runs: Runs, seed: Seed, plan: Plan, failSteps: FailSteps, cancel: Cancel });
+    const given = present({ deploy, runs: Runs, seed: Seed, plan: Plan, failSteps: FailSteps, cancel: Cancel });
     this.first = this.#progress();
     const { largeValues } = stage;
     void explore(workflows, { ...given, largeValues, isRemote: true, scenario: (cluster) => this.#play(cluster) })
       .then(
         ({ runs }) => ({ Runs: runs }),
-        (error: Error) => ({ Failed: error.message, ...withoutMissing({ Cause: this.#causeOf(error) }) }),
+        (error: Error) => ({ Failed: error.message, ...present({ Cause: this.#causeOf(error) }) }),
       )
       .then((end) => {
         this.isOver = true;
