@@ -1,7 +1,8 @@
 /**
  * The TypeScript workflows of the soak test.
  */
-import { activity, batch, Failure, object, typed, workflow, type WorkflowRef } from "../../sdk/sdk.js";
+import type { WorkflowRef } from "../../sdk/client.js";
+import { activity, batch, Failure, object, typed, workflow } from "../../sdk/sdk.js";
 import { isOnStrike, workIn, type Work } from "./work.js";
 
 export interface Order {
@@ -36,11 +37,11 @@ function selling(work: Work, addToTill: WorkflowRef<number, number>) {
   const tax = activity<Order, number>("python", "tax");
   const pack = workflow("pack", { version }, (p, run: string) => work(p, "pack", run));
 
-  const order = workflow("order", { version }, async (p, given: Order) => {
+  const order = workflow("order", { version, signals: { approve: typed<string>() } }, async (p, given: Order) => {
     await work(p, "reserve");
     await p.call(pack, given.run);
     const total = await p.call(tax, given);
-    const { value: by } = await p.select({ approved: p.inbox<string>("approve") });
+    const { value: by } = await p.select({ approved: p.inbox("approve") });
     await work(p, "charge", p.info.id, { retry: { attempts: 1 } }).then(null, (error: unknown) => {
       if (!(error instanceof Failure) || error.code !== "worker_died") throw error;
     });
@@ -127,7 +128,8 @@ function licence(work: Work) {
 
 /** Workers of both versions run side by side. The second one adds a step before the wait, and one after it. */
 function subscription(work: Work, isNew: boolean) {
-  return workflow("subscription", isNew ? { version: 2, migrate: true } : { version }, async (p) => {
+  const code = isNew ? { version: 2, migrate: true } : { version };
+  return workflow("subscription", { ...code, signals: { stop: typed<null>() } }, async (p) => {
     await work(p, "subscribe");
     if (isNew && p.since(2)) await work(p, "welcome");
     await p.inbox("stop");
@@ -138,7 +140,7 @@ function subscription(work: Work, isNew: boolean) {
 
 /** Its input, the result of a step, the input and result of a Python child and its own result are large values. */
 function scan(work: Work) {
-  return workflow("scan", { version }, async (p, image: Uint8Array) => {
+  return workflow("scan", { version, signals: { go: typed<null>() } }, async (p, image: Uint8Array) => {
     const reversed = await p.step("reverse", () => image.slice().reverse());
     await work(p, "store");
     await p.inbox("go");
