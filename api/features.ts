@@ -4,7 +4,7 @@
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
 import { features, has, newestVersion, type RefusedFeature } from "../protocol/features.js";
-import type { Command, PatchCommand, PutCommand, Traits } from "../select/command.js";
+import { selectsOf, type Command, type PatchCommand, type PutCommand, type Traits } from "../select/command.js";
 
 /** @throws SlctError `not_ready` */
 export async function checkFeature(node: Node, feature: RefusedFeature): Promise<void> {
@@ -33,8 +33,7 @@ export async function checkNewFields(node: Node, command: Command): Promise<void
 
 function usesLimits(command: PutCommand | PatchCommand): boolean {
   const { free, spend, rest, spawn = [] } = command;
-  const own = (command.kind === "put" ? command.selects : command.add) ?? [];
-  const selects = [...own, ...spawn.flatMap((one) => one.selects)];
+  const selects = [...selectsOf(command), ...spawn.flatMap((one) => one.selects)];
   if ((free ?? spend ?? rest) !== undefined || [command, ...spawn].some(({ limit }) => limit)) return true;
   return selects.some(({ cases }) => cases.some(({ op }) => op === "take"));
 }

@@ -9,6 +9,7 @@ import { has } from "../protocol/features.js";
 import { cancelChannel, endChannel, inboxChannel, isEndChannel } from "../protocol/names.js";
 import { messageName, resultChannel, typeOf } from "../protocol/names.js";
 import { callerEndedReason, cancelSelect } from "../protocol/run.js";
+import { selectsOf } from "../select/command.js";
 import type { Command, PatchCommand, PutCommand, SpawnSpec, Traits } from "../select/command.js";
 import type { Closing, Result, SelectSpec } from "../select/types.js";
 
@@ -30,8 +31,7 @@ export function shownCase(result: Result): number {
 }
 
 function ownMembers(command: Write): Traits | undefined {
-  const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
-  if (beginsRun(command, selects)) return traitsOf(command, false);
+  if (beginsRun(command, selectsOf(command))) return traitsOf(command, false);
   return isEndByWorker(command) ? { atEnd: null } : undefined;
 }
 

@@ -151,6 +151,11 @@ export interface PatchCommand extends Mutation, Extras, Traits {
   readonly nest?: string;
 }
 
+/** All selects of a PUT, or those that a PATCH adds. */
+export function selectsOf(command: PutCommand | PatchCommand): readonly SelectSpec[] {
+  return (command.kind === "put" ? command.selects : command.add) ?? [];
+}
+
 export type Command =
   /** A new leader proposes it if its own settings differ from those in the records. The first one sets the seed. */
   | { readonly kind: "configure"; readonly seed: Uint8Array; readonly settings: Settings }

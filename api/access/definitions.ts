@@ -7,7 +7,7 @@ import { definitionId, definitionPrefix, definitionsIn, isOwnLimit, limitsIn } f
 import { readRuleId, ruleId } from "../../protocol/limits.js";
 import { namespaceOf, prefixOf, splitId, typeOf } from "../../protocol/names.js";
 import { attemptPlaces, startPlaces } from "../../protocol/start.js";
-import type { Command, PatchCommand, PutCommand } from "../../select/command.js";
+import { selectsOf, type Command, type PatchCommand, type PutCommand } from "../../select/command.js";
 import type { CaseSpec, Need, SelectSpec, Take } from "../../select/types.js";
 import { SlctError } from "../../protocol/errors.js";
 import type { Token } from "./tokens.js";
@@ -25,10 +25,6 @@ export function readAs({ rights }: Token, id: string): string {
 /** The take with which a run waits for the limits of its definition. {@link checkedTakes} checks its rights. */
 export function isTakeOfRun({ as, needs }: Take): boolean {
   return (as === startPlaces || as === attemptPlaces) && needs.every(({ limit }) => readRuleId(splitId(limit).id));
-}
-
-function selectsOf(command: PutCommand | PatchCommand): readonly SelectSpec[] {
-  return (command.kind === "put" ? command.selects : command.add) ?? [];
 }
 
 function mayWrite({ rights }: Token, name: string): boolean {

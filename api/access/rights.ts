@@ -3,7 +3,7 @@
  * `order` uses begins with `order/`.
  */
 import { SlctError } from "../../protocol/errors.js";
-import type { Command, SpawnSpec } from "../../select/command.js";
+import { selectsOf, type Command, type SpawnSpec } from "../../select/command.js";
 import type { Callback, SelectSpec } from "../../select/types.js";
 import { isTakeOfRun } from "./definitions.js";
 import type { Token } from "./tokens.js";
@@ -73,7 +73,6 @@ export function namesIn(command: Command): readonly string[] {
     case "put":
     case "patch": {
       const { id, make = [], close = [], own = [], disown = [], spawn = [], reopen = [] } = command;
-      const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
       const names = [id, ...own, ...disown, ...reopen];
       if (command.kind === "put" && command.send) names.push(command.send.chan);
       if (command.kind === "put" && command.inherit !== undefined) names.push(command.inherit);
@@ -81,7 +80,7 @@ export function namesIn(command: Command): readonly string[] {
       for (const { chan, owner = chan } of make) names.push(chan, owner);
       for (const { limit } of command.rest ?? []) names.push(limit);
       for (const { chan } of close) names.push(chan);
-      addChans(names, selects);
+      addChans(names, selectsOf(command));
       for (const one of spawn) {
         names.push(one.id, ...(one.own ?? []));
         addChans(names, one.selects);

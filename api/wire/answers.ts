@@ -4,19 +4,15 @@
  * Only {@link handOutChunks} shows the lock of a state: it is for the holder.
  */
 import { inboxChannel } from "../../protocol/names.js";
+import { caseOps } from "../../protocol/operation.js";
 import { shownCase } from "../run-traits.js";
 import type { Event, JournalRecord, MemberStatus, Node } from "../../cluster/node.js";
 import type { HandOut } from "../../select/outcome.js";
 import type { Case, Chan, PutAnswer, Raw, Result, Select, State, Take } from "../../select/types.js";
-import type { BackupOut, CaseOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
+import type { BackupOut, ChannelOut, ClusterOut, EventOut, PutAnswerOut } from "../../protocol/answers.js";
 import type { Chunk } from "./json-writer.js";
 import { limitOut, needOut, placeOut } from "./limits.js";
 import { splitLabel } from "./traits.js";
-
-const opNumbers = { recv: 1, send: 2, time: 3, default: 4, take: 5 } as const satisfies Record<
-  Case["op"],
-  CaseOut["Op"]
->;
 
 // --------------------------------------------------------------------------------------------------------- states
 
@@ -129,7 +125,7 @@ function pushSelect(out: Chunk[], select: Select, before: string): void {
 }
 
 function pushCase(out: Chunk[], one: Case, before: string): void {
-  const op = `${before}{"Op":${opNumbers[one.op]}`;
+  const op = `${before}{"Op":${caseOps[one.op]}`;
   switch (one.op) {
     case "recv":
     case "send":
@@ -177,7 +173,7 @@ export function resultChunks(result: Result): Chunk[] {
 function pushResult(out: Chunk[], result: Result, before: string): void {
   const { chan, closed, error } = result;
   out.push(
-    `${before}{"Select":${JSON.stringify(result.select)},"Case":${shownCase(result)},"Op":${opNumbers[result.op]}` +
+    `${before}{"Select":${JSON.stringify(result.select)},"Case":${shownCase(result)},"Op":${caseOps[result.op]}` +
       (chan === undefined ? "" : `,"Chan":${JSON.stringify(chan)}`),
   );
   if (result.op === "recv" || result.data) out.push(`,"Data":`, result.data ?? "null");

@@ -5,6 +5,7 @@
  * gets no malformed command.
  */
 import { SlctError } from "../../protocol/errors.js";
+import { verbOf } from "../../protocol/operation.js";
 import type { CloseSpec, Extras, JournalChange, MakeSpec, SpawnSpec, Traits } from "../../select/command.js";
 import type { Callback, Case, CaseSpec, Closing, Raw, SelectSpec, Take } from "../../select/types.js";
 import { bufferMax } from "../bodies.js";
@@ -33,11 +34,6 @@ import { bodyChan, isWhole, plainText, refuse, stateId } from "./values.js";
  */
 export const extrasMax = 1024;
 const selectIdLengthMax = 256;
-
-const opNames = { 1: "recv", 2: "send", 3: "time", 4: "default", 5: "take" } as const satisfies Record<
-  number,
-  Case["op"]
->;
 
 // -------------------------------------------------------------------------------------------------------- selects
 
@@ -81,7 +77,7 @@ export function parseCases(bodies: readonly CaseBody[], where: string, rules: Ru
 }
 
 function parseCase(body: CaseBody, where: string, rules: Rules): CaseSpec {
-  const op = typeof body.Op === "number" ? opNames[body.Op] : body.Op;
+  const op = verbOf(body.Op);
   switch (op) {
     case "recv":
       forbid(body, where, ["At", "After"]);

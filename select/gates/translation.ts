@@ -8,7 +8,7 @@
 import { boundText, gateChannel, limitType, passOf, readQueueChannel } from "../../protocol/limits.js";
 import { replacedReason, startMsMax, type Ticket } from "../../protocol/limits.js";
 import { cancelChannel, isPassOf, namespaceOf } from "../../protocol/names.js";
-import type { PatchCommand, PutCommand, Rest, SpawnSpec } from "../command.js";
+import { selectsOf, type PatchCommand, type PutCommand, type Rest, type SpawnSpec } from "../command.js";
 import { rawOf } from "../json.js";
 import type { CaseSpec, ChanId, Closing, Need, Select, SelectSpec, StateId, Take } from "../types.js";
 import { boundIn, fieldsOf, isCount, limitIn, parse, poolOf, ticketIn, type PoolName } from "./stored.js";
@@ -37,7 +37,7 @@ function runMembers(command: PutCommand | PatchCommand): Partial<PutCommand> | P
   if (ofLimits.length + passes.length === 0) return undefined;
   const namesOf = (hasStarted: boolean) =>
     passes.filter(({ value }) => (parse(value) === true) === hasStarted).map(({ chan }) => chan);
-  const selects = (command.kind === "put" ? command.selects : command.add) ?? [];
+  const selects = selectsOf(command);
   const takes = selects.filter((select) => !tellsPriority(select)).map((select) => withTake(id, select) ?? select);
   return {
     ...(command.kind === "put" ? { selects: takes } : { add: takes }),
