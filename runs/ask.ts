@@ -1,7 +1,7 @@
 /**
  * Asks a run, and waits for its answer. protocol/ask.ts has the format.
  */
-import type { ChannelOut, ResultOut } from "../protocol/answers.js";
+import type { ResultOut } from "../protocol/answers.js";
 import { answerIn, endedText, notTakenText, type Answer, type Question } from "../protocol/ask.js";
 import { explainBriefly } from "../protocol/explanation.js";
 import { longFingerprint } from "../protocol/fingerprint.js";
@@ -15,7 +15,7 @@ import { isMoved } from "../protocol/serves.js";
 import type { Seen } from "../protocol/summary.js";
 import { writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { apart, checkReadable, decode, encode, get, seeRun, unless } from "./states.js";
+import { apart, checkReadable, decode, encode, get, getChannel, seeRun, unless } from "./states.js";
 import { stamped, type Message } from "./tell.js";
 
 export interface Asking extends Pick<Message, "letter" | "from" | "requestId"> {
@@ -108,7 +108,7 @@ async function noteTaken(service: Service, Owner: string, answers: string): Prom
 }
 
 async function wasTaken(service: Service, answers: string): Promise<boolean> {
-  const channel = await get<ChannelOut>(service, channelPath(answers)).catch(unless("not_found"));
+  const channel = await getChannel(service, answers);
   return (channel?.Owners ?? []).length > 0;
 }
 

@@ -21,9 +21,9 @@ type Definitions = readonly DefinitionOut[];
 
 // ------------------------------------------------------------------------------------------------------------- reading
 
-/** @param space a namespace with its colon, or nothing. A client adds its own */
-export async function listDefinitions(service: Service, space = ""): Promise<DefinitionOut[]> {
-  return (await listData(service, space + definitionPrefix)).flatMap(definitionsIn);
+/** A client adds its namespace. */
+export async function listDefinitions(service: Service): Promise<DefinitionOut[]> {
+  return (await listData(service, definitionPrefix)).flatMap(definitionsIn);
 }
 
 /** Those of one type, as this node has applied them. */

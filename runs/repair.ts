@@ -2,9 +2,8 @@
  * What all repairs share: their options and their answer, a read that shows the lease, their record, and their write.
  */
 import type { Amendment } from "../protocol/amend.js";
-import type { ChannelOut, Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
+import type { Json, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import { repairsChannel } from "../protocol/names.js";
-import { channelPath } from "../protocol/paths.js";
 import { logIn, repairsMax, withRepair, type NewRepair, type Repair, type RepairLog } from "../protocol/repair.js";
 import type { PatchBody } from "../protocol/requests.js";
 import { shortened } from "../protocol/shorten.js";
@@ -13,7 +12,7 @@ import type { RetryOut } from "../protocol/runs.js";
 import type { Seen } from "../protocol/summary.js";
 import { isRepeated, writeChange } from "./change.js";
 import type { Service } from "./service.js";
-import { decode, encode, get, unless, withRun } from "./states.js";
+import { decode, encode, getChannel, unless, withRun } from "./states.js";
 
 export interface RepairOptions {
   readonly isDryRun?: boolean | undefined;
@@ -72,8 +71,7 @@ export function withRepairedRun(
 }
 
 async function readLog(service: Service, { ID, Life = 0 }: StateOut): Promise<RepairLog> {
-  const asked = get<ChannelOut>(service, channelPath(repairsChannel(ID)), { value: true });
-  return logIn((await asked.catch(unless("not_found")))?.Value, Life);
+  return logIn((await getChannel(service, repairsChannel(ID), { value: true }))?.Value, Life);
 }
 
 export async function readRepairs(service: Service, state: StateOut): Promise<Repair[]> {

@@ -7,13 +7,13 @@ import { markLabel, withMark } from "../protocol/labels.js";
 import { cancelChannel, inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
 import { resultChannel, resultOwner, typeOf } from "../protocol/names.js";
 import { isOwedMark, owedAt } from "../protocol/owed.js";
-import { pageMax, statePath } from "../protocol/paths.js";
+import { pageMax } from "../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../protocol/requests.js";
 import { callerEndedReason, type JournalEntry, type Owed } from "../protocol/run.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { terminatedRun } from "../protocol/timeline.js";
 import type { Service } from "./service.js";
-import { get, getChannel, journalPages, seeState, unless } from "./states.js";
+import { getChannel, journalPages, seeState, stateOf, unless } from "./states.js";
 
 export interface Termination {
   /** The channels that were still open. */
@@ -49,7 +49,7 @@ export async function terminationOf(service: Service, seen: Seen, reason: string
 export const unlessTooLarge = unless("too_large", "too_many", "too_deep");
 
 /** It also leaves out the channels of which the token knows nothing: their runs continue. */
-export async function stillOpen(service: Service, items: readonly CloseItem[]): Promise<CloseItem[]> {
+async function stillOpen(service: Service, items: readonly CloseItem[]): Promise<CloseItem[]> {
   const isOpen = ({ Chan }: CloseItem) => getChannel(service, Chan).then((chan) => !chan?.Closed, unless("forbidden"));
   const mayClose = await Promise.all(items.map(isOpen));
   return items.filter((_, at) => mayClose[at]);
@@ -74,7 +74,7 @@ async function dependents(service: Service, seen: Seen, result: object): Promise
   const awaited = state.Selects.flatMap(({ Cases, Result }) => (Result ? [] : Cases.filter(({ Op }) => Op === 1)));
   const items: CloseItem[] = [];
   for (const child of new Set(awaited.flatMap(({ Chan }) => resultOwner(Chan) ?? []))) {
-    const found = await get<StateOut>(service, statePath(child)).catch(unless("not_found", "forbidden"));
+    const found = await stateOf(service, child).catch(unless("forbidden"));
     const task = found && (await seeState(service, found));
     const isOwn = task?.run?.task && (task.run.parent ?? ownId) === ownId && !isEnd(task.status);
     if (isOwn) items.push({ Chan: cancelChannel(child), Value: callerEndedReason });
