@@ -7,6 +7,7 @@
 import { factsOf, formatFor, readAs } from "./format.js";
 import { isMessage, isPrivateTo, inboxChannel, ownerOf, resultOwner, typeOf } from "./names.js";
 import { labelOf, labelOfBodies, namesChannel, parseLabel, type CaseShape } from "./operation.js";
+import { present } from "./present.js";
 import { noSuchPoint } from "./retry.js";
 import { rollBack } from "./rollback.js";
 import type { JournalEntry, RunningData } from "./run.js";
@@ -70,7 +71,7 @@ export function planFork(seen: Seen, old: RunningData, fork: Fork): RunningData 
     seed: kept.length === 0 ? random : seed,
     input,
     turn: 0,
-    ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as object),
+    ...present(optional),
     journal: kept.map((entry) => renamed(entry, ownId, fork.id)),
     retried: { round, keys: round, at: nowMs, forkOf: ownId },
     ...(hasLoops && { loops: point.loops }),

@@ -203,17 +203,13 @@ export const replacedReason = "a newer run has replaced it";
 
 export type Notice =
   /** A permit has ended. `startedAt`: its run counts for a rate. */
-  | { readonly freed: number; readonly startedAt?: number; readonly wasReplaced?: true }
+  | { readonly freed: number; readonly startedAt?: number }
   /** No run is to pass for so long. */
   | { readonly holdMs: number };
 
-/** `Data` of a gate. In release 0.2.0 a gate was a run, with `slct` in place of `gate`. */
+/** `Data` of a gate, as far as this release reads it. In release 0.2.0 a gate was a run, with `slct` in place of `gate`. */
 export interface Gate {
   readonly gate: 2;
-  /** Makes the data of each put-back different. */
-  readonly turn: number;
-  /** The number of the rule that `bound` is from. 0: there is no rule, and the last ticket counts. */
-  readonly rule: number;
   readonly bound: Bound;
   /** The weight of its permits. At a rate these are the runs that have passed and not started. */
   readonly used: number;
@@ -221,21 +217,7 @@ export interface Gate {
   readonly starts?: readonly (readonly [atMs: number, weight: number])[] | undefined;
   /** Runs that have left the queue and wait for an answer, in their order. */
   readonly heads?: readonly Ticket[] | undefined;
-  /** Priorities other than 0 at which runs may wait. */
-  readonly priorities?: readonly number[] | undefined;
   readonly heldUntil?: number | undefined;
-  /** Permits whose runs were cancelled for a new one, and have not ended. */
-  readonly replaced?: number | undefined;
-  /** When a permit last began or ended, and when it last looked for deleted runs. */
-  readonly movedAt: number;
-  readonly checkedAt: number;
-  /** The longest of the recent times in which nothing moved. */
-  readonly gapMs?: number | undefined;
-  /** The time of its last turn, and how many turns in a row had work at once. */
-  readonly at: number;
-  readonly streak?: number | undefined;
-  /** Runs may wait that it cannot see, or it has dropped one. */
-  readonly mustCheck?: "always" | "once" | undefined;
   /** It has seen a ticket with a weight. */
   readonly isWeighed?: true | undefined;
 }

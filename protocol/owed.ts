@@ -3,7 +3,7 @@
  *
  * This file decides what that retry changes in the journal. sdk/interpreter/compensation.ts says how a worker goes on from there.
  */
-import { errorOf, readAs, closedChannelOf } from "./format.js";
+import { errorOf, readAs, closedChannelOf, sharedLength } from "./format.js";
 import type { Rollback } from "./rollback.js";
 import { marks, runOf, type DoneData, type JournalEntry, type LoopFrame, type Owed } from "./run.js";
 import type { RunningData, WrittenError } from "./run.js";
@@ -48,7 +48,7 @@ export function retriedRun(done: DoneData): DoneData["run"] {
 }
 
 /** Workers up to 0.3 wrote no marks. Only the message of the run tells that a compensation has failed. */
-export function mayOweUnmarked(done: DoneData): boolean {
+function mayOweUnmarked(done: DoneData): boolean {
   return done.owed === undefined && errorIn(done).message.includes(undoingText);
 }
 
@@ -104,6 +104,5 @@ export function reopened(data: RunningData): Pick<Rollback, "journal" | "loops" 
     return journal.flatMap(whatStays);
   };
   const journal = data.journal.flatMap(whatStays);
-  const changed = data.journal.findIndex((entry, at) => entry !== journal[at]);
-  return { journal, loops, at: changed < 0 ? journal.length : changed, removed };
+  return { journal, loops, at: sharedLength(data.journal, journal), removed };
 }

@@ -4,7 +4,7 @@
 import type { Json, SelectOut } from "./answers.js";
 import { attemptsMade } from "./attempts.js";
 import { indexCalls, newCallIndex, withCalls, type CallIndex } from "./calls.js";
-import { readAs } from "./format.js";
+import { isOperation, readAs } from "./format.js";
 import { isInMap } from "./maps.js";
 import { isInboxOf } from "./names.js";
 import { labelOfBodies, type CaseShape, stepNameIn } from "./operation.js";
@@ -273,7 +273,7 @@ function waitsOf(seen: Seen, entries: readonly JournalEntry[]): Draft[] {
   const recorded = new Set(entries.map(({ op }) => op));
   const waits = state.Selects.flatMap((select): Draft[] => {
     const { ID, Result } = select;
-    if (!/^\d/.test(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
+    if (!isOperation(readPlaceName(ID) ?? ID) || readRetrySelect(ID) || recorded.has(ID)) return [];
     const cases = casesOf(select, seen);
     const times = { StartedAt: since.get(ID), DueAt: dueOf(select) };
     if (Result === undefined) return [{ ...openWait(ID, cases, seen), ...times }];

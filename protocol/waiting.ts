@@ -6,6 +6,7 @@ import type { LimitUseOut, WaitOut } from "./inspection.js";
 import { gateChannel, limitType, readGateId, readQueueChannel, readRuleId } from "./limits.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
 import { isAnswerOf, requestNameIn } from "./names.js";
+import { present } from "./present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
 /**
@@ -124,8 +125,7 @@ export function limitWaitOut({ limit, nowMs, isGuess }: AtLimit, facts: LimitFac
   const name = `the ${all.Kind} limit ${all.Name}${all.Key === undefined ? "" : `, key ${all.Key}`}`;
   const parts = [useText(all), ...stopTexts(all, nowMs), placeText(all)].filter(Boolean);
   const Message = `Waits for ${name}${isGuess ? ", or for another of its limits" : ""}${parts.length > 0 ? ": " : ""}${parts.join("; ")}.`;
-  const members = Object.entries({ ...all, Message }).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(members) as unknown as LimitWaitOut;
+  return present({ ...all, Message }) as LimitWaitOut;
 }
 
 const number = (count: number) => count.toLocaleString("en");
