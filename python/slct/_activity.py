@@ -46,7 +46,7 @@ class Activity:
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self._function = function
-        self.is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
+        self.is_async = is_async(function)
         self._signature = signature_of(function)
         self._input, self._task = self._assign_parameters()
         self._hint: Any = Any
@@ -100,6 +100,10 @@ class Activity:
 
     def _has_default(self, name: str) -> bool:
         return self._signature.parameters[name].default is not inspect.Parameter.empty
+
+
+def is_async(function: Callable[..., Any]) -> bool:
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:

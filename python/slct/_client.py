@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, Literal, ParamSpec,
 
 from . import _background, _changes, _channels, _runs, _takes
 from ._errors import SlctError
-from ._request import Answer, Call, Duration, Namespace, resume, seconds
+from ._request import Answer, Call, Duration, Namespace, drive, resume, seconds
 from ._runs import ASK_SECONDS, Started, Until
 from ._settings import Verify, read_settings
 from ._streams import Published, Reader
@@ -427,16 +427,7 @@ class AsyncClient(BaseClient):
 
     async def _drive(self, call: Call[T]) -> T:
         refuse_in_workflow("a client")
-        answer: Answer | SlctError | None = None
-        while True:
-            try:
-                request = resume(call, answer)
-            except StopIteration as end:
-                return end.value  # type: ignore[no-any-return]
-            try:
-                answer = await asyncio.wrap_future(_background.submit(self._transport.send(request)))
-            except SlctError as error:
-                answer = error
+        return await drive(call, lambda request: asyncio.wrap_future(_background.submit(self._transport.send(request))))
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 import json
 import math
 import re
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Awaitable, Callable, Generator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias, TypeVar
@@ -64,6 +64,20 @@ def resume(call: Call[T], answer: Answer | SlctError | None) -> Request:
     if isinstance(answer, SlctError):
         return call.throw(answer)
     return next(call) if answer is None else call.send(answer)
+
+
+async def drive(call: Call[T], send: Callable[[Request], Awaitable[Answer]]) -> T:
+    """Makes the requests of a call with `send`, and returns its result."""
+    answer: Answer | SlctError | None = None
+    while True:
+        try:
+            request = resume(call, answer)
+        except StopIteration as end:
+            return end.value  # type: ignore[no-any-return]
+        try:
+            answer = await send(request)
+        except SlctError as error:
+            answer = error
 
 
 @dataclass(frozen=True)

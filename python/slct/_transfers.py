@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from ._errors import SlctError
 from ._forms import MARK, hash_in, references_in, revive
 from ._large import Large, download, upload
-from ._request import Answer, Call, Namespace, resume
+from ._request import Answer, Call, Namespace, Request, drive
 from ._transport import Transport
 
 T = TypeVar("T")
@@ -86,7 +86,7 @@ class Transfers:
         while True:
             try:
                 async with self._turns:
-                    result = await self._drive(begin())
+                    result = await drive(begin(), self._send)
             except SlctError as error:
                 if is_lasting(error) or gives_up():
                     raise
@@ -99,14 +99,5 @@ class Transfers:
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_MAX)
 
-    async def _drive(self, call: Call[T]) -> T:
-        answer: Answer | SlctError | None = None
-        while True:
-            try:
-                request = resume(call, answer)
-            except StopIteration as end:
-                return end.value  # type: ignore[no-any-return]
-            try:
-                answer = await self._transport.send(replace(request, retry_for=TRY_MAX, is_urgent=True))
-            except SlctError as error:
-                answer = error
+    async def _send(self, request: Request) -> Answer:
+        return await self._transport.send(replace(request, retry_for=TRY_MAX, is_urgent=True))

@@ -8,6 +8,7 @@ import logging
 from collections.abc import Callable, Coroutine, Mapping
 from typing import Any
 
+from .._activity import is_async
 from .._errors import Failure, SlctError, describe, main_error
 from .._large import pack
 from .._request import given
@@ -16,7 +17,7 @@ from .branches import Wire
 from .failures import write_error
 from .mailbox import Mailbox
 from .step_context import StepContext, current_attempt
-from .steps import Definition, Step, StepCall, is_async
+from .steps import Definition, Step, StepCall
 
 log = logging.getLogger("slct.worker")
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
-from .._activity import signature_of
+from .._activity import is_async, signature_of
 from .._decode import decode
 from .._request import Duration, given, milliseconds
 from .blocking import block, can_block
@@ -77,10 +77,6 @@ class Definition:
             # Some functions in C have no signature.
             return Any
         return hint_of(self.function, written)
-
-
-def is_async(function: Callable[..., Any]) -> bool:
-    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
 
 
 class StepCall(NamedTuple):
