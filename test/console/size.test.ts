@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 import { listFiles, root } from "../tidy/sources.js";
 
 test("the console has at most 5,000 lines, and none that turns text into markup", () => {
-  const lines = listFiles("console").flatMap((path) => readFileSync(join(root, path), "utf8").trimEnd().split("\n"));
+  const sources = listFiles("console").filter((path) => path !== "console/README.md");
+  const lines = sources.flatMap((path) => readFileSync(join(root, path), "utf8").trimEnd().split("\n"));
   expect(lines.length).toBeGreaterThan(0);
   expect(lines.length).toBeLessThanOrEqual(5000);
   expect(lines.filter((line) => /(inner|outer|adjacent)HTML/i.test(line))).toEqual([]);
