@@ -5,7 +5,8 @@
  * parent process stops the nodes. The script does not restart a node that dies.
  */
 import { openCluster, type Wanted } from "../src/cli/local/cluster-file.js";
-import { apiOf } from "../src/cli/local/node-process.js";
+import { leaderAt, poll } from "../src/cli/local/cluster-status.js";
+import { apiOf, type NodeProcess } from "../src/cli/local/node-process.js";
 import { runNodes, untilStopped } from "../src/cli/local/run-nodes.js";
 import { addToCluster, prepareMember, removeFromCluster } from "../src/cli/local/membership.js";
 import { greeting } from "./greeting.js";
@@ -19,6 +20,8 @@ interface Options extends Wanted {
   readonly help: boolean;
   readonly nodeFlags: readonly string[];
 }
+
+const leaderMsMax = 10_000;
 
 const usage = `usage: npm run cluster -- [--nodes N] [--port P] [--data DIR] [--only ID | --add ID | --remove ID] [--greet] [node flags]
 
@@ -80,15 +83,16 @@ async function run(options: Options): Promise<void> {
   const cluster = added === undefined ? found : await openCluster(options.data, {});
   const join = added && (() => addToCluster(cluster, added));
   const only = added?.id ?? options.only;
-  await runNodes(
-    { dir: options.data, cluster, flags: options.nodeFlags, stopped, only, join },
-    async (nodes, leader) => {
-      const shown = nodes.map(({ id, api, pid }) => ({ id, api, pid }));
-      const ready = `READY ${JSON.stringify({ nodes: shown, leader })}\n`;
-      process.stdout.write(options.greet ? greeting(cluster.members.map(apiOf), options.data) : ready);
-      await stopped;
-    },
-  );
+  await runNodes({ dir: options.data, cluster, flags: options.nodeFlags, stopped, only, join }, async (nodes) => {
+    process.stdout.write(options.greet ? greeting(cluster.members.map(apiOf), options.data) : await readyLine(nodes));
+    await stopped;
+  });
+}
+
+/** A cluster with tokens names its leader only if `SLCT_TOKEN` has the right. Otherwise the line lacks it. */
+async function readyLine(nodes: readonly NodeProcess[]): Promise<string> {
+  const leader = await poll(() => leaderAt(nodes.at(-1)?.api ?? ""), leaderMsMax);
+  return `READY ${JSON.stringify({ nodes: nodes.map(({ id, api, pid }) => ({ id, api, pid })), leader })}\n`;
 }
 
 // The script outlives its nodes: the one who started it ends it.

@@ -2,7 +2,7 @@
  * Runs the nodes of a local cluster until the user stops them. It does not restart a node that dies.
  */
 import type { ClusterFile } from "./cluster-file.js";
-import { isReady, leaderAt, poll } from "./cluster-status.js";
+import { isReady, poll } from "./cluster-status.js";
 import { isFree } from "./free-ports.js";
 import { logTail, startNode, type NodeProcess } from "./node-process.js";
 import { onOrphaned } from "./parent.js";
@@ -23,10 +23,7 @@ const readyMs = 60_000;
 const joinMs = 24 * 3_600_000;
 
 /** Calls `use` when all nodes serve requests, and stops them when it has ended. */
-export async function runNodes(
-  run: Run,
-  use: (nodes: readonly NodeProcess[], leader: string) => Promise<void>,
-): Promise<void> {
+export async function runNodes(run: Run, use: (nodes: readonly NodeProcess[]) => Promise<void>): Promise<void> {
   const nodes = await start(run);
   let stopping = false;
   for (const node of nodes) {
@@ -36,8 +33,8 @@ export async function runNodes(
   }
   try {
     await run.join?.();
-    const leader = await Promise.race([untilReady(nodes, run.join ? joinMs : readyMs), run.stopped]);
-    if (leader !== undefined) await use(nodes, leader);
+    const serving = untilReady(nodes, run.join ? joinMs : readyMs).then(() => true);
+    if (await Promise.race([serving, run.stopped])) await use(nodes);
   } finally {
     stopping = true;
     await Promise.all(nodes.map((node) => node.stop()));
@@ -68,22 +65,18 @@ async function start({ dir, cluster, flags, only }: Run): Promise<NodeProcess[]>
 }
 
 /**
- * @returns the leader's ID
+ * It needs no token.
  * @throws Error with the last log lines of a node that does not become ready
  */
-async function untilReady(nodes: readonly NodeProcess[], withinMs: number): Promise<string> {
+async function untilReady(nodes: readonly NodeProcess[], withinMs: number): Promise<void> {
   const deadline = performance.now() + withinMs;
-  const leaders = nodes.map(async (node) => {
+  const waits = nodes.map(async (node) => {
     let end: string | undefined;
     void node.ended.then((how) => (end = how));
-    const leader = await poll(
-      async () => end ?? ((await isReady(node.api)) ? await leaderAt(node.api) : undefined),
-      deadline - performance.now(),
-    );
-    if (end === undefined && leader !== undefined) return leader;
+    const isOver = async () => end !== undefined || (await isReady(node.api)) || undefined;
+    if ((await poll(isOver, deadline - performance.now())) && end === undefined) return;
     const why = end === undefined ? `is not ready after ${withinMs / 1000} s` : `ended at once (${end})`;
     throw new Error(`node ${node.id} ${why}; the end of ${node.logFile}:\n${logTail(node)}`);
   });
-  const [leader = ""] = (await Promise.all(leaders)).slice(-1);
-  return leader;
+  await Promise.all(waits);
 }

@@ -48,6 +48,15 @@ test.runIf(needs("bash"))("the lines of `slct dev` work, and nothing stays behin
   expect([existsSync(data), await isFree(port)]).toEqual([false, true]);
 });
 
+test("with a tokens file, it needs no token to see that its node is ready", async () => {
+  const tokens = join(dir, "tokens");
+  writeFileSync(tokens, (await slct("token", "new", "ops", "--admin")).out.split("\n")[1] ?? "", { mode: 0o600 });
+  const dev = slct("dev", "--port", `${port}`, "--tokens-file", tokens);
+  await prints(dev, "slct is running");
+  expect((await fetch(`http://${env.SLCT_ENDPOINTS}/run`)).status).toBe(401);
+  expect(await interrupt(dev)).toBe(0);
+});
+
 test.runIf(needs("bash"))(
   "--data keeps the data, and the CI job of the manual and --watch outlive an outage",
   async () => {
