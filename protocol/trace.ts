@@ -86,6 +86,8 @@ export function traceLinesIn(pausedReason = ""): string[] {
 
 /** Of the error that has ended a run, has paused it, or makes it retry a step. */
 export function traceOfRun({ Error, Problem, Now, PausedReason }: RunOut): string[] {
+  // That problem tells the error of a compensation, so the frames of the run's first error would mislead.
+  if (Problem?.Code === "owed") return [];
   const step = Problem?.Code === "retrying" ? Now.find(({ Op }) => Op === Problem.Op) : undefined;
   const error = Error ?? step?.Error ?? step?.Attempts?.at(-1)?.Error;
   if (error === undefined) return traceLinesIn(PausedReason);

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { keyPart } from "../../protocol/limits.js";
 import { limitOut } from "../../runs/limits.js";
 import { encrypted } from "../../sdk/client.js";
-import { object, process, type ProcessContext } from "../../sdk/sdk.js";
+import { Failure, object, process, type ProcessContext } from "../../sdk/sdk.js";
 import { readFacts } from "../../src/cli/why/facts.js";
 import { whyText } from "../../src/cli/why/text.js";
 import { cluster, useTestCluster } from "../sdk/cluster-fixture.js";
@@ -140,4 +140,13 @@ test("a codec hides the names that channels have only as fingerprints", async ()
   expect(await why("build/2")).toContain(`key ${keyPart("acme/shop")}`);
   await client.tell("build/1", "review/approved", null).then(() => pass(10));
   expect(sent.join()).not.toMatch(/acme|approved/);
+});
+
+test("a failed compensation does not get the stack frames of the first error", async () => {
+  const fail = (p: ProcessContext, name: string) => p.step(name, () => Promise.reject(new Failure(`cannot ${name}`)));
+  await begin(async (p) => {
+    p.defer(() => fail(p, "refund"));
+    await fail(p, "ship");
+  });
+  expect(await why("main/1")).toMatch(/in step refund: cannot refund\nIt failed after .*cannot ship/);
 });
