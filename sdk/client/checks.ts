@@ -34,6 +34,7 @@ const patience: KindsOf<RetryOptions> = {
   attemptTimeoutMs: atLeast(1),
   pauseMs: atLeast(0),
   pauseMaxMs: atLeast(0),
+  onRetry: callable,
 };
 
 export const transportKinds: KindsOf<TransportOptions> = {

@@ -34,6 +34,8 @@ export interface RetryOptions {
   readonly pauseMs?: number;
   /** The longest backoff, in ms. Default 2,000. */
   readonly pauseMaxMs?: number;
+  /** Called with the last error each time that all endpoints have failed and a call continues, for example to log it. */
+  readonly onRetry?: (error: SlctError) => void;
 }
 
 /** Endpoints, retries and freshness of a client. */
@@ -128,7 +130,7 @@ export class Transport {
   readonly #exchange: Ask<Answer>;
   readonly #addBatcher: (endpoint: string) => void;
   readonly #headers: Readonly<Record<string, string>>;
-  readonly #retry: Required<RetryOptions>;
+  readonly #retry: RetryOptions & Record<keyof typeof defaults, number>;
   readonly #isDirect: boolean;
   readonly #session: boolean;
   readonly #random: () => number;
@@ -230,6 +232,7 @@ export class Transport {
       if (tries % inOrder.length !== 0) continue;
       const pause = Math.max(pauseMs * (0.5 + this.#random() / 2), outcome.retryAfterMs);
       if (clock.now() + pause >= end) throw outcome.error;
+      this.#retry.onRetry?.(limited ?? outcome.error);
       call.onRetry?.(limited ?? outcome.error);
       limited = undefined;
       await sleep(clock, pause, call.signal);

@@ -15,7 +15,7 @@ interface Sent {
 /** A client whose hosts behave as told; what they let through goes to the cluster. */
 function clientOf(
   hosts: Record<string, (attempt: number) => Response | Error | undefined>,
-  options: { timeoutMs?: number; attemptTimeoutMs?: number } = {},
+  options: { timeoutMs?: number; attemptTimeoutMs?: number; onRetry?: (error: { code: string }) => void } = {},
 ): { client: Client; sent: Sent[] } {
   const sent: Sent[] = [];
   const fetch: Fetch = (input, init) => {
@@ -70,6 +70,13 @@ describe("failover", () => {
     await client.health();
     await client.health();
     expect(sent.map(({ host }) => host)).toEqual(["a", "b", "c", "c"]);
+  });
+
+  test("the client's onRetry hears of each round in which all endpoints have failed", async () => {
+    const codes: string[] = [];
+    const hosts = { a: refused, b: (attempt: number) => (attempt < 3 ? problem(503, "no_leader") : undefined) };
+    await clientOf(hosts, { onRetry: ({ code }) => void codes.push(code) }).client.health();
+    expect(codes).toEqual(["no_leader", "no_leader"]);
   });
 
   test("every try of a mutation has the same Request-Id, every mutation its own", async () => {
