@@ -28,7 +28,7 @@ class Retry:
 
     Args:
         attempts: The most attempts, 10 by default. With 1, the step runs at most once.
-        first: The pause after the first attempt, 1 s by default.
+        first: The pause after the first attempt, 1 s by default. Jitter shortens each pause by up to 20 %.
         max: The longest pause, a minute by default.
         factor: Each pause is so many times as long as the previous one. The default is 2.
         never: Errors that are not retried, as codes or as classes of exceptions.
