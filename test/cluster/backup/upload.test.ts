@@ -186,7 +186,8 @@ test("the retention keeps every moment of its time, and the last snapshot for ev
   }
   // Each snapshot has the log time of the day before. The one of the fourth day is the last that is three days old.
   await site.cluster.until(() => site.files("parts").length === 3);
-  for (const kept of days.slice(3)) expect(await site.restore({ timeMs: kept.timeMs })).toMatchObject(markOf(kept));
+  // The index is given too, because an entry of the leader's own can follow a mark before its time is read.
+  for (const kept of days.slice(3)) expect(await site.restore(kept)).toMatchObject(markOf(kept));
   await expect(site.restore({ timeMs: days[2]?.timeMs ?? 0 })).rejects.toThrow("does not reach back so far");
 
   // A leader writes one entry of its own soon after its election. That may cause one more snapshot, which must age too.
