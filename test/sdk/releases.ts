@@ -17,6 +17,7 @@ export const releases = {
   "0.1.0": await load("0.1.0"),
   "0.2.0": await load("0.2.0"),
   "0.3.0": await load("0.3.0"),
+  "0.4.0": await load("0.4.0"),
   today: { ...sdk, ...schedules, createClient } as Release,
 };
 

@@ -278,7 +278,7 @@ export const errors: Programs = {
     },
     changes: {
       "0.3.0": { from: [true, "pay 1, mail 2, pay 1"], to: [true, "pay 1, mail 2"], breaks: "retryByCause" },
-      today: {
+      "0.4.0": {
         from: [true, "pay 1, mail 2"],
         to: ["bad_request", "pay 1, mail 2"],
         wasWrong: "The retry reported success although it repeated nothing, and the run failed again.",

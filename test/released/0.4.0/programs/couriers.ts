@@ -1,0 +1,27 @@
+/**
+ * The program of the README: a select across workflows. Run it with `node dist/examples/couriers.js`.
+ */
+import { embed } from "slct/embedded";
+import { channel, worker, workflow } from "slct/sdk";
+
+const [bike, van] = [channel<string>("bike"), channel<string>("van")];
+
+const order = workflow("order", { version: 1 }, async (p, parcel: string) => {
+  // Offer the parcel to both fleets. Exactly one courier gets it, or none.
+  const r = await p.select({ bike: p.send(bike, parcel), van: p.send(van, parcel), late: p.after("2h") });
+  return r.tag === "late" ? "nobody came" : `sent by ${r.tag}`;
+});
+
+const courier = workflow("courier", { version: 1 }, async (p) => {
+  // The other side is a select too: no parcel goes to a courier who has gone home.
+  const r = await p.select({ job: p.recv(van), home: p.after("8h") });
+  if (r.tag === "job" && r.ok) await p.step("drive", () => console.log(`${p.info.key} delivers ${r.value}`));
+});
+
+const { client } = await embed({ dir: ".slct-data" }); // no server to start
+const running = worker({ workflows: [order, courier], client });
+const piano = await client.start(order, "a piano");
+const shift = await client.start(courier, null, { id: "van-7", ifEnded: "restart" });
+await shift.result();
+console.log(await piano.result()); // sent by van
+await running.stop();

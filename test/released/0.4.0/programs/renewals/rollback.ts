@@ -1,0 +1,18 @@
+/**
+ * Takes back version 3. Runs never move to a lower version, and some have `screen` in their journals, so this is version 4.
+ */
+import { workflow } from "slct/sdk";
+import { billing, signals, type Terms } from "./billing.js";
+
+export const subscription = workflow("subscription", { version: 4, migrate: true, signals }, (p, terms: Terms) =>
+  p.loop<number, number>(1, async (cycle, p) => {
+    const { customer, period } = terms;
+    if (p.since(3) && !p.since(4)) await p.step("screen", billing("screen", customer, cycle));
+    await p.step("charge", billing("charge", customer, cycle));
+    if (p.since(2)) await p.step("receipt", billing("receipt", customer, cycle));
+    const r = await p.select({ stop: p.inbox("stop"), due: p.after(period) });
+    return r.tag === "stop" ? p.done(cycle) : cycle + 1;
+  }),
+);
+
+export const workflows = [subscription];
