@@ -4,7 +4,7 @@
  *
  * Call it before the rights of the token are checked: the names that it adds begin as those that it replaces.
  */
-import { has } from "../protocol/features.js";
+import { has } from "../protocol/frozen/features.js";
 import type { Command } from "../select/command.js";
 import { withoutGates } from "../select/gates/translation.js";
 

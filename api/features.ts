@@ -1,9 +1,9 @@
 /**
- * Refuses a request that needs a feature which the cluster does not have yet (protocol/features.ts).
+ * Refuses a request that needs a feature which the cluster does not have yet (protocol/frozen/features.ts).
  */
 import type { Node } from "../cluster/node.js";
 import { SlctError } from "../protocol/errors.js";
-import { features, has, newestVersion, type RefusedFeature } from "../protocol/features.js";
+import { features, has, newestVersion, type RefusedFeature } from "../protocol/frozen/features.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand, type Traits } from "../select/command.js";
 
 /** @throws SlctError `not_ready` */

@@ -2,7 +2,7 @@
  * What the API writes to the log of the node: changes made with tokens, and errors of its own.
  */
 import { SlctError, type ErrorCode } from "../protocol/errors.js";
-import { InvariantError } from "../protocol/invariant.js";
+import { InvariantError } from "../protocol/frozen/invariant.js";
 import type { Api, Exchange, Reply } from "./exchange.js";
 import { HttpRefusal } from "./problem.js";
 

@@ -5,8 +5,8 @@
 import { randomBytes } from "node:crypto";
 import type { Json } from "../protocol/answers.js";
 import { SlctError } from "../protocol/errors.js";
-import { has } from "../protocol/features.js";
-import { invariant } from "../protocol/invariant.js";
+import { has } from "../protocol/frozen/features.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { queryText } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";

@@ -5,7 +5,7 @@
  * that it adds begin with the ID of their run.
  */
 import { deletedResult } from "../protocol/end.js";
-import { has } from "../protocol/features.js";
+import { has } from "../protocol/frozen/features.js";
 import { cancelChannel, endChannel, inboxChannel, isEndChannel } from "../protocol/names.js";
 import { messageName, resultChannel, typeOf } from "../protocol/names.js";
 import { callerEndedReason, cancelSelect } from "../protocol/run.js";

@@ -4,7 +4,7 @@
  */
 import type { Logger } from "pino";
 import type { Registry } from "prom-client";
-import { has } from "../protocol/features.js";
+import { has } from "../protocol/frozen/features.js";
 import type { Command } from "../select/command.js";
 import type { Machine } from "../select/machine.js";
 import { keys } from "../select/keys.js";

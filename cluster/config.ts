@@ -33,7 +33,7 @@ export interface NodeConfig {
   /** Requests of this node that wait: polls, plain requests, watches. Beyond them 503 `overloaded`. */
   readonly waitsMax: number;
   readonly settings: Settings;
-  /** The newest cluster version that this node agrees to (protocol/features.ts). */
+  /** The newest cluster version that this node agrees to (protocol/frozen/features.ts). */
   readonly clusterVersionMax: number;
   readonly callback: CallbackConfig;
   readonly logSegmentBytes: number;

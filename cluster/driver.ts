@@ -4,7 +4,7 @@
  * Everything that arrives during a write goes into the next one, so one sync serves many requests (group commit). The leader sends entries
  * to its followers while it writes them itself; answers leave only after the write (Raft dissertation 10.2.1).
  */
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { Raft } from "../raft/raft.js";
 import type { Entry, Message, NodeId, ReadState, Ready } from "../raft/types.js";
 import { Applier, type ApplierHost, type ApplierParts } from "./applier.js";

@@ -116,7 +116,7 @@ export interface ClusterMark {
   readonly seed: string;
 }
 
-/** Cluster versions (protocol/features.ts). */
+/** Cluster versions (protocol/frozen/features.ts). */
 export interface Versions {
   /** As far as this node has applied the log. */
   readonly inForce: number;

@@ -16,7 +16,7 @@ export interface Node {
   readonly id: NodeId;
   /** The index that this node has applied. */
   readonly appliedIndex: Index;
-  /** As of that index (protocol/features.ts). It never falls. */
+  /** As of that index (protocol/frozen/features.ts). It never falls. */
   readonly clusterVersion: number;
   /** The time that the leader would give to an entry now, unix ms. */
   nowMs(): number;
@@ -105,7 +105,7 @@ export interface ValueStore {
 
 export interface ClusterStatus {
   readonly id: string;
-  /** The cluster version (protocol/features.ts). */
+  /** The cluster version (protocol/frozen/features.ts). */
   readonly version: number;
   readonly nodes: readonly MemberStatus[];
   /** Ids that may not be used again. */

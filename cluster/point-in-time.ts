@@ -4,7 +4,7 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { decodeConfiguration } from "../raft/configuration.js";
 import { downloadSnapshot, LogDownload, type DownloadOptions, type Point } from "./backup/download.js";
 import { BackupError } from "./backup/errors.js";

@@ -9,7 +9,7 @@ import { constants, existsSync } from "node:fs";
 import { access, cp, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import type { Index, NodeId, Term } from "../raft/types.js";
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { ownValuesName } from "./disk/directory.js";
 import { readIdentity, type Identity } from "./disk/identity.js";
 import { lockDirectory, lockName, type DirectoryLock } from "./disk/lock.js";

@@ -5,8 +5,8 @@
  * requests are refused: other nodes serve them.
  */
 import { SlctError } from "../protocol/errors.js";
-import { firstVersion, has, newestVersion, type Feature } from "../protocol/features.js";
-import { invariant } from "../protocol/invariant.js";
+import { firstVersion, has, newestVersion, type Feature } from "../protocol/frozen/features.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { SweepOut } from "../protocol/large-values.js";
 import type { Command } from "../select/command.js";
 import type { Pulse } from "../protocol/pulse.js";

@@ -5,7 +5,7 @@
  * `onFatal`, and nothing is acknowledged afterwards.
  */
 import { join } from "node:path";
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { Machine } from "../select/machine.js";
 import type { NodeHooks, OpenLinks } from "./assemble.js";
 import type { NodeConfig } from "./config.js";

@@ -3,7 +3,7 @@
  */
 import type { SelectOut, StateOut } from "./answers.js";
 import { packRetries, unpackRetries } from "./failed-steps.js";
-import { fingerprint } from "./fingerprint.js";
+import { fingerprint } from "./frozen/fingerprint.js";
 import { caseOps, labelOf } from "./operation.js";
 import type { PatchBody, SelectBody } from "./requests.js";
 import { retrySelect, type Begun, type LeaseDetails, type LeaseStep, type StoredData } from "./run.js";

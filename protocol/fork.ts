@@ -7,7 +7,7 @@
 import { factsOf, formatFor, readAs } from "./format.js";
 import { isMessage, isPrivateTo, inboxChannel, ownerOf, resultOwner, typeOf } from "./names.js";
 import { labelOf, labelOfBodies, namesChannel, parseLabel, type CaseShape } from "./operation.js";
-import { present } from "./present.js";
+import { present } from "./frozen/present.js";
 import { noSuchPoint } from "./retry.js";
 import { rollBack } from "./rollback.js";
 import type { JournalEntry, RunningData } from "./run.js";

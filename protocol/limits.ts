@@ -6,7 +6,7 @@
  * The design: docs/decisions/039-admission.md.
  */
 import { parseDuration } from "./duration.js";
-import { longFingerprint } from "./fingerprint.js";
+import { longFingerprint } from "./frozen/fingerprint.js";
 import { partOf } from "./names.js";
 
 export const limitKinds: readonly LimitKind[] = ["concurrency", "rate"];

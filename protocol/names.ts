@@ -7,7 +7,7 @@
  * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. Only reads know these parts. For the engine a
  * name is plain text.
  */
-import { fingerprint, longFingerprint } from "./fingerprint.js";
+import { fingerprint, longFingerprint } from "./frozen/fingerprint.js";
 import type { RunningData } from "./run.js";
 
 const encoder = new TextEncoder();

@@ -5,7 +5,7 @@
  * numbers in the current one. The generator is ChaCha20 (RFC 8439): the seed is the key, the name of the stream is the
  * nonce.
  */
-import { hashOf } from "./fingerprint.js";
+import { hashOf } from "./frozen/fingerprint.js";
 
 const rounds = 10;
 /** "expand 16-byte k", for keys of 128 bits. */

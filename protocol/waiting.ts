@@ -6,7 +6,7 @@ import type { LimitUseOut, WaitOut } from "./inspection.js";
 import { gateChannel, limitType, readGateId, readQueueChannel, readRuleId } from "./limits.js";
 import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
 import { isAnswerOf, requestNameIn } from "./names.js";
-import { present } from "./present.js";
+import { present } from "./frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
 
 /**

@@ -5,7 +5,7 @@
  * before is in force again. Source: dissertation 4.1.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { Configuration, Entry, Index, Member, NodeId } from "./types.js";
 
 export const membersMax = 64;

@@ -4,7 +4,7 @@
  * No decisions here. Roles change in roles.ts, votes are cast in election.ts, entries move in replication.ts.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { RaftLog } from "./log.js";
 import type { Progress } from "./progress.js";
 import { quorumReached } from "./quorum.js";

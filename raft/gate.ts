@@ -4,7 +4,7 @@
  * Source: dissertation 3.3, 4.2.3 (whose messages to ignore), 9.6.
  */
 
-import { invariant, unreachable } from "../protocol/invariant.js";
+import { invariant, unreachable } from "../protocol/frozen/invariant.js";
 import { reply, type Core } from "./core.js";
 import { campaign, isSticky, onRequestVote, onRequestVoteResponse } from "./election.js";
 import { onHeartbeat } from "./heartbeat.js";

@@ -6,7 +6,7 @@
  * is passed on. Source: dissertation 3.5, 10.2.1.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { Configurations } from "./configuration.js";
 import type { Configuration, ConflictHint, Entry, Index, LogReader, Term } from "./types.js";
 

@@ -3,7 +3,7 @@
  * simulator, and nodes without a disk.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { Entry, Index, LogReader, Term } from "./types.js";
 
 export class MemoryLog implements LogReader {

@@ -6,7 +6,7 @@
  * Practice, chapters 3, 4, 5, 6.4, 9.6, 10.2.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { newCore, newOutbox, send, sendAfterPersist, type Core } from "./core.js";
 import { campaign, countOwnVote, stopped, tickElection, tickQuorumCheck } from "./election.js";
 import { receive } from "./gate.js";

@@ -5,7 +5,7 @@
  * dissertation 3.5, 3.6, 10.2.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { reachedByQuorum, reply, send, type Core } from "./core.js";
 import {
   becomeSnapshot,

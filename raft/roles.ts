@@ -4,7 +4,7 @@
  * The vote survives every change within a term; only a later term clears it. Source: dissertation 3.3, 3.4.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { drawTimeout, opening, type Core } from "./core.js";
 import { newProgress } from "./progress.js";
 import { abandonReads } from "./reads.js";

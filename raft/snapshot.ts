@@ -5,7 +5,7 @@
  * then. Source: dissertation chapter 5.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { isSound, votersOf } from "./configuration.js";
 import type { Core } from "./core.js";
 import { becomeProbe } from "./progress.js";

@@ -4,7 +4,7 @@
 import type { ResultOut } from "../protocol/answers.js";
 import { answerIn, endedText, notTakenText, type Answer, type Question } from "../protocol/ask.js";
 import { explainBriefly } from "../protocol/explanation.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { answerChannel, prefixOf, requestChannel, requestNameIn, resultChannel, typeOf } from "../protocol/names.js";
 import { caseOps } from "../protocol/operation.js";
 import { channelPath } from "../protocol/paths.js";

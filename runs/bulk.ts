@@ -1,7 +1,7 @@
 /**
  * Cancels, terminates, retries, resumes or signals one page of the runs that pass a filter.
  */
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import type { RunsChangedOut, RunStatus, RunStatusFilter } from "../protocol/runs.js";
 import { isEnd } from "../protocol/summary.js";
 import { cancel, terminate } from "./end.js";

@@ -4,7 +4,7 @@
  * The engine looks for that ID before any condition. So a repetition gets its first answer, and changes nothing.
  */
 import type { PutAnswerOut, StateOut } from "../protocol/answers.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { statePath } from "../protocol/paths.js";
 import type { PatchBody } from "../protocol/requests.js";
 import type { Request, Service } from "./service.js";

@@ -2,7 +2,7 @@
  * Makes a new run that has the beginning of another one's journal. protocol/fork.ts decides what it gets.
  */
 import { endOf } from "../protocol/end.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { planFork, renamed } from "../protocol/fork.js";
 import { factsOf, writeRun } from "../protocol/format.js";
 import { namespaceOf, typeOf } from "../protocol/names.js";

@@ -3,7 +3,7 @@
  */
 import type { StateOut } from "../protocol/answers.js";
 import { withChildKeys } from "../protocol/child-keys.js";
-import { fingerprint } from "../protocol/fingerprint.js";
+import { fingerprint } from "../protocol/frozen/fingerprint.js";
 import { journalChange, writeRun } from "../protocol/format.js";
 import { ownChannels } from "../protocol/names.js";
 import { owedBy, retriedRun } from "../protocol/owed.js";

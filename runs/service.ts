@@ -3,7 +3,7 @@
  */
 import type { Json } from "../protocol/answers.js";
 import type { ErrorCode } from "../protocol/errors.js";
-import type { Feature } from "../protocol/features.js";
+import type { Feature } from "../protocol/frozen/features.js";
 import type { Query } from "../protocol/paths.js";
 import type { Holder } from "../protocol/run.js";
 import type { WorkersOut } from "../protocol/runs.js";

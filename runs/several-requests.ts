@@ -4,7 +4,7 @@
  * Delete this file with its calls when those versions are no longer supported. `repairTimer` and `terminatingReason` go with it.
  */
 import type { Json, ResultOut, StateOut } from "../protocol/answers.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { inboxChannel, ownChannels, resultChannel, splitId } from "../protocol/names.js";
 import { channelPath, statePath } from "../protocol/paths.js";
 import { terminatingReason } from "../protocol/pauses.js";

@@ -2,7 +2,7 @@
  * Starts a run for a caller without its code: the input is what its schema takes, and the worker applies that.
  */
 import type { Json } from "../protocol/answers.js";
-import { fingerprint } from "../protocol/fingerprint.js";
+import { fingerprint } from "../protocol/frozen/fingerprint.js";
 import { forNewWorkers } from "../protocol/format.js";
 import { hasForm, withoutKey } from "../protocol/large-values.js";
 import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";

@@ -3,7 +3,7 @@
  */
 import type { Json, LeaseOut, PutAnswerOut, StateOut } from "../protocol/answers.js";
 import { idempotencyKey } from "../protocol/attempts.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { writeRun } from "../protocol/format.js";
 import { hasForm } from "../protocol/large-values.js";
 import { ownChannels, prefixOf, resultChannel } from "../protocol/names.js";

@@ -2,7 +2,7 @@
  * Stores a message for a run. An inbox is a buffered channel that belongs to the run, and the first sender makes it.
  */
 import type { ResultOut, StateOut } from "../protocol/answers.js";
-import { longFingerprint } from "../protocol/fingerprint.js";
+import { longFingerprint } from "../protocol/frozen/fingerprint.js";
 import { inboxChannel, resultChannel } from "../protocol/names.js";
 import type { CallbackBody, CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";

@@ -7,8 +7,8 @@
  * somebody waits.
  */
 
-import { invariant } from "../protocol/invariant.js";
-import type { Feature } from "../protocol/features.js";
+import { invariant } from "../protocol/frozen/invariant.js";
+import type { Feature } from "../protocol/frozen/features.js";
 import { peekState, type DraftTxn, type OpenState } from "./draft.js";
 import { keys } from "./keys.js";
 import { arm, disarm, type TimerTxn } from "./timer.js";

@@ -2,7 +2,7 @@
  * Commands about channels: make, close, drop. PUT and PATCH make and close channels with the same functions.
  */
 
-import { present } from "../protocol/present.js";
+import { present } from "../protocol/frozen/present.js";
 import { chanRecord, clearChan, isIdle, isKnown, oldestWaiterMs, openChan, queueOf, type ChanDraft } from "./chan.js";
 import { openState } from "./draft.js";
 import { ownChan } from "./owner.js";

@@ -14,7 +14,7 @@ import { spendLate } from "./limits/place.js";
 import { checkOwners } from "./owner.js";
 import { caseDue } from "./select.js";
 import { removeState } from "./state.js";
-import { unreachable } from "../protocol/invariant.js";
+import { unreachable } from "../protocol/frozen/invariant.js";
 import { arm, wholeMs } from "./timer.js";
 import type { Deadline } from "./timer.js";
 import type { Settings, StateId } from "./types.js";

@@ -5,7 +5,7 @@
  * is removed in pieces, or overwritten before that.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { removedMax } from "./chan.js";
 import { peekState, type Draft } from "./draft.js";
 import { keys } from "./keys.js";

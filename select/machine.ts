@@ -6,8 +6,8 @@
  * are read by key and never scanned, so the cost of an entry does not depend on how many others wait.
  */
 
-import { unreachable } from "../protocol/invariant.js";
-import { has } from "../protocol/features.js";
+import { unreachable } from "../protocol/frozen/invariant.js";
+import { has } from "../protocol/frozen/features.js";
 import { runAnonymous } from "./anonymous.js";
 import { sealChan } from "./chan.js";
 import { closeChan, dropChan, makeChan } from "./channels.js";

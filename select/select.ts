@@ -6,7 +6,7 @@
  * Source: the passes of Go's selectgo, chansend and chanrecv.
  */
 
-import { invariant } from "../protocol/invariant.js";
+import { invariant } from "../protocol/frozen/invariant.js";
 import { enqueue, openChan, pushValue, queueOf, shiftValue, unlink, waiterAt, type ChanDraft } from "./chan.js";
 import { openState, touch, wake, type Draft } from "./draft.js";
 import { nameOf, note, noteResult, type Met } from "./history.js";

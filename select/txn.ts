@@ -5,7 +5,7 @@
  * channels as drafts (draft.ts, chan.ts), and writes each of them once, at its end.
  */
 
-import { has, type Feature } from "../protocol/features.js";
+import { has, type Feature } from "../protocol/frozen/features.js";
 import { versionOf } from "./version.js";
 import type { ChanDraft, ChanTxn } from "./chan.js";
 import type { Demands } from "./demand.js";

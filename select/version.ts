@@ -1,7 +1,7 @@
 /**
- * Reads the cluster version from the records. protocol/features.ts says what each version can do.
+ * Reads the cluster version from the records. protocol/frozen/features.ts says what each version can do.
  */
-import { firstVersion } from "../protocol/features.js";
+import { firstVersion } from "../protocol/frozen/features.js";
 import { keys } from "./keys.js";
 import type { Meta } from "./types.js";
 import type { View } from "./view.js";

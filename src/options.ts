@@ -5,7 +5,7 @@
  * `--election-timeout-ms` and the environment variable `SLCT_ELECTION_TIMEOUT_MS`.
  */
 import { defaultLimits } from "../api/rules.js";
-import { defaultVersion, firstVersion, newestVersion } from "../protocol/features.js";
+import { defaultVersion, firstVersion, newestVersion } from "../protocol/frozen/features.js";
 import {
   address,
   bytes,

@@ -17,7 +17,7 @@ import type { AnswerOf } from "../select/outcome.js";
 import type { Meta, Settings } from "../select/types.js";
 import { SlctError } from "../protocol/errors.js";
 import { versionOf } from "../select/version.js";
-import { defaultVersion } from "../protocol/features.js";
+import { defaultVersion } from "../protocol/frozen/features.js";
 import { MapView } from "../select/view.js";
 import { Sorted } from "./sorted.js";
 

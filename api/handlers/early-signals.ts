@@ -7,7 +7,7 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import { inboxPrefix, isInboxOf } from "../../protocol/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { MakeSpec, PatchCommand, PutCommand } from "../../select/command.js";

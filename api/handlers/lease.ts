@@ -23,7 +23,7 @@ import type { Exchange, Reply } from "../exchange.js";
 import { watchHangUp } from "../hang-ups.js";
 import { lightened } from "../memory/lightened.js";
 import { listChunks, type Chunk } from "../wire/json-writer.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { clamp, cursorOf, cursorText, limitOf, msOf, ranges, servesOf, wholeOf } from "../wire/query.js";
 import { namedWorkerOf, workerOf } from "../wire/query.js";
 import { lockCommand, lockOf, mutation } from "../wire/commands.js";

@@ -8,7 +8,7 @@ import { chunks, freshen, type Exchange, type Reply } from "../exchange.js";
 import { lightened } from "../memory/lightened.js";
 import { stateChunks } from "../wire/answers.js";
 import { listChunks } from "../wire/json-writer.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { cursorOf, cursorText, filterOf, flagOf, instantOf, labelsOf, limitOf, oneOf } from "../wire/query.js";
 import { checkedLabels, splitLabel } from "../wire/traits.js";
 import { namePrefix, pathChan, refuse } from "../wire/values.js";

@@ -4,7 +4,7 @@
 import type { IfBody, PatchBody, PutBody } from "../../protocol/requests.js";
 import type { Condition, PatchCommand, PutCommand } from "../../select/command.js";
 import { bufferSize, rawOf, valueData } from "./parts.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { bodyChan, chanBytesMax, isWhole, namePrefix, plainText, refuse } from "./values.js";
 
 const nestLengthMax = 64;

@@ -12,7 +12,7 @@ import type { BodyOf } from "../bodies.js";
 import { parseAtomicPatch, parseAtomicPut } from "./atomic.js";
 import { isNull, parseCallback, parseContent, parseLaterTraits, parseExtras } from "./parts.js";
 import { parseSelects, parseVars, rawOf } from "./parts.js";
-import { present, type Present } from "../../protocol/present.js";
+import { present, type Present } from "../../protocol/frozen/present.js";
 import type { Rules } from "../rules.js";
 import { parseTraits } from "./traits.js";
 import { plainText, refuse } from "./values.js";

@@ -10,7 +10,7 @@ import type { Bound, Limit, Need, Place, Raw } from "../../select/types.js";
 import type { Rules } from "../rules.js";
 import { checkBody } from "./checks.js";
 import type { Envelope } from "./json-reader.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { afterMs } from "./times.js";
 import { isWhole, namePrefix, refuse, stateId } from "./values.js";
 

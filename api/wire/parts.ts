@@ -22,7 +22,7 @@ import type {
 } from "../../protocol/requests.js";
 import type { BodyOf } from "../bodies.js";
 import { parseLimit, parseNeeds, parseRests } from "./limits.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { Rules } from "../rules.js";
 import { afterMs, instantMs, unixSecondsMs } from "./times.js";
 import { parseTraits } from "./traits.js";

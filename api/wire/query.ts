@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { nearest } from "../../protocol/near.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { readServes, servesLengthMax } from "../../protocol/serves.js";
 import { instantMs } from "./times.js";
 import { plainText, refuse } from "./values.js";

@@ -3,7 +3,7 @@
  */
 import { setMaxListeners } from "node:events";
 import type { ObjectStore } from "../../objects/store.js";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Entry, Index, Term } from "../../raft/types.js";
 import { decode, encode } from "../codec.js";
 import type { StateMark } from "../links.js";

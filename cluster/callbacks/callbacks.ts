@@ -6,7 +6,7 @@
  */
 import type { Counter } from "prom-client";
 import type { Logger } from "pino";
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
 import type { Machine } from "../../select/machine.js";
 import type { Applied, Effect, HandOut } from "../../select/outcome.js";

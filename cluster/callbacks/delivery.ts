@@ -6,7 +6,7 @@
  */
 import { setMaxListeners } from "node:events";
 import { SlctError } from "../../protocol/errors.js";
-import { InvariantError } from "../../protocol/invariant.js";
+import { InvariantError } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
 import type { HandOut, Outcome } from "../../select/outcome.js";
 import type { State } from "../../select/types.js";

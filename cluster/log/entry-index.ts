@@ -1,7 +1,7 @@
 /**
  * Finds entries of the log: the index holds the location of each entry, and the newest entries are also kept in memory.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Entry, Index, Term } from "../../raft/types.js";
 
 export interface Location {

@@ -2,7 +2,7 @@
  * Reads entries from segment files, for followers that need older entries than those in memory. It verifies every
  * checksum.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Entry, Index } from "../../raft/types.js";
 import { entryOf, readBody, readHeader, recordBytes } from "./format.js";
 import type { EntryIndex, RecentEntries } from "./entry-index.js";

@@ -5,7 +5,7 @@
  * of another node, gaps between indexes. It drops only an unfinished write at the very end. It writes nothing.
  */
 import { join } from "node:path";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { HardState } from "../../raft/types.js";
 import type { LogFile } from "./files.js";
 import {

@@ -4,7 +4,7 @@
  * It decides nothing about Raft. After the first failed write or read it refuses everything: the state of the disk is
  * unknown then, and only a restart finds it out.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Entry, HardState, Index, Term } from "../../raft/types.js";
 import type { DirectoryLock } from "../disk/lock.js";
 import { diskFiles, type Files } from "./files.js";

@@ -2,7 +2,7 @@
  * Writes records to the log: divides them into batches, and begins the next segment when one is full. Takes one call at
  * a time and never retries a write.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import { failpoint } from "../failpoint.js";
 import { align, encodeBatch, encodeBegin, pageBytes, recordBytes, type BeginBody, type LogRecord } from "./format.js";

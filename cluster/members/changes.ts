@@ -5,7 +5,7 @@
  * sent again, to the leader of that time, until its deadline. The leader joins repetitions of a change that is under way.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Index, MemberChange, MemberChanged, NodeId, Term } from "../../raft/types.js";
 import { pause, type Time } from "../environment.js";

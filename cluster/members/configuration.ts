@@ -4,7 +4,7 @@
  * As a record it is part of the state hash and of snapshots. There is none before the first change: the first members are not in the log,
  * but in the identity file of each node that began the cluster (disk/identity.ts).
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
 import type { View } from "../../select/view.js";
 import { decodeConfiguration } from "../../raft/configuration.js";

@@ -6,7 +6,7 @@
  */
 import type { Logger } from "pino";
 import type { Counter, Histogram } from "prom-client";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import { versionIn } from "../../select/version.js";
 import type { Raft } from "../../raft/raft.js";
 import type { Address, Configuration, Index, Member, NodeId, Term } from "../../raft/types.js";

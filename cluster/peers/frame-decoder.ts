@@ -4,7 +4,7 @@
  * It limits lengths, integers and terms, so that a damaged frame cannot take much memory or corrupt the log. Raft decides
  * whether a message makes sense; acceptor.ts decides whether its sender may send it.
  */
-import { unreachable } from "../../protocol/invariant.js";
+import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { ConflictHint, Entry, Message } from "../../raft/types.js";
 import { membersMax } from "../../raft/configuration.js";
 import type { Pulse } from "../../protocol/pulse.js";

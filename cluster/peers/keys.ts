@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 
 export interface PeerKey {
   /** Travels in clear text and tells the other node which of its keys is meant. */

@@ -4,7 +4,7 @@
  * First it refuses new work, so that there is room to finish the work under way; then everything except what frees room. Commands of the
  * nodes themselves are always accepted: they are small and end things.
  */
-import { unreachable } from "../../protocol/invariant.js";
+import { unreachable } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
 import { restrictions, type Restriction } from "../links.js";
 

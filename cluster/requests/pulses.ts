@@ -5,7 +5,7 @@
  * Nothing is stored: if a node forgets a worker, its leases last for their whole time.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import { covers, senderOf, type Pulse } from "../../protocol/pulse.js";
 import type { Command } from "../../select/command.js";
 import { BySender } from "../../select/inspect/senders.js";

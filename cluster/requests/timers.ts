@@ -4,7 +4,7 @@
  * There are two kinds. Somebody waits for the end of a timer, a lease or a delay. The removal of records that are no longer needed can wait:
  * after an outage there may be hundreds of thousands of them, and the others must not stand behind them.
  */
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import type { Command } from "../../select/command.js";
 import { latestMs } from "../../select/expire.js";
 import { dueOf, keys } from "../../select/keys.js";

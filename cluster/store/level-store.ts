@@ -9,7 +9,7 @@
  * not report. It is found when the store opens (level-check.ts), by the checksum of each record, and by
  * {@link LevelStore.verify}.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Changes } from "../../select/view.js";
 import type { Index, Term } from "../../raft/types.js";
 import { lockDirectory, type DirectoryLock } from "../disk/lock.js";

@@ -6,8 +6,8 @@
  */
 import { crc32 } from "node:zlib";
 import { decode, encode } from "../codec.js";
-import { newestVersion } from "../../protocol/features.js";
-import { invariant } from "../../protocol/invariant.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Index, Term } from "../../raft/types.js";
 import type { Account } from "./value-files.js";
 import type { Place } from "./value-reader.js";

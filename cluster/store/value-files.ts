@@ -17,7 +17,7 @@ import { makeDirectory, syncDirectory } from "../disk/directory.js";
 import { writeAll } from "../disk/write.js";
 import { failpoint } from "../failpoint.js";
 import { StorageError } from "../disk/storage-error.js";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import { frameBytes, frameHead, ValueReader, valueFileName, type Place } from "./value-reader.js";
 
 /** The size of a file, and how much of it is dead, which means that nothing points to it. */

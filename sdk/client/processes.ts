@@ -11,7 +11,7 @@ import { limitMs, type Duration } from "../values/duration.js";
 import { readError, SlctError, unless } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { explainBriefly } from "../../protocol/explanation.js";
-import { fingerprint } from "../../protocol/fingerprint.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import type { HistoryLink } from "../../protocol/history.js";
 import { historyOption } from "./histories.js";
 import { inboxCalls } from "./inboxes.js";

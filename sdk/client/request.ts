@@ -1,7 +1,7 @@
 /**
  * Shared by all calls of a client: options, headers, and waits that are longer than one request may take.
  */
-import { firstVersion, has, type Feature } from "../../protocol/features.js";
+import { firstVersion, has, type Feature } from "../../protocol/frozen/features.js";
 import { parseDuration } from "../../protocol/duration.js";
 import { durationMs, limitMs, type Duration } from "../values/duration.js";
 import type { SlctError } from "../values/errors.js";

@@ -1,7 +1,7 @@
 /**
  * What a worker has declared, as definitions of the TypeScript SDK.
  */
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { batch, debounce } from "../library/windows.js";
 import { scheduler } from "../library/schedules/scheduler.js";
 import type { AnyProcess } from "../process/definition.js";

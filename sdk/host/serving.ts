@@ -1,7 +1,7 @@
 /**
  * The worker of a session. It holds runs under the name of the program that has their code, and that program sends the pulses.
  */
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { AnyProcess } from "../process/definition.js";
 import type { Level } from "../process/log.js";
 import { schedules } from "../schedules.js";

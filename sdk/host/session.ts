@@ -3,7 +3,7 @@
  *
  * After its end it sends nothing to the cluster, not even a release, because another host may continue its runs.
  */
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { AnyProcess } from "../process/definition.js";
 import { isSlctError, SlctError, writeError } from "../values/errors.js";
 import { check } from "../worker/check/check.js";

@@ -11,7 +11,7 @@
  * | after a wait, for the first time      | `begun` in the details of the lease, which costs a write               |
  * | first in its run                      | perhaps none. After a crash such a run moves only with `migrate: true` |
  */
-import { fingerprint } from "../../protocol/fingerprint.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { stepNameIn } from "../../protocol/operation.js";
 import { begunMax, type LeaseDetails, type LeaseStep, type StoredData } from "../../protocol/run.js";
 import { begunOf } from "./notes.js";

@@ -7,7 +7,7 @@
 import { replacedIn } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import { storedPast, withPast } from "../../protocol/past.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import { begunMax, taskOf } from "../../protocol/run.js";
 import { attemptsMade, type TryNotes } from "../../protocol/attempts.js";
 import { hasFrames, withoutTrace } from "../../protocol/trace.js";

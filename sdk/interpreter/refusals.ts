@@ -4,7 +4,7 @@
  * Most remedies run the code again from what is stored, with one thing changed. Steps that have ended do not run again.
  */
 import type { ResultOut } from "../../protocol/answers.js";
-import { fingerprint } from "../../protocol/fingerprint.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";

@@ -6,7 +6,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { withFacts } from "../../protocol/format.js";
-import { present } from "../../protocol/present.js";
+import { present } from "../../protocol/frozen/present.js";
 import type { JournalChange, JournalEntry, RunningData, StoredData } from "../../protocol/run.js";
 import {
   changedLengthMax,

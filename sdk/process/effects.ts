@@ -11,7 +11,7 @@ import { durationMs } from "../values/duration.js";
 import { Failure, isSlctError, readError, SlctError } from "../values/errors.js";
 import { writeThrown } from "../values/frames.js";
 import { usualKeySeed } from "../../protocol/child-keys.js";
-import { fingerprint } from "../../protocol/fingerprint.js";
+import { fingerprint } from "../../protocol/frozen/fingerprint.js";
 import { isKeptReference, restore, storedInput } from "../values/json.js";
 import type { Stored } from "../../protocol/run.js";
 import { cancelChannel, privateChannel, promiseChannel, resultChannel } from "../../protocol/names.js";

@@ -4,7 +4,7 @@
 import { bytesReplacer } from "../values/json.js";
 import { beginMap, completeItem, endMap, endScope, lastOp, mustStop, newScope } from "../interpreter/for-code.js";
 import type { OpenMap, Scope } from "../interpreter/for-code.js";
-import { fingerprint, hashOf } from "../../protocol/fingerprint.js";
+import { fingerprint, hashOf } from "../../protocol/frozen/fingerprint.js";
 import { errorOf } from "../../protocol/format.js";
 import { Failure } from "../values/errors.js";
 import type { Running } from "./context.js";

@@ -3,7 +3,7 @@
  */
 import { admit, wakeOf, type Admitted, type Arrival } from "../../protocol/admission.js";
 import type { Json, StateOut } from "../../protocol/answers.js";
-import { has } from "../../protocol/features.js";
+import { has } from "../../protocol/frozen/features.js";
 import { factsOf } from "../../protocol/format.js";
 import { taskOf, type StoredData } from "../../protocol/run.js";
 import { startNow } from "../../protocol/start.js";

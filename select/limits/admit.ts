@@ -3,7 +3,7 @@
  *
  * All of it happens after the last possible refusal of the entry, because it changes an index in memory.
  */
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import { openState } from "../draft.js";
 import { closeIfOpen } from "../end.js";
 import { keys } from "../keys.js";

@@ -8,7 +8,7 @@ import { hashOf, parseTokens, writeRights } from "../../api/access/tokens.js";
 import { bodySchemas, runBodies } from "../../api/bodies.js";
 import { routes } from "../../api/routes.js";
 import { startLocalServer, type LocalServer } from "./local-server.js";
-import { newestVersion } from "../../protocol/features.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { typeOf } from "../../protocol/names.js";
 
 const rights = {

@@ -4,7 +4,7 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { defaultVersion } from "../../protocol/features.js";
+import { defaultVersion } from "../../protocol/frozen/features.js";
 import type { ArchivePart } from "../../cluster/snapshots/archive-format.js";
 import { readArchive } from "../../cluster/snapshots/archive.js";
 import { backupsMax } from "../../cluster/snapshots/backups.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { Registry } from "prom-client";
 import type { NodeConfig } from "../../cluster/config.js";
-import { defaultVersion } from "../../protocol/features.js";
+import { defaultVersion } from "../../protocol/frozen/features.js";
 import type { Replica } from "../../cluster/replica.js";
 import type { NodeHooks } from "../../cluster/assemble.js";
 import type { RestartingNode } from "../../cluster/restarting-node.js";

@@ -6,7 +6,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { defaultVersion } from "../../protocol/features.js";
+import { defaultVersion } from "../../protocol/frozen/features.js";
 import { openCluster } from "../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { mainFile } from "../../src/cli/local/node-process.js";

@@ -2,7 +2,7 @@
  * Runs one seeded sequence of commands against the engine, the naive model, and a second engine that restarts midway.
  */
 import { isDeepStrictEqual } from "node:util";
-import { newestVersion } from "../../protocol/features.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import { keys } from "../../select/keys.js";
 import { Machine } from "../../select/machine.js";
 import type { Command, Entry } from "../../select/command.js";

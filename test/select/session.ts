@@ -2,7 +2,7 @@
  * One engine under test behind the transcript language: a virtual clock, names for locks and waiters, and the
  * invariants checked after every entry.
  */
-import { InvariantError } from "../../protocol/invariant.js";
+import { InvariantError } from "../../protocol/frozen/invariant.js";
 import { chanSeen, waitersIn } from "../../select/chan.js";
 import { dataOf } from "../../select/data.js";
 import { entriesOf } from "../../select/journal.js";

@@ -60,7 +60,7 @@ const library = [sdk("library", "process", "values"), client];
 
 export const matrix: readonly Row[] = [
   { from: within("protocol"), may: [] },
-  { from: within("raft"), may: [within("raft"), /^protocol\/invariant\.ts$/], isClosed: true },
+  { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
   { from: within("objects"), may: [within("objects"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/] },
   { from: within("runs"), may: [within("runs")] },
   { from: within("select"), may: [within("select")] },

@@ -6,7 +6,7 @@
  * oracle checks the answers.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { invariant } from "../../protocol/invariant.js";
+import { invariant } from "../../protocol/frozen/invariant.js";
 import type { Command } from "../../select/command.js";
 import type { Committed, Waitable } from "../../cluster/node.js";
 import type { Replica } from "../../cluster/replica.js";

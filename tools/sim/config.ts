@@ -4,7 +4,7 @@
  * Each seed enables only some classes of faults (swarm testing), because a fault that is always present can hide a bug.
  * The configuration is plain JSON, so that a failing run can be stored. The rates follow TigerBeetle's vopr.zig.
  */
-import { newestVersion } from "../../protocol/features.js";
+import { newestVersion } from "../../protocol/frozen/features.js";
 import type { Settings } from "../../select/types.js";
 import type { ClockConfig } from "./cluster/clock.js";
 import { Random, streamSeed } from "../random.js";

@@ -4,7 +4,7 @@
  * The workers of the plays are in this process. They all use the session of the program, which outlasts their deaths.
  */
 import { SlctError } from "../../../protocol/errors.js";
-import { present } from "../../../protocol/present.js";
+import { present } from "../../../protocol/frozen/present.js";
 import type { Host } from "../../../sdk/host/host.js";
 import type { AnyProcess } from "../../../sdk/process/definition.js";
 import type { Instance, OwnContext } from "../../../sdk/process/instance.js";

@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { defaultVersion } from "../../../protocol/features.js";
+import { defaultVersion } from "../../../protocol/frozen/features.js";
 import { readSettings } from "../../../src/cli/init.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
 import { waitFor } from "../harness.js";

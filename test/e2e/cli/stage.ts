@@ -5,7 +5,7 @@
  */
 import { execFile } from "node:child_process";
 import { afterAll, beforeAll, expect } from "vitest";
-import { defaultVersion } from "../../../protocol/features.js";
+import { defaultVersion } from "../../../protocol/frozen/features.js";
 import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";

@@ -4,7 +4,7 @@
  * The names are in many scripts, and the longest have 512 bytes, which is the limit. All waits end in the year 2100, so
  * the data can be opened at any time before.
  */
-import { invariant } from "../../../protocol/invariant.js";
+import { invariant } from "../../../protocol/frozen/invariant.js";
 import { namesOfPeople } from "../../../tools/names.js";
 import type { TestCluster } from "../harness.js";
 

@@ -15,7 +15,7 @@ import { dueOf, keys } from "../../../select/keys.js";
 import { Machine } from "../../../select/machine.js";
 import type { Answer } from "../../../select/outcome.js";
 import type { PutAnswer, SelectSpec, State } from "../../../select/types.js";
-import { newestVersion } from "../../../protocol/features.js";
+import { newestVersion } from "../../../protocol/frozen/features.js";
 import { MapView } from "../../../select/view.js";
 import { Sorted } from "../../../testkit/sorted.js";
 import { Random } from "../../../tools/random.js";

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import ts from "typescript";
-import { invariant } from "../../../protocol/invariant.js";
+import { invariant } from "../../../protocol/frozen/invariant.js";
 import type { Bug } from "./bug.js";
 
 const sources = ["protocol", "raft", "select", "cluster", "tools/sim", "tools/random.ts"];

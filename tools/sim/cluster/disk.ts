@@ -8,7 +8,7 @@ import { Instances } from "../../../cluster/disk/instances.js";
 import { StorageError } from "../../../cluster/disk/storage-error.js";
 import { MemoryLog } from "../../../raft/memory-log.js";
 import type { Configuration, Entry, HardState, Index, Term } from "../../../raft/types.js";
-import { invariant } from "../../../protocol/invariant.js";
+import { invariant } from "../../../protocol/frozen/invariant.js";
 import { drawAt, exponential, streamSeed } from "../../random.js";
 import type { DiskConfig } from "../config.js";
 import type { DiskRecords } from "./disk-records.js";

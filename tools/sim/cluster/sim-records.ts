@@ -5,7 +5,7 @@ import { readConfiguration } from "../../../cluster/members/configuration.js";
 import { decodeRecord } from "../../../cluster/store/record.js";
 import type { LogStore } from "../../../cluster/storage.js";
 import type { Configuration } from "../../../raft/types.js";
-import { invariant } from "../../../protocol/invariant.js";
+import { invariant } from "../../../protocol/frozen/invariant.js";
 import type { DiskRecords, OpenRecords, RecordsHost } from "./disk-records.js";
 import { SimIncoming } from "./snapshots.js";
 import { SimStore } from "./store.js";
