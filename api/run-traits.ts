@@ -6,9 +6,10 @@
  */
 import { deletedResult } from "../protocol/end.js";
 import { has } from "../protocol/frozen/features.js";
-import { cancelChannel, endChannel, inboxChannel, isEndChannel } from "../protocol/names.js";
-import { messageName, resultChannel, typeOf } from "../protocol/names.js";
-import { callerEndedReason, cancelSelect } from "../protocol/run.js";
+import { cancelChannel, resultChannel, cancelSelect } from "../protocol/frozen/names.js";
+import { endChannel, inboxChannel, isEndChannel } from "../protocol/names.js";
+import { messageName, typeOf } from "../protocol/names.js";
+import { callerEndedReason } from "../protocol/run.js";
 import { selectsOf } from "../select/command.js";
 import type { Command, PatchCommand, PutCommand, SpawnSpec, Traits } from "../select/command.js";
 import type { Closing, Result, SelectSpec } from "../select/types.js";

@@ -7,11 +7,13 @@
  */
 import type { CaseOut, PlaceOut, ResultOut, StateOut } from "./answers.js";
 import { factsOf, withFacts } from "./format.js";
-import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId, type Ticket } from "./limits.js";
-import { cancelChannel, isPassOf, splitId, writtenPart } from "./names.js";
+import { readGateId, readQueueChannel, readRuleId, replacedReason, ruleId } from "./frozen/limits.js";
+import type { Ticket } from "./limits.js";
+import { cancelChannel, isPassOf, splitId, cancelSelect } from "./frozen/names.js";
+import { writtenPart } from "./names.js";
 import { caseOps } from "./operation.js";
 import type { NeedBody, PatchBody, SelectBody, RunNeed } from "./requests.js";
-import { cancelSelect, prioritySelect, readRetrySelect, startSelect, taskOp } from "./run.js";
+import { prioritySelect, readRetrySelect, startSelect, taskOp } from "./run.js";
 import type { Queued, StoredData } from "./run.js";
 import { attemptPlaces, interruption, namesIn, startOf, startPlaces, takeOf } from "./start.js";
 

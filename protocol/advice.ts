@@ -4,10 +4,12 @@
  */
 import type { LinkOut, WaitOut, WhyOut } from "./inspection.js";
 import { objectionToChange } from "./internal.js";
-import { inboxName, isInboxOf, isPromiseOf, ownerOf, requestNameIn, resultOwner } from "./names.js";
+import { resultOwner } from "./frozen/names.js";
+import { inboxName, isInboxOf, isPromiseOf, ownerOf, requestNameIn } from "./names.js";
 import type { LimitWaitOut, RunOut, RunProblemOut } from "./runs.js";
 import { subjectOf, type Situation } from "./situation.js";
-import { inboxesOf, inboxNamesIn, isOfLimit } from "./waiting.js";
+import { isOfLimit } from "./frozen/limits.js";
+import { inboxesOf, inboxNamesIn } from "./waiting.js";
 
 export type Action = (Look | Change) & {
   /** What a person does first, or instead, outside of slct. It ends with "then" or "or". */

@@ -4,9 +4,10 @@
  */
 import type { Json } from "./answers.js";
 import { isReference } from "./large-values.js";
-import { countMax, keyPart, limitType, parseBound, ruleId } from "./limits.js";
-import type { Bound, LimitKind, LimitName } from "./limits.js";
-import { namespaceOf, partOf, replacedIn } from "./names.js";
+import { keyPart, limitType, ruleId, type Bound, type LimitKind, type LimitName } from "./frozen/limits.js";
+import { countMax, parseBound } from "./limits.js";
+import { namespaceOf, partOf } from "./frozen/names.js";
+import { replacedIn } from "./names.js";
 import type { RunNeed } from "./requests.js";
 import { isOlder } from "./serves.js";
 

@@ -12,7 +12,8 @@ import { age, countdown, countText, duration, joined, type Phrase } from "./phra
 import type { RunOut, RunProblemOut } from "./runs.js";
 import { subjectOf, type Blocker, type Situation } from "./situation.js";
 import { titleOf, traceOfRun } from "./trace.js";
-import { caseText, isOfLimit, isUnserved } from "./waiting.js";
+import { isOfLimit } from "./frozen/limits.js";
+import { caseText, isUnserved } from "./waiting.js";
 
 export interface Explanation {
   readonly sentence: Phrase;

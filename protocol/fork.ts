@@ -5,7 +5,8 @@
  * random round gives later steps new idempotency keys, and later children new IDs.
  */
 import { factsOf, formatFor, readAs } from "./format.js";
-import { isMessage, isPrivateTo, inboxChannel, ownerOf, resultOwner, typeOf } from "./names.js";
+import { resultOwner } from "./frozen/names.js";
+import { isMessage, isPrivateTo, inboxChannel, ownerOf, typeOf } from "./names.js";
 import { labelOf, labelOfBodies, namesChannel, parseLabel, type CaseShape } from "./operation.js";
 import { present } from "./frozen/present.js";
 import { noSuchPoint } from "./retry.js";

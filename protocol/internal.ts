@@ -1,8 +1,9 @@
 /**
  * The runs and states that the SDK keeps for itself: which filters reach them, and which changes they refuse.
  */
-import { limitType } from "./limits.js";
-import { messageName, namespaceOf, prefixOf, scheduleName, splitId, typeOf } from "./names.js";
+import { limitType } from "./frozen/limits.js";
+import { namespaceOf, splitId } from "./frozen/names.js";
+import { messageName, prefixOf, scheduleName, typeOf } from "./names.js";
 
 export type Change =
   "cancel" | "terminate" | "retry" | "reset" | "settle" | "tell" | "fork" | "restart" | "pause" | "delete";

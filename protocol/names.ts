@@ -4,10 +4,11 @@
  * The process `order` with the key `17` is the state `order/17`. It ends by closing the channel `order/17/result`, and
  * is cancelled by closing `order/17/cancel`. A program in any language can use these names through the API.
  *
- * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. Only reads know these parts. For the engine a
- * name is plain text.
+ * `shop:order/17` is in the namespace `shop:` and has the type `shop:order/`. The names that the engine builds or takes
+ * apart are in frozen/names.ts.
  */
 import { fingerprint, longFingerprint } from "./frozen/fingerprint.js";
+import { cancelChannel, namespaceOf, partOf, resultChannel } from "./frozen/names.js";
 import type { RunningData } from "./run.js";
 
 const encoder = new TextEncoder();
@@ -56,19 +57,6 @@ export function isMessage(id: string): boolean {
 export const scheduleName = "slct.schedule";
 
 // ------------------------------------------------------------------------------------------------------ their channels
-
-export function resultChannel(id: string): string {
-  return `${id}/result`;
-}
-
-/** The ID of the run whose result comes on this channel. */
-export function resultOwner(chan: unknown): string | undefined {
-  return typeof chan === "string" ? /^(.+)\/result$/s.exec(chan)?.[1] : undefined;
-}
-
-export function cancelChannel(id: string): string {
-  return `${id}/cancel`;
-}
 
 /** It is closed when the run is terminated or deleted. The activities that the run has called listen there. */
 export function endChannel(id: string): string {
@@ -136,11 +124,6 @@ export function permitChannel(id: string, { seed, retried }: Pick<RunningData, "
   return `${id}/~permit/${fingerprint(seed)}.${retried?.round ?? 0}`;
 }
 
-/** Whether this is a channel under the {@link permitChannel} of the run `id`, with which that run ends one of its permits. */
-export function isPassOf(id: string, chan: string): boolean {
-  return chan.startsWith(id) && /^\/~permit\/[^/]+\/./.test(chan.slice(id.length));
-}
-
 /** A channel that the operation `op` of the process has made. */
 export function privateChannel(id: string, op: string): string {
   return `${id}/c/${op}`;
@@ -178,14 +161,6 @@ export function ownerOf(chan: string): string | undefined {
   return own.exec(chan)?.[1];
 }
 
-export const partBytesMax = 48;
-
-/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
-export function partOf(text: string): string {
-  const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
-  return isPlain ? text : longFingerprint(text);
-}
-
 /** Characters of a name that a run keeps beside its fingerprint. */
 const writtenLengthMax = 256;
 
@@ -210,31 +185,7 @@ export function inboxName(id: string, chan: string, texts: readonly string[] | u
 
 // ---------------------------------------------------------------------------------------------------------- namespaces
 
-const namespace = /^[\w.-]{1,40}:/;
-
 /** 1 to 40 letters, digits, `_`, `-` and `.`. */
 export function isNamespace(name: string): boolean {
   return namespaceOf(`${name}:`) === `${name}:`;
-}
-
-/** With its colon; empty if the name has none. */
-export function namespaceOf(name: string): string {
-  return name.includes(":") ? (namespace.exec(name)?.[0] ?? "") : "";
-}
-
-/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
-export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
-  const space = namespaceOf(wholeId);
-  if (space === "" || space === wholeId) return { namespace: undefined, id: wholeId };
-  return { namespace: space.slice(0, -1), id: wholeId.slice(space.length) };
-}
-
-/** The prefixes of a name that have their own lists and counts, the widest first: all names, its namespace, its type. */
-export function scopesOf(name: string): string[] {
-  const scopes = [""];
-  const space = namespaceOf(name);
-  const slash = name.indexOf("/");
-  if (space !== "") scopes.push(space);
-  if (slash >= 0) scopes.push(name.slice(0, slash + 1));
-  return scopes;
 }

@@ -11,7 +11,8 @@ import { caseOps, nameIn, parseLabel, stepNameIn } from "./operation.js";
 import { isOwedMark, owedBy } from "./owed.js";
 import { noSuchPoint, type RetryPlan } from "./retry.js";
 import { endOp, rollBack, type Rollback } from "./rollback.js";
-import { cancelSelect, marks, startSelect, type JournalEntry, type RunningData, type StoredData } from "./run.js";
+import { cancelSelect } from "./frozen/names.js";
+import { marks, startSelect, type JournalEntry, type RunningData, type StoredData } from "./run.js";
 import type { AgainOut } from "./runs.js";
 import type { Seen } from "./summary.js";
 

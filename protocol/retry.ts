@@ -2,7 +2,8 @@
  * The retry of a failed run, without its requests. runs/retry.ts makes them.
  */
 import { isInternalStep, errorOf, withFacts, readAs, closedChannelOf } from "./format.js";
-import { isPromiseOf, permitChannel, resultOwner } from "./names.js";
+import { resultOwner } from "./frozen/names.js";
+import { isPromiseOf, permitChannel } from "./names.js";
 import { nearest } from "./near.js";
 import { stepNameIn, nameIn, caseOps } from "./operation.js";
 import { planCompensation } from "./owed.js";

@@ -7,7 +7,8 @@ import type { MarkEntry } from "./format.js";
 import { readAs, isOperation, closedChannelOf, errorOf } from "./format.js";
 import { typeOf } from "./names.js";
 import { labelOf } from "./operation.js";
-import { cancelSelect, marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
+import { cancelSelect } from "./frozen/names.js";
+import { marks, type JournalEntry, type LoopFrame, type RunningData, type WrittenError } from "./run.js";
 
 export interface Rollback extends Required<Pick<RunningData, "journal" | "loops">> {
   /** The journal is as it was up to this position. */

@@ -582,9 +582,8 @@ export const batchMax = 100;
 
 // ------------------------------------------------------------------------------------------------------------- selects
 
-/** IDs of the two selects that every process begins with: one starts it, the other cancels it. */
+/** The ID of the select that starts a run. Every run begins with it and with `cancelSelect`. */
 export const startSelect = "start";
-export const cancelSelect = "cancel";
 /** Why a called run is cancelled when its caller, or the scope of the call, ends. */
 export const callerEndedReason = "who called it has ended";
 /** With this select, a process that waits for a limit tells its priority. */

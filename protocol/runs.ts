@@ -3,7 +3,7 @@
  * namespace. The schemas of the answers are generated from these types: api/contract.ts.
  */
 import type { Json } from "./answers.js";
-import type { LimitKind } from "./limits.js";
+import type { LimitKind } from "./frozen/limits.js";
 import type { CallbackBody } from "./requests.js";
 
 export const runStatuses = [

@@ -6,7 +6,7 @@
 import { begunSteps } from "./amend.js";
 import { unpackRetries } from "./failed-steps.js";
 import { closedChannelOf, errorOf, writeStepNotes } from "./format.js";
-import { resultOwner } from "./names.js";
+import { resultOwner } from "./frozen/names.js";
 import { labelOf, nameIn, stepNameIn } from "./operation.js";
 import type { Rollback } from "./rollback.js";
 import { taskOf, taskOp } from "./run.js";

@@ -5,11 +5,12 @@
 import type { Json } from "./answers.js";
 import { isHistoryLink } from "./history.js";
 import { formatFor, withFacts } from "./format.js";
-import { replacedReason } from "./limits.js";
-import { cancelChannel, endChannel, namespaceOf, ownChannels } from "./names.js";
+import { replacedReason } from "./frozen/limits.js";
+import { cancelChannel, namespaceOf, cancelSelect } from "./frozen/names.js";
+import { endChannel, ownChannels } from "./names.js";
 import { caseOps } from "./operation.js";
 import type { CallbackBody, CaseBody, SelectBody, SpawnBody, RunNeed } from "./requests.js";
-import { cancelSelect, startSelect } from "./run.js";
+import { startSelect } from "./run.js";
 import type { ProcessHeaders, RunningData, StoredInput, WrittenError } from "./run.js";
 
 export interface NewRun {

@@ -3,7 +3,8 @@
  */
 import type { StateOut } from "./answers.js";
 import { isProcessData, factsOf } from "./format.js";
-import { isProcessName, namespaceOf, splitId, typeOf } from "./names.js";
+import { namespaceOf, splitId } from "./frozen/names.js";
+import { isProcessName, typeOf } from "./names.js";
 import { owedOf, problemOf } from "./problem.js";
 import { isEnvelope, runOf, taskOf } from "./run.js";
 import { shortError } from "./shorten.js";

@@ -19,7 +19,8 @@ import { endOf, endStatusOf } from "./end.js";
 import { factsOf, withFacts, readAs, writeStepNotes } from "./format.js";
 import { labelOf, caseOps } from "./operation.js";
 import type { SelectBody } from "./requests.js";
-import { cancelSelect, marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
+import { cancelSelect } from "./frozen/names.js";
+import { marks, readRetrySelect, retrySelect, startSelect, taskOp, taskVersion } from "./run.js";
 import type {
   Completion,
   DoneData,

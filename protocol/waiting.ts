@@ -3,8 +3,9 @@
  */
 import type { SelectOut } from "./answers.js";
 import type { LimitUseOut, WaitOut } from "./inspection.js";
-import { gateChannel, limitType, readGateId, readQueueChannel, readRuleId } from "./limits.js";
-import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf, resultOwner, splitId } from "./names.js";
+import { gateChannel, isOfLimit, readGateId, readQueueChannel, readRuleId } from "./frozen/limits.js";
+import { resultOwner, splitId } from "./frozen/names.js";
+import { inboxChannel, inboxName, isInboxOf, isMessage, isPromiseOf, ownerOf } from "./names.js";
 import { isAnswerOf, requestNameIn } from "./names.js";
 import { present } from "./frozen/present.js";
 import type { LimitWaitOut, RecordCaseOut, RecordOut } from "./runs.js";
@@ -65,11 +66,6 @@ export function inboxNamesIn(records: readonly RecordOut[] = []): string[] {
 
 /** A run is placed exactly if at most so many runs of its priority are ahead of it, or behind it. */
 export const placesMax = 10_000;
-
-/** A rule, a gate, a permit, or one of their channels. */
-export function isOfLimit(name: string): boolean {
-  return splitId(name).id.startsWith(`${limitType}/`);
-}
 
 /** The gate that a run waits for at this channel: in one of its queues, or for its answer. */
 export function gateAt(chan: unknown): string | undefined {

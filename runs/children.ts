@@ -4,7 +4,8 @@
  */
 import { hasCompensated, usualKeySeed, type KeyChange } from "../protocol/child-keys.js";
 import { errorOf, readAs, closedChannelOf } from "../protocol/format.js";
-import { cancelChannel, isMessage, resultOwner } from "../protocol/names.js";
+import { cancelChannel, resultOwner } from "../protocol/frozen/names.js";
+import { isMessage } from "../protocol/names.js";
 import { owedBy, planCompensation, retriedRun } from "../protocol/owed.js";
 import { childKey, keySeed } from "../protocol/random.js";
 import type { Restarts, RetryPlan } from "../protocol/retry.js";

@@ -8,8 +8,10 @@ import { activitiesMax, definitionId, definitionPrefix, definitionsIn, hasOption
 import { isNamed, isOwnLimit, limitsIn, needsOf, newestOf, ownerOf, versionsMax } from "../protocol/definitions.js";
 import type { DefinitionName, DefinitionOut, StoredDefinitions } from "../protocol/definitions.js";
 import { factsOf } from "../protocol/format.js";
-import { ruleId, type LimitName, type Rule } from "../protocol/limits.js";
-import { namespaceOf, typeOf } from "../protocol/names.js";
+import { ruleId, type LimitName } from "../protocol/frozen/limits.js";
+import type { Rule } from "../protocol/limits.js";
+import { namespaceOf } from "../protocol/frozen/names.js";
+import { typeOf } from "../protocol/names.js";
 import { statePath } from "../protocol/paths.js";
 import { taskOf } from "../protocol/run.js";
 import { withNeeds, withTimeLimit, type NewRun } from "../protocol/start.js";

@@ -2,10 +2,11 @@
  * Ends a run in one entry: a cancellation asks its code to stop, a termination needs no code and no worker.
  */
 import type { Json, PutAnswerOut } from "../protocol/answers.js";
-import { cancelChannel, endChannel, resultChannel } from "../protocol/names.js";
+import { cancelChannel, resultChannel, cancelSelect } from "../protocol/frozen/names.js";
+import { endChannel } from "../protocol/names.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import type { PatchBody } from "../protocol/requests.js";
-import { callerEndedReason, cancelSelect } from "../protocol/run.js";
+import { callerEndedReason } from "../protocol/run.js";
 import { isEnd, type Seen } from "../protocol/summary.js";
 import { isAfter, isRepeated, requestIdFor, writeChange } from "./change.js";
 import type { Request, Service } from "./service.js";

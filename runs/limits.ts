@@ -3,17 +3,16 @@
  */
 import type { StateOut } from "../protocol/answers.js";
 import {
-  boundOf,
   boundText,
   keyPart,
-  keysMax,
-  parseBound,
-  ruleChannel,
   ruleId,
-  ruleIn,
   rulePrefix,
-} from "../protocol/limits.js";
-import type { Bound, DeclaredRule, LimitKind, LimitName, LimitOut, Rule } from "../protocol/limits.js";
+  type Bound,
+  type LimitKind,
+  type LimitName,
+} from "../protocol/frozen/limits.js";
+import { boundOf, keysMax, parseBound, ruleChannel, ruleIn } from "../protocol/limits.js";
+import type { DeclaredRule, LimitOut, Rule } from "../protocol/limits.js";
 import { isOwnLimit } from "../protocol/definitions.js";
 import { writtenPart } from "../protocol/names.js";
 import { nearest } from "../protocol/near.js";

@@ -6,8 +6,9 @@
  */
 import type { ChannelsOut, StateOut } from "../protocol/answers.js";
 import type { WhyOut } from "../protocol/inspection.js";
-import { boundOf, boundText, isGate, queueChannel, readQueueChannel, ruleId, ruleIn } from "../protocol/limits.js";
-import type { Bound, Gate, Rule, Ticket } from "../protocol/limits.js";
+import { boundText, queueChannel, readQueueChannel, ruleId, type Bound } from "../protocol/frozen/limits.js";
+import { boundOf, isGate, ruleIn } from "../protocol/limits.js";
+import type { Gate, Rule, Ticket } from "../protocol/limits.js";
 import { writtenPart } from "../protocol/names.js";
 import { pageMax, statePath } from "../protocol/paths.js";
 import type { LimitWaitOut } from "../protocol/runs.js";

@@ -3,7 +3,7 @@
  */
 import { awakened, begunSteps, inNextTurn, isUnreported, sleepersOf } from "../protocol/amend.js";
 import { errorOf } from "../protocol/format.js";
-import { cancelChannel, resultChannel, resultOwner } from "../protocol/names.js";
+import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import { retriedRun } from "../protocol/owed.js";
 import type { CloseItem } from "../protocol/requests.js";

@@ -5,7 +5,8 @@
  */
 import type { Json, ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/frozen/fingerprint.js";
-import { inboxChannel, ownChannels, resultChannel, splitId } from "../protocol/names.js";
+import { resultChannel, splitId } from "../protocol/frozen/names.js";
+import { inboxChannel, ownChannels } from "../protocol/names.js";
 import { channelPath, statePath } from "../protocol/paths.js";
 import { terminatingReason } from "../protocol/pauses.js";
 import type { CaseBody, CloseItem, PatchBody } from "../protocol/requests.js";

@@ -5,7 +5,8 @@ import type { Json } from "../protocol/answers.js";
 import { fingerprint } from "../protocol/frozen/fingerprint.js";
 import { forNewWorkers } from "../protocol/format.js";
 import { hasForm, withoutKey } from "../protocol/large-values.js";
-import { idBytesMax, isProcessName, runId, splitId, typeOf } from "../protocol/names.js";
+import { splitId } from "../protocol/frozen/names.js";
+import { idBytesMax, isProcessName, runId, typeOf } from "../protocol/names.js";
 import { taskVersion, type RunningData, type StoredInput } from "../protocol/run.js";
 import type { RunOut, StartBody } from "../protocol/runs.js";
 import {

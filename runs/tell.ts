@@ -3,7 +3,8 @@
  */
 import type { ResultOut, StateOut } from "../protocol/answers.js";
 import { longFingerprint } from "../protocol/frozen/fingerprint.js";
-import { inboxChannel, resultChannel } from "../protocol/names.js";
+import { resultChannel } from "../protocol/frozen/names.js";
+import { inboxChannel } from "../protocol/names.js";
 import type { CallbackBody, CaseBody } from "../protocol/requests.js";
 import { lettersMax, type Letter } from "../protocol/run.js";
 import type { NewRun } from "../protocol/start.js";

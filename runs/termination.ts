@@ -4,8 +4,9 @@
 import type { Json, StateOut } from "../protocol/answers.js";
 import { endOf, messageIn, replyChannelOf } from "../protocol/end.js";
 import { markLabel, withMark } from "../protocol/labels.js";
-import { cancelChannel, inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
-import { resultChannel, resultOwner, typeOf } from "../protocol/names.js";
+import { cancelChannel, resultChannel, resultOwner } from "../protocol/frozen/names.js";
+import { inboxChannel, isMessage, ownerOf } from "../protocol/names.js";
+import { typeOf } from "../protocol/names.js";
 import { isOwedMark, owedAt } from "../protocol/owed.js";
 import { pageMax } from "../protocol/paths.js";
 import type { CloseItem, PatchBody } from "../protocol/requests.js";

@@ -2,7 +2,7 @@
  * Ends the backoff of the steps of a run, and of the runs whose results it awaits. It takes one entry for each of these runs.
  */
 import { awakened, sleepersOf } from "../protocol/amend.js";
-import { resultOwner } from "../protocol/names.js";
+import { resultOwner } from "../protocol/frozen/names.js";
 import { stepNameIn } from "../protocol/operation.js";
 import type { AgainOut, RetryOut } from "../protocol/runs.js";
 import { isOwing, type Seen } from "../protocol/summary.js";

@@ -66,7 +66,8 @@ export type {
 export type { ProcessRef } from "./values/reference.js";
 export type { CancelOptions, ResultOptions, StartOptions, VarsOptions } from "./client/processes.js";
 export type { LimitValues } from "./client/limits.js";
-export type { DeclaredRule, LimitKind, LimitOut } from "../protocol/limits.js";
+export type { LimitKind } from "../protocol/frozen/limits.js";
+export type { DeclaredRule, LimitOut } from "../protocol/limits.js";
 export type { BoundOut, LimitTraitOut, NeedOut, PlaceOut } from "../protocol/answers.js";
 export type { DefinedLimit, DefinitionOut, InputPart } from "../protocol/definitions.js";
 export type { LimitUseOut } from "../protocol/inspection.js";

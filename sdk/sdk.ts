@@ -56,7 +56,7 @@ export type {
 export type { Intercepted, Interceptor, ProcessCall, StepCall } from "./process/interceptor.js";
 export type { StepNotes, StepSummary } from "../protocol/run.js";
 export type { RunNeed } from "../protocol/requests.js";
-export type { Bound, LimitKind, LimitName } from "../protocol/limits.js";
+export type { Bound, LimitKind, LimitName } from "../protocol/frozen/limits.js";
 export type { Declared, Demand, Keyed, Limits, LimitsOf, Rule } from "./process/limits.js";
 export type { Log } from "./process/log.js";
 export { act, end, goto, machine, wait } from "./library/machine.js";

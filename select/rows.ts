@@ -4,7 +4,7 @@
  */
 import { isEnded } from "./draft.js";
 import { pad } from "./keys.js";
-import { scopesOf } from "../protocol/names.js";
+import { scopesOf } from "../protocol/frozen/names.js";
 import type { State, Status } from "./types.js";
 
 export const minuteMs = 60_000;

@@ -4,7 +4,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { features, firstVersion, newestVersion, type FeatureRow, type RefusedFeature } from "../protocol/frozen/features.js";
+import {
+  features,
+  firstVersion,
+  newestVersion,
+  type FeatureRow,
+  type RefusedFeature,
+} from "../protocol/frozen/features.js";
 import type { Meta } from "../select/types.js";
 import { keys } from "../select/keys.js";
 import { TokenFixture } from "./api/token-fixture.js";

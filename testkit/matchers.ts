@@ -7,7 +7,8 @@ import type { Json, StateOut } from "../protocol/answers.js";
 import { isDoneData } from "../protocol/format.js";
 import { labelOfBodies } from "../protocol/operation.js";
 import { nameOf, type ChannelLike } from "../sdk/values/channel.js";
-import { cancelSelect, type WrittenError } from "../protocol/run.js";
+import { cancelSelect } from "../protocol/frozen/names.js";
+import type { WrittenError } from "../protocol/run.js";
 
 /** Cases of a select in which a process waits. */
 export interface Blocked {

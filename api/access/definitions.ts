@@ -4,8 +4,9 @@
  */
 import type { Node } from "../../cluster/node.js";
 import { definitionId, definitionPrefix, definitionsIn, isOwnLimit, limitsIn } from "../../protocol/definitions.js";
-import { readRuleId, ruleId } from "../../protocol/limits.js";
-import { namespaceOf, prefixOf, splitId, typeOf } from "../../protocol/names.js";
+import { readRuleId, ruleId } from "../../protocol/frozen/limits.js";
+import { namespaceOf, splitId } from "../../protocol/frozen/names.js";
+import { prefixOf, typeOf } from "../../protocol/names.js";
 import { attemptPlaces, startPlaces } from "../../protocol/start.js";
 import { selectsOf, type Command, type PatchCommand, type PutCommand } from "../../select/command.js";
 import type { CaseSpec, Need, SelectSpec, Take } from "../../select/types.js";

@@ -3,7 +3,8 @@
  */
 import { definitionId, definitionsIn, type DefinitionOut } from "../../protocol/definitions.js";
 import { SlctError } from "../../protocol/errors.js";
-import { isProcessName, splitId } from "../../protocol/names.js";
+import { splitId } from "../../protocol/frozen/names.js";
+import { isProcessName } from "../../protocol/names.js";
 import { declare, removeDefinition } from "../../runs/definitions.js";
 import { stateOf } from "../../runs/states.js";
 import { checkRead } from "../access/rights.js";

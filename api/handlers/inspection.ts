@@ -3,7 +3,8 @@
  */
 import type { Question } from "../../cluster/node.js";
 import { SlctError } from "../../protocol/errors.js";
-import { isProcessName, namespaceOf } from "../../protocol/names.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
+import { isProcessName } from "../../protocol/names.js";
 import { chanOf, freshnessOf, idOf, json, type Exchange, type Handler, type Reply } from "../exchange.js";
 import { present } from "../../protocol/frozen/present.js";
 import { cursorOf, cursorText, filterOf, limitOf, msOf, typesMax, type Query } from "../wire/query.js";

@@ -4,7 +4,7 @@
  * It reads the records of this node and watches the state of the run, so a reader causes no entry in the log.
  */
 import { SlctError } from "../../protocol/errors.js";
-import { resultChannel } from "../../protocol/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import { isSameRun, replacedText, runMark, type StreamOut } from "../../protocol/streams.js";
 import type { Service } from "../../runs/service.js";

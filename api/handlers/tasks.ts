@@ -1,7 +1,8 @@
 /**
  * The routes of docs/api/activities.md: a worker polls a queue, and reports on each task. runs/tasks.ts does the work.
  */
-import { isProcessName, splitId } from "../../protocol/names.js";
+import { splitId } from "../../protocol/frozen/names.js";
+import { isProcessName } from "../../protocol/names.js";
 import { SlctError } from "../../protocol/errors.js";
 import { endAttempt, heartbeat, pollTasks, type End } from "../../runs/tasks.js";
 import type { Service } from "../../runs/service.js";

@@ -3,7 +3,8 @@
  */
 import { mistakeIn } from "../../protocol/definitions.js";
 import type { DefinedLimit, DefinitionName, DefinitionOut, InputPart } from "../../protocol/definitions.js";
-import { boundText, countMax, parseBound } from "../../protocol/limits.js";
+import { boundText } from "../../protocol/frozen/limits.js";
+import { countMax, parseBound } from "../../protocol/limits.js";
 import type { BodyOf } from "../bodies.js";
 import { spanMs } from "./limits.js";
 import { textOf, valueOf } from "./runs.js";

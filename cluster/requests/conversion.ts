@@ -3,8 +3,8 @@
  *
  * It keeps no progress: a new leader finds what is left. No gate or permit is created meanwhile, so one pass finds all.
  */
-import { limitType, readQueueChannel } from "../../protocol/limits.js";
-import { namespaceOf } from "../../protocol/names.js";
+import { limitType, readQueueChannel } from "../../protocol/frozen/limits.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 import type { CommandOf } from "../../select/command.js";
 import { roleOf } from "../../select/gates/stored.js";
 import { gateAt } from "../../select/gates/translation.js";

@@ -14,7 +14,7 @@ import {
   writeChanges,
   type Summary,
 } from "../../select/rows.js";
-import { scopesOf } from "../../protocol/names.js";
+import { scopesOf } from "../../protocol/frozen/names.js";
 import { statuses, type Chan, type State, type Status } from "../../select/types.js";
 import type { StateFilter, StateQuery, Tally } from "../node.js";
 import type { Rows, Store } from "../storage.js";

@@ -1,5 +1,6 @@
 /** The address of a view: `#/view/name?query`. */
-import { isProcessName, splitId } from "../../protocol/names.js";
+import { splitId } from "../../protocol/frozen/names.js";
+import { isProcessName } from "../../protocol/names.js";
 import { cell } from "./cell.js";
 
 function current() {

@@ -1,6 +1,6 @@
 /** The connection to the node that served the page: the token, its rights, and requests. */
 import { createClient } from "../../sdk/client.js";
-import { splitId } from "../../protocol/names.js";
+import { splitId } from "../../protocol/frozen/names.js";
 import { Requester } from "../../sdk/client/request.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
 import type { TokenOut } from "../../protocol/inspection.js";

@@ -3,7 +3,7 @@ import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { CountsOut, Status } from "../../protocol/answers.js";
 import type { FindingOut } from "../../protocol/inspection.js";
-import { scopesOf } from "../../protocol/names.js";
+import { scopesOf } from "../../protocol/frozen/names.js";
 import { runStatuses, type RunsOut, type RunStatusFilter } from "../../protocol/runs.js";
 import { pace, readList, useLive, type Get } from "./live.js";
 import { looksLikeRun } from "./route.js";

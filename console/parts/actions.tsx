@@ -1,7 +1,8 @@
 /** What a person can do to states and channels. The actions on runs: run/actions.tsx. */
 import { channelPath } from "../../protocol/paths.js";
 import type { ResultOut, StateOut } from "../../protocol/answers.js";
-import { cancelChannel, isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
+import { cancelChannel } from "../../protocol/frozen/names.js";
+import { isInboxOf, isPromiseOf, ownerOf } from "../../protocol/names.js";
 import { readJson } from "../data/json.js";
 import { client, post } from "../data/session.js";
 import type { Action } from "./buttons.js";

@@ -2,7 +2,7 @@
 import { isProcessData } from "../../protocol/format.js";
 import { statePath } from "../../protocol/paths.js";
 import type { SelectOut, StateOut } from "../../protocol/answers.js";
-import { cancelSelect } from "../../protocol/run.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
 import type { WhyOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";
 import { pace, useLive } from "../data/live.js";

@@ -1,6 +1,6 @@
 /** The list of states, with counts, a filter, and actions on marked rows. */
 import type { StateOut } from "../../protocol/answers.js";
-import { cancelChannel } from "../../protocol/names.js";
+import { cancelChannel } from "../../protocol/frozen/names.js";
 import { excerpt } from "../data/json.js";
 import { pace, startAt, useLive } from "../data/live.js";
 import { route, stateUrl, urlWith } from "../data/route.js";

@@ -1,6 +1,7 @@
 /** What fires next: timers and schedules. */
 import type { StateOut } from "../../protocol/answers.js";
-import { namespaceOf, prefixOf, scheduleName } from "../../protocol/names.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
+import { prefixOf, scheduleName } from "../../protocol/names.js";
 import { schedules, type Timetable } from "../../sdk/schedules.js";
 import type { TimerOut } from "../../protocol/inspection.js";
 import { excerpt } from "../data/json.js";

@@ -1,10 +1,10 @@
 /** The queues of runs, their limits, and the workers that poll them. */
 import type { StatesOut } from "../../protocol/answers.js";
-import { boundText, ruleIn, rulePrefix, type Bound, type Rule } from "../../protocol/limits.js";
-import { namespaceOf } from "../../protocol/names.js";
+import { boundText, rulePrefix, isOfLimit, type Bound } from "../../protocol/frozen/limits.js";
+import { ruleIn, type Rule } from "../../protocol/limits.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 import { pageMax } from "../../protocol/paths.js";
 import type { QueueOut, QueuesOut, WorkerOut, WorkersOut } from "../../protocol/runs.js";
-import { isOfLimit } from "../../protocol/waiting.js";
 import { pace, useLive, type Get } from "../data/live.js";
 import { runsUrl } from "../data/route.js";
 import { scopes } from "../data/session.js";

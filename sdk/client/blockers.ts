@@ -7,7 +7,7 @@ import type { LinkOut, WhyOut } from "../../protocol/inspection.js";
 import { typeOf } from "../../protocol/names.js";
 import type { RunOut, RunsOut } from "../../protocol/runs.js";
 import type { Blocker } from "../../protocol/situation.js";
-import { isOfLimit } from "../../protocol/waiting.js";
+import { isOfLimit } from "../../protocol/frozen/limits.js";
 
 /** Both give undefined for a refusal. */
 export interface RunReader {

@@ -3,7 +3,8 @@
  */
 import { runPath } from "../../protocol/paths.js";
 import type { Json } from "../../protocol/answers.js";
-import { partOf, resultChannel, streamChannel } from "../../protocol/names.js";
+import { partOf, resultChannel } from "../../protocol/frozen/names.js";
+import { streamChannel } from "../../protocol/names.js";
 import { batchMax, type Batch } from "../../protocol/run.js";
 import { valuesIn, isSameRun, offsetAfterGap, replacedText, runMark } from "../../protocol/streams.js";
 import type { Provenance, StreamOut, StreamValueOut } from "../../protocol/streams.js";

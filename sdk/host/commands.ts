@@ -2,7 +2,7 @@
  * Performs the commands of one execution with the ordinary `p`, and turns what that gives into events.
  */
 import { readAs } from "../../protocol/format.js";
-import { resultOwner } from "../../protocol/names.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
 import { isOver, lastOp, newScope, type Scope } from "../interpreter/for-code.js";
 import type { StepContext } from "../process/context.js";
 import type { Instance, OwnContext } from "../process/instance.js";

@@ -2,7 +2,8 @@
  * Writes the events of a run, and guesses those that its replay has still to give. A guess is right only if it is the same text.
  */
 import { isOperation, readEntry, type WaitEntry } from "../../protocol/format.js";
-import { isInboxOf, isPromiseOf, requestNameIn, resultOwner } from "../../protocol/names.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
+import { isInboxOf, isPromiseOf, requestNameIn } from "../../protocol/names.js";
 import { caseOps, parseLabel } from "../../protocol/operation.js";
 import { placeName, type JournalEntry, type Letter } from "../../protocol/run.js";
 import { comingEntries, type Run } from "../interpreter/for-code.js";

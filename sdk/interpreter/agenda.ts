@@ -8,8 +8,8 @@ import type { WaitEntry } from "../../protocol/format.js";
 import { readAs, readEntry } from "../../protocol/format.js";
 import { isInboxOf } from "../../protocol/names.js";
 import { isOwedMark } from "../../protocol/owed.js";
+import { cancelSelect } from "../../protocol/frozen/names.js";
 import {
-  cancelSelect,
   letterOf,
   marks,
   prioritySelect,

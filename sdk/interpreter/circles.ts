@@ -3,7 +3,7 @@
  *
  * An object counts as waiting if a select waits for nothing but the answer of its call. A call that nobody awaits holds up nobody.
  */
-import { resultChannel } from "../../protocol/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
 import type { WrittenError } from "../../protocol/run.js";
 import type { OpenSelect } from "./open.js";
 import type { Effect } from "./run.js";

@@ -5,10 +5,10 @@
  * on the failure, and stays. So finished work of other threads is not done again.
  */
 import { readAs } from "../../protocol/format.js";
-import { resultChannel } from "../../protocol/names.js";
+import { resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
 import { namesChannel, parseLabel } from "../../protocol/operation.js";
 import { isOwedMark, reopened } from "../../protocol/owed.js";
-import { cancelSelect, startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
+import { startSelect, type JournalEntry, type RunningData } from "../../protocol/run.js";
 import { brokenBy, type Origin, type Run } from "./run.js";
 
 /**

@@ -2,7 +2,7 @@
  * The operations of a run that have no answer yet. A run can have tens of thousands, so a commit must not go through all of
  * them: this class keeps the groups that the interpreter asks for.
  */
-import { resultOwner } from "../../protocol/names.js";
+import { resultOwner } from "../../protocol/frozen/names.js";
 import type { CaseBody, SelectBody } from "../../protocol/requests.js";
 import type { LoopFrame } from "../../protocol/run.js";
 import type { Duration } from "../values/duration.js";

@@ -5,7 +5,8 @@
  * same as then. `p` calls these functions within a turn, because it needs their answers at once.
  */
 import { readAs } from "../../protocol/format.js";
-import { ownerOf, prefixOf, resultChannel } from "../../protocol/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
+import { ownerOf, prefixOf } from "../../protocol/names.js";
 import { labelOf, onlyReceive, parseLabel, type Operation } from "../../protocol/operation.js";
 import { letterOf, retrySelect, type JournalEntry } from "../../protocol/run.js";
 import { shortError } from "../../protocol/shorten.js";

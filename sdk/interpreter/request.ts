@@ -5,8 +5,8 @@ import { replyKeyIn } from "../../protocol/ask.js";
 import { withMark, type Labels, type Mark } from "../../protocol/labels.js";
 import { deletedResult, messageIn, replyChannelOf } from "../../protocol/end.js";
 import { writeRun } from "../../protocol/format.js";
+import { cancelChannel, resultChannel } from "../../protocol/frozen/names.js";
 import {
-  cancelChannel,
   inboxChannel,
   isAnswerOf,
   isInboxOf,
@@ -14,7 +14,6 @@ import {
   isPromiseOf,
   ownChannels,
   requestNameIn,
-  resultChannel,
 } from "../../protocol/names.js";
 import { caseOps } from "../../protocol/operation.js";
 import type { CallbackBody, CloseItem, PatchBody, SelectBody, SpawnBody } from "../../protocol/requests.js";

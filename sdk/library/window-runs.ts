@@ -2,7 +2,8 @@
  * Starts the run of a window. A window can outlive a deployment, so it stores the target for which it collects.
  */
 import type { Json } from "../../protocol/answers.js";
-import { partOf, runId } from "../../protocol/names.js";
+import { partOf } from "../../protocol/frozen/names.js";
+import { runId } from "../../protocol/names.js";
 import type { ProcessHeaders } from "../../protocol/run.js";
 import type { ProcessContext } from "../process/context.js";
 import type { OwnContext } from "../process/instance.js";

@@ -5,8 +5,16 @@ import type { Json } from "../../protocol/answers.js";
 import { fieldOf, keyText, mistakeIn, namedLimits, needOf } from "../../protocol/definitions.js";
 import type { DefinedLimit, InputPart, Share } from "../../protocol/definitions.js";
 import type { RunNeed } from "../../protocol/requests.js";
-import { boundText, gateId, limitKinds, limitType, parseBound, ruleId } from "../../protocol/limits.js";
-import type { Bound, LimitKind, LimitName } from "../../protocol/limits.js";
+import {
+  boundText,
+  gateId,
+  limitType,
+  ruleId,
+  type Bound,
+  type LimitKind,
+  type LimitName,
+} from "../../protocol/frozen/limits.js";
+import { limitKinds, parseBound } from "../../protocol/limits.js";
 import { carrying, problemsOf, shown } from "../values/options.js";
 import { limitOptionKinds } from "./options.js";
 

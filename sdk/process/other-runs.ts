@@ -4,7 +4,8 @@
 import { lastOp, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
 import { answerIn, askWaitMs, endedText, notTakenText, type Question } from "../../protocol/ask.js";
-import { answerChannel, requestChannel, resultChannel } from "../../protocol/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
+import { answerChannel, requestChannel } from "../../protocol/names.js";
 import { inRound } from "../../protocol/random.js";
 import { after, recv, send, type Case } from "../values/cases.js";
 import { validateStored } from "../values/channel.js";

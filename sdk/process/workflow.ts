@@ -2,7 +2,7 @@
  * `workflow()`: a definition that declares its signals, requests and variables, and the `p` that knows their types.
  */
 import { isLabelName, markLabel } from "../../protocol/labels.js";
-import { partBytesMax, partOf } from "../../protocol/names.js";
+import { partBytesMax, partOf } from "../../protocol/frozen/names.js";
 import type { Channel, SchemaInput, SchemaOutput, StandardSchema } from "../values/channel.js";
 import { SlctError } from "../values/errors.js";
 import { checkProcessName } from "../values/reference.js";

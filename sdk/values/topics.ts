@@ -1,7 +1,7 @@
 /**
  * Names of inboxes and streams, and the select that delivers a message, as clients and processes use them.
  */
-import { resultChannel } from "../../protocol/names.js";
+import { resultChannel } from "../../protocol/frozen/names.js";
 import { recv, send } from "./cases.js";
 import { nameOf, type Channel } from "./channel.js";
 import { SlctError } from "./errors.js";

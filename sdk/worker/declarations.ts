@@ -4,7 +4,7 @@
 import { hasOptions, limitsIn, newestOf, ownerOf, type DefinitionOut } from "../../protocol/definitions.js";
 import type { NamedLimit } from "../../protocol/definitions.js";
 import { has } from "../../protocol/frozen/features.js";
-import { boundText, ruleId } from "../../protocol/limits.js";
+import { boundText, ruleId } from "../../protocol/frozen/limits.js";
 import type { Client } from "../client.js";
 import { accessOf } from "../client/access.js";
 import type { Clock } from "../client/clock.js";

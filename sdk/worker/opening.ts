@@ -14,10 +14,10 @@ import type { SelectOut, StateOut } from "../../protocol/answers.js";
 import { labelOfBodies } from "../../protocol/operation.js";
 import { write } from "../values/coding.js";
 import { SlctError, unless } from "../values/errors.js";
-import { cancelChannel, isEndChannel, ownChannels, prefixOf, resultChannel, typeOf } from "../../protocol/names.js";
+import { cancelChannel, resultChannel, cancelSelect } from "../../protocol/frozen/names.js";
+import { isEndChannel, ownChannels, prefixOf, typeOf } from "../../protocol/names.js";
 import {
   callerEndedReason,
-  cancelSelect,
   repairSelect,
   returnedIn,
   taskOf,

@@ -11,10 +11,9 @@ import {
   passOf,
   queueChannel,
   readQueueChannel,
-} from "../../protocol/limits.js";
+} from "../../protocol/frozen/limits.js";
 import type { Ticket } from "../../protocol/limits.js";
-import { namespaceOf, resultChannel, resultOwner } from "../../protocol/names.js";
-import { cancelSelect } from "../../protocol/run.js";
+import { namespaceOf, resultChannel, resultOwner, cancelSelect } from "../../protocol/frozen/names.js";
 import { receiveAtOnce } from "../anonymous.js";
 import { openChan, waiterAt } from "../chan.js";
 import type { Command, CommandOf } from "../command.js";

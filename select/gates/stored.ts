@@ -3,9 +3,17 @@
  *
  * Any client can write such data, and no entry may make the engine throw. So each reader checks what it returns.
  */
-import { gateId, keyPart, permitPrefix, readGateId, readRuleId, ruleId, rulePrefix } from "../../protocol/limits.js";
+import {
+  gateId,
+  keyPart,
+  permitPrefix,
+  readGateId,
+  readRuleId,
+  ruleId,
+  rulePrefix,
+} from "../../protocol/frozen/limits.js";
 import type { Ticket } from "../../protocol/limits.js";
-import { namespaceOf } from "../../protocol/names.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 import type { Bound, Limit, Need, Raw, StateId } from "../types.js";
 
 export type PoolName = Pick<Need, "limit" | "key">;

@@ -5,9 +5,17 @@
  * The engine translates each command in cluster version 3, because a node may have proposed it without knowing of the rise. A
  * second translation changes nothing.
  */
-import { boundText, gateChannel, limitType, passOf, readQueueChannel } from "../../protocol/limits.js";
-import { replacedReason, startMsMax, type Ticket } from "../../protocol/limits.js";
-import { cancelChannel, isPassOf, namespaceOf } from "../../protocol/names.js";
+import {
+  boundText,
+  gateChannel,
+  limitType,
+  passOf,
+  readQueueChannel,
+  replacedReason,
+  startMsMax,
+} from "../../protocol/frozen/limits.js";
+import type { Ticket } from "../../protocol/limits.js";
+import { cancelChannel, isPassOf, namespaceOf } from "../../protocol/frozen/names.js";
 import { selectsOf, type PatchCommand, type PutCommand, type Rest, type SpawnSpec } from "../command.js";
 import { rawOf } from "../json.js";
 import type { CaseSpec, ChanId, Closing, Need, Select, SelectSpec, StateId, Take } from "../types.js";

@@ -1,8 +1,9 @@
 /**
  * Who holds a limit. For the wait-for graph, a run at a gate waits for these runs: gates and permits are only the means.
  */
-import { gateChannel, isGate, readGateId } from "../../protocol/limits.js";
-import { namespaceOf, resultOwner, splitId } from "../../protocol/names.js";
+import { gateChannel, readGateId } from "../../protocol/frozen/limits.js";
+import { isGate } from "../../protocol/limits.js";
+import { namespaceOf, resultOwner, splitId } from "../../protocol/frozen/names.js";
 import { dataOf } from "../data.js";
 import { nameOf } from "../history.js";
 import type { State } from "../types.js";

@@ -5,17 +5,8 @@
 import { dataOf } from "../data.js";
 import { entriesOf } from "../journal.js";
 import { keys } from "../keys.js";
-import {
-  cancelChannel,
-  inboxChannel,
-  isEndChannel,
-  isHeartbeatOf,
-  isMessage,
-  isPrivateTo,
-  namespaceOf,
-  ownerOf,
-  resultChannel,
-} from "../../protocol/names.js";
+import { cancelChannel, namespaceOf, resultChannel } from "../../protocol/frozen/names.js";
+import { inboxChannel, isEndChannel, isHeartbeatOf, isMessage, isPrivateTo, ownerOf } from "../../protocol/names.js";
 import type { State, Waiter } from "../types.js";
 import type { PartnerOut } from "../../protocol/inspection.js";
 import type { Reader } from "./reader.js";

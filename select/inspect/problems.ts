@@ -4,7 +4,7 @@
 import type { Json, StateOut } from "../../protocol/answers.js";
 import type { FindingOut } from "../../protocol/inspection.js";
 import { markLabel } from "../../protocol/labels.js";
-import { splitId } from "../../protocol/names.js";
+import { splitId } from "../../protocol/frozen/names.js";
 import { owedOf, problemOf } from "../../protocol/problem.js";
 import { readRetrySelect } from "../../protocol/run.js";
 import type { RunProblemOut, WorkerOut } from "../../protocol/runs.js";

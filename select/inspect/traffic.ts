@@ -4,7 +4,7 @@
  * It is in memory and bounded, because a channel without a buffer must leave no record. The engine never reads it.
  */
 import type { Effect } from "../outcome.js";
-import { namespaceOf } from "../../protocol/names.js";
+import { namespaceOf } from "../../protocol/frozen/names.js";
 
 type Moved = Extract<Effect, { kind: "moved" }>;
 

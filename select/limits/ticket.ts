@@ -4,8 +4,8 @@
  * All takes pass their limits in the same order, so none waits for the claim of a take that waits for it.
  */
 import { invariant } from "../../protocol/frozen/invariant.js";
-import { readRuleId } from "../../protocol/limits.js";
-import { splitId } from "../../protocol/names.js";
+import { readRuleId } from "../../protocol/frozen/limits.js";
+import { splitId } from "../../protocol/frozen/names.js";
 import { openState, type Draft } from "../draft.js";
 import { keys } from "../keys.js";
 import { resolveTake } from "../select.js";

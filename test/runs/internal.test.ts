@@ -1,6 +1,6 @@
 /** The runs that the SDK keeps for schedules and limits are hidden from lists, and safe from steering. */
 import { beforeEach, expect, test } from "vitest";
-import { cancelChannel } from "../../protocol/names.js";
+import { cancelChannel } from "../../protocol/frozen/names.js";
 import { schedules, scheduler } from "../../sdk/schedules.js";
 import { process } from "../../sdk/sdk.js";
 import { cluster, failureOf, listOf, useTestCluster } from "../sdk/cluster-fixture.js";

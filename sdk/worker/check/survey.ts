@@ -3,7 +3,8 @@
  */
 import type { StateOut } from "../../../protocol/answers.js";
 import { queuedName } from "../../../protocol/internal.js";
-import { namespaceOf, scheduleName, typeOf } from "../../../protocol/names.js";
+import { namespaceOf } from "../../../protocol/frozen/names.js";
+import { scheduleName, typeOf } from "../../../protocol/names.js";
 import type { DoneData, RunningData } from "../../../protocol/run.js";
 import { isOlder } from "../../../protocol/serves.js";
 import type { WholeState } from "../../client/states.js";

@@ -2,7 +2,8 @@
  * `slct limit`: lists the limits that workers have declared, and changes them while runs wait.
  */
 import { Option, type Command } from "@commander-js/extra-typings";
-import { limitKinds, type LimitKind, type LimitOut } from "../../../protocol/limits.js";
+import type { LimitKind } from "../../../protocol/frozen/limits.js";
+import { limitKinds, type LimitOut } from "../../../protocol/limits.js";
 import type { LimitValues } from "../../../sdk/client/limits.js";
 import { key } from "../arguments.js";
 import { UsageError } from "../errors.js";

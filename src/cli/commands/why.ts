@@ -4,7 +4,8 @@
 import type { Command } from "@commander-js/extra-typings";
 import { pages, type Page } from "../../../sdk/client/request.js";
 import { unless } from "../../../sdk/values/errors.js";
-import { messageName, scheduleName, splitId, typeOf } from "../../../protocol/names.js";
+import { splitId } from "../../../protocol/frozen/names.js";
+import { messageName, scheduleName, typeOf } from "../../../protocol/names.js";
 import { statePath } from "../../../protocol/paths.js";
 import type * as out from "../../../protocol/inspection.js";
 import { seconds, whole } from "../arguments.js";

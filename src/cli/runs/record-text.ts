@@ -3,7 +3,8 @@
  */
 import { tokensText } from "../../../protocol/timeline-tokens.js";
 import { itemsText } from "../../../protocol/maps.js";
-import { inboxPrefix, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
+import { resultOwner } from "../../../protocol/frozen/names.js";
+import { inboxPrefix, isInboxOf, requestNameIn } from "../../../protocol/names.js";
 import { repairText } from "../../../protocol/repair.js";
 import type { AttemptOut, ErrorOut, RecordCaseOut, RecordOut } from "../../../protocol/runs.js";
 import { titleOf, traceLines } from "../../../protocol/trace.js";

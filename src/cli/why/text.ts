@@ -4,9 +4,11 @@
 import { repairsOf } from "../../../protocol/advice.js";
 import { explain } from "../../../protocol/explanation.js";
 import type { LinkOut, PartnerOut, PartyOut, WaitOut, WhyOut } from "../../../protocol/inspection.js";
-import { inboxChannel, inboxName, isInboxOf, requestNameIn, resultOwner } from "../../../protocol/names.js";
+import { resultOwner } from "../../../protocol/frozen/names.js";
+import { inboxChannel, inboxName, isInboxOf, requestNameIn } from "../../../protocol/names.js";
 import { countText } from "../../../protocol/phrase.js";
-import { awaitedText, gateAt, isOfLimit, isUnserved } from "../../../protocol/waiting.js";
+import { isOfLimit } from "../../../protocol/frozen/limits.js";
+import { awaitedText, gateAt, isUnserved } from "../../../protocol/waiting.js";
 import { since } from "../describe.js";
 import { phraseText } from "../runs/phrase-text.js";
 import { suggester } from "../suggestions.js";

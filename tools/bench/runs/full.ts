@@ -9,7 +9,8 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { ownChannels, resultChannel } from "../../../protocol/names.js";
+import { resultChannel } from "../../../protocol/frozen/names.js";
+import { ownChannels } from "../../../protocol/names.js";
 import type { Found } from "../figures.js";
 import type { Connection } from "../load/connection.js";
 import { sum } from "../load/statistics.js";

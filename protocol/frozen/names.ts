@@ -1,0 +1,59 @@
+/**
+ * The names that the engine builds or takes apart. They are frozen: see README.md. All other names are in ../names.ts.
+ */
+import { longFingerprint } from "./fingerprint.js";
+
+const encoder = new TextEncoder();
+
+export function resultChannel(id: string): string {
+  return `${id}/result`;
+}
+
+/** The ID of the run whose result comes on this channel. */
+export function resultOwner(chan: unknown): string | undefined {
+  return typeof chan === "string" ? /^(.+)\/result$/s.exec(chan)?.[1] : undefined;
+}
+
+export function cancelChannel(id: string): string {
+  return `${id}/cancel`;
+}
+
+/** Whether this is a channel under the `permitChannel` of the run `id`, with which that run ends one of its permits. */
+export function isPassOf(id: string, chan: string): boolean {
+  return chan.startsWith(id) && /^\/~permit\/[^/]+\/./.test(chan.slice(id.length));
+}
+
+export const partBytesMax = 48;
+
+/** Any text as a part of a name. Long and unusual ones are replaced by their fingerprint. */
+export function partOf(text: string): string {
+  const isPlain = /^[^/\p{Cc}\p{Cs}]+$/u.test(text) && encoder.encode(text).length <= partBytesMax;
+  return isPlain ? text : longFingerprint(text);
+}
+
+const namespace = /^[\w.-]{1,40}:/;
+
+/** With its colon; empty if the name has none. */
+export function namespaceOf(name: string): string {
+  return name.includes(":") ? (namespace.exec(name)?.[0] ?? "") : "";
+}
+
+/** The namespace in the whole ID of a process, and its ID there. The name of a process has no colon. */
+export function splitId(wholeId: string): { readonly namespace: string | undefined; readonly id: string } {
+  const space = namespaceOf(wholeId);
+  if (space === "" || space === wholeId) return { namespace: undefined, id: wholeId };
+  return { namespace: space.slice(0, -1), id: wholeId.slice(space.length) };
+}
+
+/** The prefixes of a name that have their own lists and counts, the widest first: all names, its namespace, its type. */
+export function scopesOf(name: string): string[] {
+  const scopes = [""];
+  const space = namespaceOf(name);
+  const slash = name.indexOf("/");
+  if (space !== "") scopes.push(space);
+  if (slash >= 0) scopes.push(name.slice(0, slash + 1));
+  return scopes;
+}
+
+/** The ID of the select that cancels a run. */
+export const cancelSelect = "cancel";
