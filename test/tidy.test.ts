@@ -32,6 +32,16 @@ describe("imports", () => {
     check(violations, { path: "api/x.ts", text: `import { openNode } from "../cluster/start.js";` });
   });
 
+  test.for([
+    ["select/gates/x.ts", "../../protocol/waiting.js"],
+    ["select/x.ts", "./inspect/problems.js"],
+    ["protocol/frozen/x.ts", "../duration.js"],
+    ["cluster/applier.ts", "../protocol/names.js"],
+    ["cluster/members/configuration.ts", "../../select/inspect/state.js"],
+  ] as const)("of what replicas compute are frozen: %s cannot import %s", ([path, target]) => {
+    expect(violations(parseSource(path, `import { a } from "${target}";`))).toHaveLength(1);
+  });
+
   test("have no cycles", () => {
     const pair = [
       parseSource("raft/a.ts", `import "./b.js";`),

@@ -1,5 +1,5 @@
 /**
- * Who may import whom: one row per folder, the first matching row counts. Everybody may import protocol/.
+ * Who may import whom: one row per folder, the first matching row counts. A row that is not closed may import protocol/.
  */
 import type { Import, Source } from "./sources.js";
 
@@ -58,12 +58,33 @@ const clusterRows = Object.entries(rooms).map(([room, others]): Row => ({
 
 const library = [sdk("library", "process", "values"), client];
 
+/** Replicas of two releases must compute the same records from an entry: protocol/frozen/README.md. */
+const frozen = within("protocol/frozen");
+const engine = /^select\/(?!inspect\/)/;
+/** Outside of the engine, these decide what an entry writes. */
+const applying = /^cluster\/(applier|codec|members\/configuration|store\/(overlay|record))\.ts$/;
+
 export const matrix: readonly Row[] = [
+  { from: frozen, may: [frozen], isClosed: true },
   { from: within("protocol"), may: [] },
   { from: within("raft"), may: [within("raft"), /^protocol\/frozen\/invariant\.ts$/], isClosed: true },
   { from: within("objects"), may: [within("objects"), builtin, /^(aws4fetch|@aws-sdk\/credential-provider-node)$/] },
   { from: within("runs"), may: [within("runs")] },
-  { from: within("select"), may: [within("select")] },
+  { from: engine, may: [engine, frozen], mayTypes: [within("protocol")], isClosed: true },
+  { from: within("select/inspect"), may: [within("select")] },
+  {
+    from: applying,
+    may: [
+      applying,
+      engine,
+      frozen,
+      within("raft"),
+      /^(protocol\/errors\.ts|cluster\/failpoint\.ts|msgpackr)$/,
+      builtin,
+    ],
+    mayTypes: [seams, within("cluster/store")],
+    isClosed: true,
+  },
   ...clusterRows,
   { from: seams, may: [seams, ...outsideOfCluster], mayTypes: clusterTypes },
   { from: /^cluster\/[^/]+$/, may: [within("cluster"), ...outsideOfCluster], mayTypes: clusterTypes },
