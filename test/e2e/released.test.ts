@@ -11,7 +11,7 @@ import { freePorts, freeRun } from "../../src/cli/local/free-ports.js";
 import { mainFile } from "../../src/cli/local/node-process.js";
 import { builtFile } from "../../src/cli/local/project.js";
 import { TestCluster } from "./harness.js";
-import { channelOf, closed, farAhead, held, limited, pathOf, states, stock } from "./released/contents.js";
+import { channelOf, closed, farAhead, hasLimits, held, limited, pathOf, states, stock } from "./released/contents.js";
 import { needs } from "../needs.js";
 
 interface State {
@@ -57,14 +57,13 @@ async function expectLimits(cluster: TestCluster): Promise<void> {
   expect(await statuses()).toEqual(["done", "pending", "pending", "pending"]);
 }
 
-const cases = [...versions, "version-3"].flatMap((version) => [
+const cases = versions.flatMap((version) => [
   { version, kind: "data directory", open: unpack },
   { version, kind: "backup", open: restore },
 ]);
 
 describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open }) => {
-  const hasLimits = version === "version-3";
-  const folder = hasLimits ? join(import.meta.dirname, "released", version) : join(released, version);
+  const folder = join(released, version);
   let cluster: TestCluster;
   beforeAll(async () => {
     const root = mkdtempSync(join(tmpdir(), "slct-released-"));
@@ -111,7 +110,8 @@ describe.runIf(needs("tar")).each(cases)("a $kind of $version", ({ version, open
     expect((await cluster.call(pathOf(held), { method: "PUT", body: done })).body).toMatchObject({ Status: "done" });
   });
 
-  if (hasLimits) test("has its places, queues and starts, and what ends with a state", () => expectLimits(cluster));
+  if (hasLimits(version))
+    test("has its places, queues and starts, and what ends with a state", () => expectLimits(cluster));
 
   test("delivers a value to each state, and its timers still wait", async () => {
     for (const { name, chan } of states) {

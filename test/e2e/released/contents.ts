@@ -61,6 +61,11 @@ export async function writeOthers(cluster: TestCluster): Promise<void> {
   await write(cluster, "PATCH", pathOf(held), { Lock, Data: Lock, Hold: true });
 }
 
+/** Whether the data of this release is of cluster version 3 or later. */
+export function hasLimits(release: string): boolean {
+  return !["0.1.0", "0.2.0", "0.3.0"].includes(release);
+}
+
 /** The prefix of the states and channels with records of cluster version 3. */
 export const limited = "limited/";
 

@@ -2,21 +2,18 @@
  * Makes `data.tar.gz` and `backup.gz` of a released version again, with the node in its folder:
  *
  *     npm run build && node dist/test/e2e/released/make.js 0.1.0
- *
- * With `version-3`, today's node makes them in cluster version 3, which no release has yet.
  */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { openCluster } from "../../../src/cli/local/cluster-file.js";
 import { freeRun } from "../../../src/cli/local/free-ports.js";
-import { mainFile } from "../../../src/cli/local/node-process.js";
 import { projectDir } from "../../../src/cli/local/project.js";
 import { copyAsCrashed } from "../../../tools/sim/crash-copy.js";
 import { TestCluster } from "../harness.js";
-import { spendRate, writeLimits, writeOthers, writeStates } from "./contents.js";
+import { hasLimits, spendRate, writeLimits, writeOthers, writeStates } from "./contents.js";
 
 /** The options allow at most 11 years. The stored data must not expire earlier. */
 const longMs = String(100_000 * 3_600_000);
@@ -24,8 +21,7 @@ const flags = ["--request-memory-ms", longMs, "--retention-ms", longMs, "--log-s
 
 /** 0.1.0 cuts keys that are longer than those before them. So the first key that it reads is the longest. */
 async function start(cluster: TestCluster, program: string): Promise<void> {
-  const newest = program === mainFile ? ["--cluster-version-max", "3"] : [];
-  await cluster.startBuild("n1", program, [...flags, ...newest, "--id-bytes-max", "4096"]);
+  await cluster.startBuild("n1", program, [...flags, "--id-bytes-max", "4096"]);
   await cluster.call(`/state/${"x".repeat(4000)}`);
 }
 
@@ -35,24 +31,22 @@ async function backUp(cluster: TestCluster): Promise<Buffer> {
 }
 
 async function make(version: string): Promise<void> {
-  const isReleased = version !== "version-3";
-  const folder = join(projectDir, isReleased ? "test/released" : "test/e2e/released", version);
+  const folder = join(projectDir, "test/released", version);
   const cluster = TestCluster.over(mkdtempSync(join(tmpdir(), "slct-released-")), await freeRun(1), 1);
   const copy = mkdtempSync(join(tmpdir(), "slct-released-"));
   try {
     await openCluster(cluster.dir, { nodes: 1, port: cluster.port });
-    const program = isReleased ? join(folder, "build/src/main.js") : mainFile;
+    const program = join(folder, "build/src/main.js");
     await start(cluster, program);
     await writeStates(cluster, 0);
-    if (!isReleased) await writeLimits(cluster);
+    if (hasLimits(version)) await writeLimits(cluster);
     // This moves the first half to a table of LevelDB. What follows is only in the log.
     await cluster.kill("n1", "SIGTERM");
     await start(cluster, program);
     await writeStates(cluster, 1);
     await writeOthers(cluster);
-    if (!isReleased) await spendRate(cluster);
+    if (hasLimits(version)) await spendRate(cluster);
     copyAsCrashed(cluster.dir, copy);
-    mkdirSync(folder, { recursive: true });
     const names = ["cluster.json", "n1"];
     execFileSync("tar", ["-czf", join(folder, "data.tar.gz"), "--exclude=node.log", "-C", copy, ...names]);
     writeFileSync(join(folder, "backup.gz"), gzipSync(await backUp(cluster), { level: 9 }));
