@@ -9,7 +9,7 @@ import { stepNameIn, nameIn, caseOps } from "./operation.js";
 import { planCompensation } from "./owed.js";
 import { recordsOf } from "./records.js";
 import type { SelectBody } from "./requests.js";
-import { endOp, rollBack, type Rollback } from "./rollback.js";
+import { rollBack, type Rollback } from "./rollback.js";
 import {
   marks,
   repairSelect,
@@ -67,26 +67,29 @@ export function planRetry(given: FailedRun, named: string | undefined): RetryPla
   return { run, from, rollback, isOwed: owed !== undefined, children, calls, channels };
 }
 
-/** Why the retry that a user has asked for must not be made, or would be of no use. @param from as the user gave it */
+/** Why the retry that a user has asked for must not be made. @param from as the user gave it */
 export function objectionTo(
-  { run, rollback, isOwed, calls }: RetryPlan,
+  { run, rollback, isOwed }: RetryPlan,
   id: string,
   from: string | undefined,
 ): string | undefined {
-  if (isOwed) {
-    if (from === undefined || rollback.removed.some((entry) => isNamed(entry, from, run.data))) return undefined;
-    return `A compensation of ${id} has failed, so its work is not undone. Retry it without "from" first: that only finishes the compensation.`;
-  }
+  if (!isOwed || from === undefined || rollback.removed.some((entry) => isNamed(entry, from, run.data)))
+    return undefined;
+  return `A compensation of ${id} has failed, so its work is not undone. Retry it without "from" first: that only finishes the compensation.`;
+}
+
+/** The user may expect that a retry repeats a failure which the code has caught. But it helps only if the code was corrected. */
+export function warningsAbout({ run, from, rollback, isOwed, calls }: RetryPlan, id: string): string[] {
   const repeatsNothing = calls.length === 0 && rollback.removed.every(({ op }) => op === marks.failed);
-  const handled = from === undefined && !run.undone && repeatsNothing && rollback.journal.findLast(errorOf);
-  if (!handled) return undefined;
+  const handled = from === undefined && !isOwed && !run.undone && repeatsNothing && rollback.journal.findLast(errorOf);
+  if (!handled) return [];
   const name = stepNameIn(handled.is);
   const what = name === undefined ? `operation ${handled.op}` : handled.is;
+  const example = name === undefined ? "" : `, such as ${JSON.stringify(name)}`;
   return [
-    `A retry of ${id} would repeat nothing: its code has caught the failure of ${what}, and has thrown another error.`,
-    `Give "from" to name the step or call to repeat${name === undefined ? "" : `, such as ${JSON.stringify(name)}`}.`,
-    `If you have corrected the code, retry from "${endOp}".`,
-  ].join(" ");
+    `The retry of ${id} repeats no step: its code has caught the failure of ${what}, and has thrown another error. ` +
+      `Unless you have corrected the code, it fails again. To repeat a step or call, name it in "from"${example}.`,
+  ];
 }
 
 /** A call is named by its start. */

@@ -10,7 +10,7 @@ import { owedBy, retriedRun } from "../protocol/owed.js";
 import { channelPath } from "../protocol/paths.js";
 import type { NewRepair } from "../protocol/repair.js";
 import { shortError } from "../protocol/shorten.js";
-import { againOf, noSuchPoint, objectionTo, planRetry } from "../protocol/retry.js";
+import { againOf, noSuchPoint, objectionTo, planRetry, warningsAbout } from "../protocol/retry.js";
 import { retriedData, retriedSelects } from "../protocol/retry.js";
 import type { FailedRun, RetryPlan } from "../protocol/retry.js";
 import type { DoneData, RunningData, StoredData } from "../protocol/run.js";
@@ -36,10 +36,11 @@ interface Lists {
   readonly Again: AgainOut[];
   readonly MaybeAgain: AgainOut[];
   readonly Owed: string[];
+  readonly Warnings: string[];
 }
 
 export function newLists(): Lists {
-  return { Again: [], MaybeAgain: [], Owed: [] };
+  return { Again: [], MaybeAgain: [], Owed: [], Warnings: [] };
 }
 
 /** `requestId` is that of the write. */
@@ -63,7 +64,7 @@ const movedLengthMax = 20 * 1024 * 1024;
 
 /**
  * @throws `not_found`, `not_failed`, `encoded`, `too_large`, `busy`; `bad_request` if it has kept no journal, if that does not have
- *   `from`, if the retry would repeat nothing, or if it would repeat work that a failed compensation has not undone
+ *   `from`, or if the retry would repeat work that a failed compensation has not undone
  */
 export function retry(service: Service, id: string, options: RetryOptions = {}): Promise<RetryOut> {
   const { from, isDryRun } = options;
@@ -101,6 +102,7 @@ async function reviveFailed(
   const plan = await planFor(service, seen, done, from);
   const objection = objectionTo(plan, state.ID, from);
   if (objection !== undefined) throw service.error("bad_request", objection);
+  options.lists.Warnings.push(...warningsAbout(plan, state.ID));
   return revive(service, seen, plan, options);
 }
 

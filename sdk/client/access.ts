@@ -23,6 +23,7 @@ export interface Access {
   readonly histories: Histories;
   readonly newSeed: () => string;
   readonly interceptors: readonly ClientInterceptor[];
+  readonly warn: (warning: string) => void;
   /** Undefined without a token, or if the service does not tell it. */
   readonly tokenName: (options: CallOptions) => Promise<string | undefined>;
 }

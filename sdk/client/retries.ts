@@ -41,15 +41,17 @@ export function retryCalls(access: Access) {
       const service = serviceOf(access, options);
       checkChange(service, id, "retry");
       const own = { ...(await repairOf(access, options)), from, isNow };
-      return (await retryOrTryNow(service, id, own).catch(unless("not_failed"))) !== undefined;
+      const done = await retryOrTryNow(service, id, own).catch(unless("not_failed"));
+      for (const warning of done?.Warnings ?? []) access.warn(warning);
+      return done !== undefined;
     });
 
   /**
    * Continues a failed run at the step or call that failed. If it has compensated its work, it begins at its first step.
    * If a compensation has failed, the retry only finishes that, even in a cancelled run.
    * @returns false if the run has not failed, and with `now` has no step in backoff either
-   * @throws SlctError `not_found`; `bad_request` if it has kept no journal, if that does not have `from`, or if the retry would
-   *   repeat nothing; `busy` while a child that it would start again may still compensate
+   * @throws SlctError `not_found`; `bad_request` if it has kept no journal, or if that does not have `from`; `busy` while a
+   *   child that it would start again may still compensate
    */
   function retry(run: string | { readonly id: string }, options?: RetryRunOptions): Promise<boolean>;
   /**

@@ -18,7 +18,7 @@ export function retryText({ ID, Again, MaybeAgain, Owed = [], Warnings = [], Com
     ),
     Again.length > 0
       ? `A retry of ${ID} runs these again:`
-      : Owed.length === 0 &&
+      : Owed.length + Warnings.length === 0 &&
         `A retry of ${ID} repeats no step. Its code gets the same results; --from STEP repeats steps.`,
     ...rows.slice(0, Again.length),
     MaybeAgain.length > 0 && mayRunAgain,

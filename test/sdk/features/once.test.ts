@@ -144,14 +144,13 @@ describe("a retry", () => {
     expect(ran.join(" ")).toBe(again);
   });
 
-  test("is refused if it would repeat nothing, unless it is from the end", async () => {
+  test.for([{}, { from: "end" }])("with %j repeats no failure that the code has caught", async (options) => {
     const main = process("main", { version: 1 }, (p) => pay(p).then(wrap("not found", false)));
     quietWorker({ processes: [main] });
     const { id } = await cluster.client.start(main);
     await failureOf(cluster.client.result(id));
     [isDown, ran] = [false, []];
-    await expect(cluster.client.retry(id)).rejects.toThrow(/would repeat nothing: .* Give "from" .* such as "coupon"/);
-    await cluster.client.retry(id, { from: "end" });
+    expect(await cluster.client.retry(id, options)).toBe(true);
     expect([(await failureOf(cluster.client.result(id))).message, ran]).toEqual(["not found", []]);
   });
 });

@@ -245,11 +245,17 @@ describe("the retry of a parent", () => {
   const waiter = process("waiter", { version: 1 }, saga(refund, forEver));
 });
 
-test("a retry that would repeat nothing is refused, and names the step for from", async () => {
+test("a retry that repeats nothing warns, and names the step for from", async () => {
   await begin(async (p) => {
     await ship(p).then(null, () => step(p, "mail"));
     throw new Failure("not shipped");
   });
-  await expect(cluster.client.retry("main/1")).rejects.toThrow(/would repeat nothing.*"from".*such as "ship"/);
+  const warning: unknown = expect.stringMatching(/repeats no step.*"from", such as "ship"/);
+  expect(await cluster.client.previewRetry("main/1")).toMatchObject({ Again: [], Warnings: [warning] });
+  expect(await cluster.client.previewRetry("main/1", { from: "end" })).not.toHaveProperty("Warnings");
+  const heard: string[] = [];
+  await cluster.newClient({ onWarning: (one) => heard.push(one) }).retry("main/1");
+  expect(heard).toEqual([warning]);
+  await cluster.untilQuiescent();
   expect(await cluster.client.retry("main/1", { from: "ship" })).toBe(true);
 });
