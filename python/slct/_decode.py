@@ -7,6 +7,7 @@ import types
 from collections import abc, defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from contextvars import ContextVar
 from dataclasses import MISSING
 from datetime import date, datetime
 from decimal import Decimal
@@ -27,6 +28,10 @@ _DICTS = (dict, abc.Mapping, abc.MutableMapping)
 
 _Reader = Callable[[Any, Any, str], Any]
 
+# Which fields with `init=False` take their values from the JSON. Programs use such fields to keep them from senders.
+Restored = Literal["none", "varying", "all"]
+_restored: ContextVar[Restored] = ContextVar("slct.restored", default="none")
+
 
 def decode(value: Any, hint: Any, path: str) -> Any:
     """Raises `invalid_value`, with `path` as the value's name. Keys that a record lacks are ignored."""
@@ -38,6 +43,28 @@ def decode(value: Any, hint: Any, path: str) -> Any:
     if reader is _by_pydantic or not _pydantic.rules(hint):
         return read
     return _build(lambda: _pydantic.check(read, hint), type(read), path)
+
+
+def decode_stored(value: Any, hint: Any, path: str) -> Any:
+    """As `decode`, for what a workflow has stored itself. The fields with `init=False` get their values back."""
+    return _decode_restoring("all", value, hint, path)
+
+
+def decode_received(value: Any, hint: Any, path: str) -> Any:
+    """As `decode`, for what a workflow gets from another program.
+
+    A field with `init=False` takes the sent value only if the class makes another one each time, such as a new UUID.
+    Otherwise each replay would read another value.
+    """
+    return _decode_restoring("varying", value, hint, path)
+
+
+def _decode_restoring(restored: Restored, value: Any, hint: Any, path: str) -> Any:
+    token = _restored.set(restored)
+    try:
+        return decode(value, hint, path)
+    finally:
+        _restored.reset(token)
 
 
 def check_readable(hint: Any) -> None:
@@ -258,12 +285,22 @@ def _record(value: Any, hint: Any, path: str) -> Any:
 
 def _restore(record: Any, given: dict[str, Any], hint: Any, path: str) -> None:
     """Sets the fields with `init=False`. One keeps its value if the given JSON is the same, or does not fit."""
+    restored = _restored.get()
+    if restored == "none":
+        return
     for field in fields(hint):
         if field.is_argument or field.key not in given:
             continue
         with suppress(SlctError, AttributeError, ValueError):
-            if _written(getattr(record, field.name, MISSING)) != given[field.key]:
+            own = _written(getattr(record, field.name, MISSING))
+            if own != given[field.key] and (restored == "all" or _varies(field.name, given, hint, path)):
                 object.__setattr__(record, field.name, decode(given[field.key], field.hint, path))
+
+
+def _varies(name: str, given: dict[str, Any], hint: Any, path: str) -> bool:
+    """Whether two records that are made from the same JSON differ in this field."""
+    first, second = (getattr(_decode_restoring("none", given, hint, path), name, MISSING) for _ in range(2))
+    return bool(_written(first) != _written(second))
 
 
 def _build(make: Callable[[], Any], kind: Any, path: str) -> Any:

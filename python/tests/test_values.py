@@ -23,7 +23,7 @@ from typing_extensions import LiteralString, NotRequired, ReadOnly, Required, Ty
 
 import slct
 from programs import PATIENCE, ROOT
-from slct._decode import check_readable, decode
+from slct._decode import check_readable, decode, decode_received, decode_stored
 from slct._encode import DEPTH_MAX, encode
 
 
@@ -251,7 +251,7 @@ def test_a_value_has_its_json(value, hint, wire):
 )
 def test_what_is_sent_is_read_back(value, hint):
     check_readable(hint)
-    read = decode(json.loads(json.dumps(encode(value, "input"))), hint, "input")
+    read = decode_stored(json.loads(json.dumps(encode(value, "input"))), hint, "input")
     assert (type(read), repr(read)) == (type(value), repr(value))
 
 
@@ -437,3 +437,34 @@ def test_a_fallback_does_not_overtake_a_model_that_fits(fallback):
     assert decode({"order": 17, "other": 1}, model | fallback, "input") == model(order=17)
     assert decode([{"order": 17, "other": 1}], list[model] | list[fallback], "input") == [model(order=17)]
     assert decode({"other": 1}, model | fallback, "input") == {"other": 1}
+
+
+def orders(make):
+    @make
+    class Order:
+        net: int
+        gross: int = field(init=False, default=0)
+        is_admin: bool = field(init=False, default=False)
+        serial: int = field(init=False, default_factory=iter(range(1000)).__next__)
+
+        def __post_init__(self):
+            self.gross = 2 * self.net
+
+    return Order
+
+
+@pytest.mark.parametrize("library", ["dataclasses", "pydantic.dataclasses"])
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize(
+    ("read", "expected"),
+    [(decode, (10, False, False)), (decode_received, (10, False, True)), (decode_stored, (1, True, True))],
+)
+def test_only_a_stored_value_sets_all_fields_without_init(library, is_nested, read, expected):
+    kind = orders(pytest.importorskip(library).dataclass)
+    sent = {"net": 5, "gross": 1, "is_admin": True, "serial": -1}
+    order = (
+        read({"first": None, "rest": [sent]}, Box[kind | None], "input").rest[0]
+        if is_nested
+        else read(sent, kind, "input")
+    )
+    assert (order.gross, order.is_admin, order.serial == -1) == expected

@@ -18,6 +18,7 @@ import pytest
 
 import slct
 from programs import ROOT
+from slct._errors import ATTRIBUTES
 from slct._workflows.definitions import Definitions
 from slct._workflows.executions import THREADS_KEPT_MAX, Executions
 from slct._workflows.failures import read_failure, write_error
@@ -475,6 +476,66 @@ def test_a_default_that_differs_in_each_replay_must_be_sent():
     assert "input lacks a field whose default changes" in Played(code, start={"Input": {}}).last["Error"]["Message"]
     run = Played(code, start={"Input": {"id": str(uuid.uuid4())}})
     assert (run.first, run(value("1", {}))) == ("select 1", "refuse 1")
+
+
+@dataclasses.dataclass
+class User:
+    is_admin: bool = dataclasses.field(init=False, default=False)
+
+
+class Denied(slct.Failure):
+    user: User
+
+
+@slct.step
+async def look_up() -> User:
+    return User()
+
+
+async def caught(operation) -> User:
+    try:
+        await operation
+    except Denied as error:
+        return error.user
+
+
+ADMIN = {"is_admin": True}
+DENIED = {"Message": "no", "Code": "failed", "Class": "Denied", "Details": {ATTRIBUTES: {"values": {"user": ADMIN}}}}
+
+
+@pytest.mark.parametrize(
+    ("get", "event", "is_set"),
+    [
+        (lambda: look_up(), value("1", ADMIN), True),
+        (lambda: caught(look_up()), error("1", DENIED), True),
+        (lambda: slct.inbox("user", User), value("1", ADMIN), False),
+        (lambda: slct.recv("users", User), value("1", ADMIN), False),
+        (lambda: slct.call("other", returns=User), value("2", ADMIN), False),
+        (lambda: caught(slct.call("other")), error("2", DENIED) | {"Case": 0}, False),
+        (lambda: slct.ask("other/1", "user", returns=User), value("1", ADMIN), False),
+    ],
+)
+def test_only_the_workflow_itself_sets_a_field_without_init(get, event, is_set):
+    async def code(given: User):
+        return [given.is_admin, (await get()).is_admin]
+
+    run = Played(code, start={"Input": ADMIN})
+    run(event)
+    assert run.last["Value"] == [False, is_set]
+
+
+def test_the_state_of_a_loop_keeps_its_fields_without_init():
+    async def body(user: User) -> slct.Done[User]:
+        return slct.Done(user)
+
+    async def code():
+        return (await slct.loop(body, User())).is_admin
+
+    run = Played(code)
+    run({"Op": "1", "Branch": "1@0", "Value": ADMIN})
+    assert run.last["Value"] == ADMIN
+    run(value("1", ADMIN))
+    assert run.last["Value"] is True
 
 
 def test_a_limit_names_a_field_as_python_does():
