@@ -255,6 +255,7 @@ export interface Definition {
   readonly task?: true;
   readonly mustEnd?: true;
   readonly eager?: true;
+  readonly isWorkflow?: true;
   readonly isHosted?: true;
   readonly hasNoSteps?: true;
   readonly keepsOlderWays?: true;

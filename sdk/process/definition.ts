@@ -43,6 +43,8 @@ export interface ProcessDefinition<Input, Output> extends ProcessRef<Input, Outp
   readonly migrate?: (old: MigrationValues<Json>) => Partial<MigrationValues<unknown>>;
   /** What this program lacks to run a process with this input. Another worker may have it. */
   readonly lacks?: (input: Json) => string | undefined;
+  /** It was made by `workflow()`. Where that differs from `process()`, the latter keeps the behaviour of 0.3.0. */
+  readonly isWorkflow?: true;
   /** Its code runs in another program: see sdk/host/. */
   readonly isHosted?: true;
   /** Its code gets the reference of a larger value, and not the value. Only a host sets it. */

@@ -1,14 +1,17 @@
 /**
  * Applies the schema of a channel to the value that a select has received. In each function `scope` is that of the select's
- * operation, and `read` gives the outcome of the select, or throws the error of the schema.
+ * operation.
  *
  * The code gets that error, and may catch it. If it does not, the runner lets it run again with the value recorded as refused,
  * and from then on the select refuses such values by itself. A declared signal or request does so from the start.
+ * A value that may not be refused pauses the run instead, and stays there for corrected code.
  */
 import { dropRefusedValue, progressOf, refusalOf, resultOf, type Scope } from "../interpreter/for-code.js";
 import type { ResultOut } from "../../protocol/answers.js";
+import type { CaseBody } from "../../protocol/requests.js";
 import type { WrittenError } from "../../protocol/run.js";
 import { readAs } from "../../protocol/format.js";
+import { isInboxOf } from "../../protocol/names.js";
 import { isSchemaError } from "../values/channel.js";
 import { isSlctError, SlctError, writeError, type Failure } from "../values/errors.js";
 import { schemaMsMax } from "./accepts.js";
@@ -17,7 +20,12 @@ import { unwatched } from "./guard.js";
 import type { Instance } from "./instance.js";
 import { causedBy } from "./thrown.js";
 
-type Read<T> = () => T | Promise<T>;
+interface Received<T> {
+  /** Gives the outcome of the select, or throws the error of the schema. */
+  readonly read: () => T | Promise<T>;
+  /** The channel of the case that has fired. */
+  readonly chan: CaseBody["Chan"];
+}
 
 const schemaStep = "schema";
 
@@ -44,13 +52,13 @@ export function endRefused({ run }: Instance, op: string, { onRefusal }: Screeni
 }
 
 /** Gives a promise if the schema is asynchronous. */
-export function firstReading<T>(scope: Scope, instance: Instance, read: Read<T>): T | Promise<T> {
+export function firstReading<T>(scope: Scope, instance: Instance, received: Received<T>): T | Promise<T> {
   let selected!: T | Promise<T>;
   try {
     // An asynchronous schema may use the network and timers.
-    unwatched(() => void (selected = read()));
+    unwatched(() => void (selected = received.read()));
   } catch (error) {
-    throw isSchemaError(error) ? noted(scope, instance, error) : error;
+    throw isSchemaError(error) ? noted(scope, instance, received, error) : error;
   }
   causedBy((selected as { readonly error?: Failure }).error, scope.path);
   return selected;
@@ -62,12 +70,17 @@ type Verdict<T> = { readonly valid: T } | { readonly message: string; readonly d
  * Waits for an asynchronous schema in a step, so that a replay gets the same verdict. A schema that throws is retried.
  * @throws SlctError `invalid_value`
  */
-export async function recorded<T>(scope: Scope, instance: Instance, first: Promise<T>, again: Read<T>): Promise<T> {
+export async function recorded<T>(
+  scope: Scope,
+  instance: Instance,
+  first: Promise<T>,
+  received: Received<T>,
+): Promise<T> {
   // A replay does not wait for it.
   first.catch(() => undefined);
   const run = async ({ attempt }: StepContext): Promise<Verdict<T>> => {
     try {
-      return { valid: await (attempt === 1 ? first : again()) };
+      return { valid: await (attempt === 1 ? first : received.read()) };
     } catch (error) {
       if (!isSlctError(error, "invalid_value")) throw error;
       return { message: error.message, details: error.details };
@@ -75,12 +88,18 @@ export async function recorded<T>(scope: Scope, instance: Instance, first: Promi
   };
   const verdict = (await instance.step(scope, schemaStep, run, { timeout: schemaMsMax })) as Verdict<T>;
   if ("valid" in verdict) return verdict.valid;
-  throw noted(scope, instance, new SlctError("invalid_value", verdict.message, { details: verdict.details }));
+  throw noted(scope, instance, received, new SlctError("invalid_value", verdict.message, { details: verdict.details }));
 }
 
-/** A value that a replay finds invalid was valid once, and the code has gone on with it. */
-function noted(scope: Scope, { run, schemaErrors }: Instance, error: object): unknown {
-  if (!run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
+/**
+ * Notes the error if the run may refuse the value. At a plain channel only a `workflow()` may: the sender has been told that the
+ * value has arrived, and the mistake may be in the receiver's schema.
+ */
+function noted(scope: Scope, instance: Instance, { chan }: Received<unknown>, error: object): unknown {
+  const { run, schemaErrors, settings } = instance;
+  const mayRefuse = settings.process.isWorkflow ?? isInboxOf(settings.id, String(chan));
+  // A value that a replay finds invalid was valid once, and the code has gone on with it.
+  if (mayRefuse && !run.isReplay) schemaErrors.set(error, { op: scope.path, progress: progressOf(run) });
   return error;
 }
 
@@ -88,7 +107,7 @@ function noted(scope: Scope, { run, schemaErrors }: Instance, error: object): un
 export async function screened<T>(
   scope: Scope,
   instance: Instance,
-  read: Read<T>,
+  received: Received<T>,
 ): Promise<{ readonly valid: T } | { readonly sinceMs: number }> {
   const { run, schemaErrors } = instance;
   const op = scope.path;
@@ -100,8 +119,8 @@ export async function screened<T>(
     return known;
   }
   try {
-    const selected = firstReading(scope, instance, read);
-    return { valid: selected instanceof Promise ? await recorded(scope, instance, selected, read) : selected };
+    const selected = firstReading(scope, instance, received);
+    return { valid: selected instanceof Promise ? await recorded(scope, instance, selected, received) : selected };
   } catch (error) {
     const refused = schemaErrors.has(error as object) && refusalOf(run, op, writeError(error));
     if (!refused) throw error;

@@ -141,10 +141,13 @@ export async function selectIn<C extends Cases>(
     for (const [tag, one] of own) if (tag !== first?.tag) one["~abort"]();
   };
   const inner = newScope(entry.op, scope.thread, scope);
-  const read = () => cases.readSelected(others, resultOf(entry));
+  const received = {
+    read: () => cases.readSelected(others, resultOf(entry)),
+    chan: bodies[readAs(entry, "wait")?.case ?? -1]?.Chan,
+  };
   const declared = screeningOf(others, entry);
   if (!first && (declared ?? again ?? refusalOf(run, entry.op))) {
-    const verdict = await screened(inner, instance, read);
+    const verdict = await screened(inner, instance, received);
     const next = again ? scope : newScope(`${entry.op}.0`, scope.thread, scope);
     if ("sinceMs" in verdict && declared) endRefused(instance, entry.op, declared);
     if ("sinceMs" in verdict) return selectIn(next, instance, some, options, again ?? verdict);
@@ -153,8 +156,8 @@ export async function selectIn<C extends Cases>(
   }
   abortLosers();
   if (first) return { ...first.read(), tag: first.tag } as unknown as Selected<C>;
-  const selected = firstReading(inner, instance, read);
-  return selected instanceof Promise ? recorded(inner, instance, selected, read) : selected;
+  const selected = firstReading(inner, instance, received);
+  return selected instanceof Promise ? recorded(inner, instance, selected, received) : selected;
 }
 
 /** The case that has fired, if it is a declared signal or request. */

@@ -106,7 +106,7 @@ function defined(
     checkRequest(name, request, schemas);
   for (const label of labels ?? []) checkLabel(name, label);
   const definition = define(name, options, run, workflowKinds);
-  return Object.assign(definition, { signals, requests, labels });
+  return Object.assign(definition, { signals, requests, labels, isWorkflow: true });
 }
 
 function checkSchema(name: string, option: string, schema: unknown): void {
