@@ -7,7 +7,7 @@
  */
 import type { Json } from "../../protocol/answers.js";
 import { readAs } from "../../protocol/format.js";
-import { marks, type Completion, type StoredInput, type WrittenError } from "../../protocol/run.js";
+import { marks, type Completion, type JournalEntry, type StoredInput, type WrittenError } from "../../protocol/run.js";
 import { Failure, type SlctError, isLasting } from "../values/errors.js";
 import { addResults, mark, type Delivery } from "./agenda.js";
 import { hasChanges, type Commit, needsJournal } from "./commit.js";
@@ -40,6 +40,8 @@ export type Input =
   | { readonly kind: "hasNewForm" }
   /** The service has refused the end of the run with its journal. */
   | { readonly kind: "keepNothing" }
+  /** The service has refused the end of the run with a larger entry of this operation. */
+  | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** The service has refused a portion, and may take all changes together. */
   | { readonly kind: "joinPortions" }
   // ---- from the code
@@ -97,6 +99,8 @@ export function step(run: Run, input: Input): void {
       return void (run.keeps = run.keeps === "all" ? "timeline" : run.keeps);
     case "keepNothing":
       return void (run.keeps = "nothing");
+    case "keepLess":
+      return run.journal.replace(input.entry);
     case "joinPortions":
       return void run.portions.splice(0);
   }

@@ -5,13 +5,15 @@
  */
 import type { ResultOut } from "../../protocol/answers.js";
 import { fingerprint } from "../../protocol/frozen/fingerprint.js";
-import { errorOf } from "../../protocol/format.js";
+import { errorOf, readAs } from "../../protocol/format.js";
+import { isBytes, storeAdvice } from "../../protocol/large-values.js";
 import type { MakeBody } from "../../protocol/requests.js";
 import type { JournalEntry, RunningData, WrittenError } from "../../protocol/run.js";
 import { SlctError, writeError, isLasting, isSlctError } from "../values/errors.js";
+import { sizeOf, sizeText } from "../values/size.js";
 import { isStranded } from "./agenda.js";
 import type { Commit, Outgoing } from "./commit.js";
-import { bytesOf, fullestPart, isAboutValues, tooMany } from "./payload.js";
+import { bytesOf, fullestPart, isAboutValues, largestOp, tooMany, type Sent } from "./payload.js";
 import { canJoinPortions } from "./portions.js";
 import { plainRequestOf, type Request } from "./request.js";
 import type { Effect, Origin, Run } from "./run.js";
@@ -22,8 +24,8 @@ import { lostRetry, type DueStep } from "./steps.js";
 import { lostEntry } from "../../protocol/attempts.js";
 
 export type Refusal =
-  /** It is too large, or the service does not take its content. */
-  | { readonly kind: "lasting"; readonly error: SlctError }
+  /** It is too large, or the service does not take its content. `largest`: the operation that is to blame for its size. */
+  | { readonly kind: "lasting"; readonly error: SlctError; readonly largest?: string | undefined }
   /** A select that it withdraws has a result. */
   | { readonly kind: "resolved"; readonly result: ResultOut }
   /** A channel that it makes or closes is closed. */
@@ -38,6 +40,8 @@ export type Remedy =
   | { readonly kind: "rewind"; readonly rewind: Rewind; readonly taken?: string }
   /** Store the end of the run without its input and journal. */
   | { readonly kind: "keepNothing" }
+  /** Store the end of the run with this entry in place of a larger one. */
+  | { readonly kind: "keepLess"; readonly entry: JournalEntry }
   /** Store all changes in one commit. */
   | { readonly kind: "joinPortions" }
   /** Send this commit, which leaves the select in the state. The next run drops its result. */
@@ -55,8 +59,10 @@ export interface Rewind {
 }
 
 /** Undefined if the error is no refusal of the commit. */
-export function refusalIn(error: unknown, { request }: Commit): Refusal | undefined {
-  if (isLasting(error)) return { kind: "lasting", error };
+export function refusalIn(error: unknown, sent: Sent): Refusal | undefined {
+  const { request } = sent.commit;
+  if (isLasting(error))
+    return { kind: "lasting", error, ...(error.code === "too_large" && { largest: largestOp(sent) }) };
   if (isSlctError(error, "already_resolved")) return { kind: "resolved", result: error.details["Result"] as ResultOut };
   if (!isSlctError(error, "closed", "exists")) return undefined;
   const written = { message: error.message, code: error.code };
@@ -89,8 +95,11 @@ export function remedyFor(run: Run, commit: Commit, refusal: Refusal): Remedy {
   switch (refusal.kind) {
     case "lasting": {
       const { error } = refusal;
-      if ("run" in commit.data || "ran" in commit.data) return { kind: "keepNothing" };
+      const lost = withoutBytes(run, refusal.largest);
+      if ("run" in commit.data || "ran" in commit.data)
+        return lost ? { kind: "keepLess", entry: lost } : { kind: "keepNothing" };
       if (canJoinPortions(run)) return { kind: "joinPortions" };
+      if (lost) return rewind(run, { ended: [...run.unstored.ended.values(), lost] });
       const lighter = isAboutValues(error) && withoutFullest(run, commit);
       if (lighter) return lighter;
       return commit.mustEnd && !run.trouble.isTold
@@ -140,6 +149,19 @@ function blame(run: Run, isIt: (effect: Effect) => boolean, error: WrittenError)
   // If several effects match, the last one is blamed. If it was another one, the next commit is refused too.
   const [op] = [...run.unstored.effects].findLast(([, effect]) => isIt(effect)) ?? [];
   return rewind(run, op === undefined ? { error } : { refused: new Map(run.origin.refused).set(op, error) });
+}
+
+/**
+ * The entry of a step that has just returned bytes, without them. Like a `Map`, they are then an error only if the code uses them.
+ * A `workflow()` is paused instead, so that it can continue with its bytes when the nodes have a store.
+ */
+function withoutBytes({ origin, journal, unstored }: Run, op: string | undefined): JournalEntry | undefined {
+  if (origin.process.isWorkflow || op === undefined || !unstored.ended.has(op)) return undefined;
+  const entry = journal.get(op);
+  const bytes = readAs(entry, "step")?.result?.value;
+  if (entry === undefined || !isBytes(bytes)) return undefined;
+  const what = `the result of ${entry.is} is a Uint8Array of ${sizeText(sizeOf(bytes))}, which was too large to be stored`;
+  return { ...entry, value: {}, lost: `${what}. To use it, ${storeAdvice}. Then retry the run from this step` };
 }
 
 /** A part with fewer values is not why a commit has too many. */

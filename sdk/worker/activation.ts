@@ -349,7 +349,7 @@ class Activation {
     } catch (thrown) {
       const error = explained(thrown, { commit, patch });
       step(this.#runner.run, { kind: "notStored", error });
-      const refusal = refusalIn(error, commit);
+      const refusal = refusalIn(error, { commit, patch });
       if (refusal) return this.#completed(refusal);
       const doubtful = doubtfulRefusal(error);
       // The session counts how often the same commit meets an error that may pass.
@@ -375,6 +375,7 @@ class Activation {
       case "pause":
         throw remedy.error;
       case "keepNothing":
+      case "keepLess":
       case "joinPortions":
         return void step(this.#runner.run, remedy);
       case "rewind":
