@@ -74,7 +74,7 @@ export type { LimitUseOut } from "../protocol/inspection.js";
 export type { BoundBody, IfBody, LimitBody, NeedBody, RestBody, SendItem } from "../protocol/requests.js";
 export { typed } from "./values/shape.js";
 export type { Requests, Shape, Signals, Untyped, WorkflowRef } from "./values/shape.js";
-export type { HandleCalls, RunHandle, StartedRun } from "./client/handles.js";
+export type { HandleCalls, RunHandle, StartedProcess, StartedRun } from "./client/handles.js";
 export type { AskOptions, StartAndTellOptions, TellOptions } from "./client/inboxes.js";
 export type { Topic } from "./values/topics.js";
 export type { ClientCall, ClientInterceptor, Hook } from "./values/intercept.js";
@@ -260,6 +260,7 @@ export function createClient(options: ClientOptions | string): Client {
     ),
     newSeed,
     interceptors,
+    warn,
   };
   const all = {
     ...calls,

@@ -21,7 +21,7 @@ export { accepts } from "./process/accepts.js";
 export type { Accepting, HandlerInput, HandlerOutput } from "./process/accepts.js";
 export { activity, implement } from "./library/activity.js";
 export type { Activity, ActivityContext, ActivityOptions, Implementation, Pending } from "./library/activity.js";
-export type { Client, RunHandle, Shape, StartedRun } from "./client.js";
+export type { Client, RunHandle, Shape, StartedProcess, StartedRun } from "./client.js";
 export { workflow } from "./process/workflow.js";
 export type { LabelNames, Workflow, WorkflowContext, WorkflowOptions } from "./process/workflow.js";
 export { process } from "./process/definition.js";

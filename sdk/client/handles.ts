@@ -5,7 +5,7 @@ import type { Json } from "../../protocol/answers.js";
 import type { RetryOut, RunOut } from "../../protocol/runs.js";
 import type { Channel, SchemaInput, SchemaOutput } from "../values/channel.js";
 import { unless } from "../values/errors.js";
-import { processId } from "../values/reference.js";
+import { processId, type ProcessRef } from "../values/reference.js";
 import { requestOf, signalOf, type Declarations, type Shape, type Untyped, type WorkflowRef } from "../values/shape.js";
 import type { Started } from "../values/start.js";
 import type { Topic } from "../values/topics.js";
@@ -72,8 +72,24 @@ export interface RunHandle<Output = Json, D extends Shape = Untyped> {
   settle(step: string, outcome: Settlement, options?: RepairOptions): Promise<RetryOut>;
 }
 
-/** The handle that a start returns. */
+/** The handle that the start of a `workflow()` returns. */
 export interface StartedRun<Output = Json, D extends Shape = Untyped> extends RunHandle<Output, D>, Started<Output> {}
+
+type Verbs<Output> = Omit<RunHandle<Output>, "id">;
+
+/**
+ * Code may call the verbs, and yet a plain `Started` fits this type. The keys of `Partial` make the verbs optional, and the
+ * compiler adds no `undefined` to a mapped member whose type mentions `void`.
+ */
+type OptionalVerbs<Output> = {
+  [Verb in keyof Partial<Verbs<Output>>]: Verbs<Output>[Verb] | (Verbs<Output>[Verb] & void);
+};
+
+/** What the start of a `process()` or of a name returns. It has the verbs of a handle, and any {@link Started} can replace it. */
+export interface StartedProcess<Output = unknown> extends Started<Output>, OptionalVerbs<Output> {}
+
+/** A definition or a reference that is not from `workflow()`. */
+type ProcessOnly<Input, Output> = ProcessRef<Input, Output> & { readonly "~shape"?: never };
 
 /** The calls of a client that return a handle. */
 export interface HandleCalls {
@@ -82,12 +98,17 @@ export interface HandleCalls {
   /** The handle of the run of `workflow` with this key. @throws SlctError `bad_id` */
   run<Output, D extends Shape = Untyped>(workflow: WorkflowRef<never, Output, D>, key: string): RunHandle<Output, D>;
 
+  start<Output>(process: ProcessOnly<null, Output> | ProcessOnly<undefined, Output>): Promise<StartedProcess<Output>>;
   start<Output, D extends Shape = Untyped>(
     workflow: WorkflowRef<null, Output, D> | WorkflowRef<undefined, Output, D>,
   ): Promise<StartedRun<Output, D>>;
   /** Starts a run by the name of its workflow. The first worker takes its newest version, and applies its schema to the input. */
-  start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedRun<Output>>;
-  // This overload is the last one, because the compiler may explain only that one.
+  start<Output = Json>(name: string, input?: unknown, options?: StartOptions): Promise<StartedProcess<Output>>;
+  start<Input, Output>(
+    process: ProcessOnly<Input, Output>,
+    input: Input,
+    options?: StartOptions,
+  ): Promise<StartedProcess<Output>>;
   /**
    * Starts a run, unless one with the same workflow and key exists.
    * @throws SlctError `exists` if that one was started for another `request`
@@ -97,7 +118,20 @@ export interface HandleCalls {
     input: Input,
     options?: StartOptions,
   ): Promise<StartedRun<Output, D>>;
+  // No call needs this overload. But a mock takes its type from the last one, and the compiler explains only that one.
+  start<Input, Output>(
+    workflow: ProcessRef<Input, Output> | string,
+    input: Input,
+    options?: StartOptions,
+  ): Promise<StartedProcess<Output>>;
 
+  startAndTell<Input, Output = Json, T = Json>(
+    process: ProcessOnly<Input, Output> | string,
+    input: Input,
+    name: Topic<T, unknown>,
+    value: T,
+    options: StartAndTellOptions,
+  ): Promise<StartedProcess<Output>>;
   startAndTell<Input, Output = Json, T = Json, D extends Shape = Untyped>(
     workflow: WorkflowRef<Input, Output, D> | string,
     input: Input,
@@ -117,6 +151,14 @@ export interface HandleCalls {
     value: SchemaInput<D["signals"][K]>,
     options: StartAndTellOptions,
   ): Promise<StartedRun<Output, D>>;
+  // This overload repeats the first one, because a mock takes its type from the last one.
+  startAndTell<Input, Output = Json, T = Json>(
+    process: ProcessOnly<Input, Output> | string,
+    input: Input,
+    name: Topic<T, unknown>,
+    value: T,
+    options: StartAndTellOptions,
+  ): Promise<StartedProcess<Output>>;
 }
 
 type Calls = ProcessCalls & RunCalls;
@@ -146,11 +188,21 @@ function declaredBy(workflow: Given): Declarations {
   return typeof workflow === "string" ? {} : workflow;
 }
 
-/** The methods are not enumerable, because programs serialize, store and compare what `start` returns. */
+/**
+ * The methods are not enumerable, because programs serialize, store and compare what `start` returns. They are not inherited or
+ * given by a proxy either, because `deepStrictEqual` and `structuredClone` need a plain object.
+ */
 function withVerbs(calls: Calls, workflow: Given, fields: { readonly id: string }): RunHandle {
   const handle = { ...fields };
-  for (const [name, value] of Object.entries(verbsOf(calls, fields.id, declaredBy(workflow))))
-    Object.defineProperty(handle, name, { value, writable: true, configurable: true });
+  for (const [name, verb] of Object.entries(verbsOf(calls, fields.id, declaredBy(workflow))))
+    Object.defineProperty(handle, name, {
+      configurable: true,
+      get: () => verb,
+      // A program may add a field of its own that has the name of a verb.
+      set(this: object, value: unknown) {
+        Object.defineProperty(this, name, { value, enumerable: true, writable: true, configurable: true });
+      },
+    });
   return handle as RunHandle;
 }
 

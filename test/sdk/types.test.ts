@@ -268,3 +268,65 @@ test("the compiler refuses each mistake with the declarations of a workflow, and
   );
   expect(errors).toEqual([expect.stringContaining("colour")]);
 });
+
+// A comparison of the declarations cannot see what these programs rely on.
+describe("programs of earlier releases", () => {
+  const preamble = `
+  import { createClient, type Client, type Started } from "slct/client";
+  import * as sdk from "slct/sdk";
+  declare const is: <T>(value: T) => void;
+  const client = createClient("http://127.0.0.1:8081");
+  const twice = sdk.process("twice", { version: 1 }, async (_, n: number) => 2 * n);
+  const plain = sdk.process("plain", { version: 1 }, async () => 1);
+`;
+
+  const programs = {
+    "0.3.0-started.ts": `
+    interface Job { id: string; created: boolean; owner: string }
+    declare const [started, job]: [Started<number>, Job];
+    let run = await client.start(twice, 1);
+    run = (await client.fork(run.id)) as Started<number>;
+    run = job;
+    const runs = [
+      await client.start(plain),
+      await client.start<number>("twice", 1),
+      await client.start<number, number>(twice, 1),
+      await client.start<number, number>({ name: "twice", version: "1" }, 1),
+      await client.startAndTell(twice, 1, "go", null, { id: "1" }),
+    ] as const;
+    is<typeof runs>([started, started, started, started, started]);
+    is<number>(await client.result(run));
+    is<number>({ ...run, result: 1 }.result);
+    is<number>(Object.assign(run, { result: 1 }).result);
+    export const exported = await client.start(twice, 1);
+  `,
+    "0.3.0-mocks.ts": `
+    is<Awaited<ReturnType<Client["start"]>>>({ id: "twice/1", created: true });
+    is<Awaited<ReturnType<Client["startAndTell"]>>>({ id: "twice/1", created: true });
+  `,
+    "0.4.0-verbs.ts": `
+    for (const run of [await client.start(twice, 1), await client.start<number>("twice", 1)]) {
+      is<number>(await run.result().then((value) => value));
+      is<boolean>(await run.cancel("why"));
+      is<unknown>((await run.vars({ until: "name" }))["name"]);
+      await run.tell("any", 1);
+      // @ts-expect-error
+      is<string>(await run.result());
+    }
+    const order = sdk.workflow("order", { version: 1 }, async () => 1);
+    is<sdk.RunHandle<number, sdk.Shape>>(await client.start(sdk.workflow<null, number>("other")));
+    is<() => Promise<number>>((await client.start(order)).result);
+    export const begin = <D extends sdk.Shape>(one: sdk.Workflow<null, number, D>): Promise<sdk.StartedRun<number, D>> =>
+      client.start(one, null);
+  `,
+  };
+
+  test("compile", () => {
+    const files = Object.fromEntries(Object.entries(programs).map(([name, code]) => [name, preamble + code]));
+    const settings = { module: "nodenext", lib: ["es2023"], types: ["node"], skipLibCheck: true };
+    const strictest = { noUncheckedIndexedAccess: true, noPropertyAccessFromIndexSignature: true };
+    const emitting = { declaration: true, emitDeclarationOnly: true };
+    const project = { "package.json": `{ "type": "module" }`, ...files };
+    expect(compile(project, { ...settings, ...strictest, ...emitting }).errors).toEqual([]);
+  });
+});
