@@ -7,7 +7,7 @@ export interface Program {
   readonly since?: Version;
   /** Its result is compared. It must not throw. */
   readonly run: (stage: Stage) => Promise<unknown>;
-  readonly changes?: { readonly [V in Version]?: Values & (Correction | BreakOf<V>) };
+  readonly changes?: { readonly [V in Version]?: Values & (Correction | Mistake | BreakOf<V>) };
 }
 
 export type Programs = Readonly<Record<string, Program>>;
@@ -21,6 +21,11 @@ interface Values {
 interface Correction {
   /** Why the old value was wrong, so that no working program can have relied on it. */
   readonly wasWrong: string;
+}
+
+interface Mistake {
+  /** The release has broken the program, and the next one gives the old value again. */
+  readonly isUndone: true;
 }
 
 type BreakOf<V> = V extends keyof typeof breaks ? { readonly breaks: keyof (typeof breaks)[V] } : never;

@@ -281,7 +281,7 @@ export const errors: Programs = {
       "0.4.0": {
         from: [true, "pay 1, mail 2"],
         to: ["bad_request", "pay 1, mail 2"],
-        wasWrong: "The retry reported success although it repeated nothing, and the run failed again.",
+        isUndone: true,
       },
     },
   },

@@ -4,14 +4,18 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import type { ProcessContext } from "../../../sdk/sdk.js";
+import { createTestCluster } from "../../../testkit/testing.js";
 import { releases, type Version } from "../releases.js";
 import { breaks, type Programs } from "./changes.js";
 import { errors } from "./errors.js";
+import { mended } from "./mended.js";
 import { operations } from "./operations.js";
 import { play } from "./stage.js";
 import { values } from "./values.js";
 
-const programs = [values, errors, operations].flatMap((table: Programs) => Object.entries(table));
+const programs = [values, errors, operations, mended].flatMap((table: Programs) => Object.entries(table));
 const versions = Object.keys(releases) as Version[];
 
 describe.for([
@@ -29,8 +33,54 @@ describe.for([
         expect.soft(value, `${version} no longer changes the value`).not.toStrictEqual(before);
         expect.soft({ from: before, to: value }, version).toStrictEqual({ from: change.from, to: change.to });
       }
-      before = value;
+      if (change === undefined || !("isUndone" in change)) before = value;
     }
+  });
+});
+
+describe("workers of 0.4.0 and of today continue each other's process", () => {
+  /** In each turn a worker of that release gets one value from the channel `paid`. */
+  async function relay(code: (p: ProcessContext) => Promise<unknown>, turns: [Version, unknown][]): Promise<unknown> {
+    const cluster = createTestCluster();
+    const { client, fetch, time: clock } = cluster;
+    await client.start({ name: "main", version: "1" }, null, { id: "1" });
+    for (const [version, value] of turns) {
+      const sdk = releases[version];
+      const own = { client: sdk.createClient({ endpoints: "http://memory", fetch, clock }), clock, warn: () => null };
+      const worker = sdk.worker({ ...own, processes: [sdk.process("main", { version: 1 }, code)] });
+      await cluster.complete(client.send("paid", value, { wait: "1m" }));
+      await cluster.advance("1s");
+      await cluster.complete(worker.stop());
+    }
+    const { Output } = await client.getRun("main/1");
+    await cluster.close();
+    return Output;
+  }
+
+  test("that has refused a value of a channel", async () => {
+    const paid = releases.today.channel("paid", z.number());
+    const code = async (p: ProcessContext) => [await p.recv(paid), await p.recv(paid)];
+    expect(
+      await relay(code, [
+        ["0.4.0", "wrong"],
+        ["today", 1],
+        ["0.4.0", 2],
+      ]),
+    ).toEqual([1, 2]);
+  });
+
+  test("that has lost its unused bytes, and has kept the others", async () => {
+    const code = async (p: ProcessContext) => {
+      const key = await p.step("key", () => new Uint8Array([7]));
+      await p.step("render", () => new Uint8Array(3_300_000));
+      return [await p.recv("paid"), await p.recv("paid"), key[0]];
+    };
+    expect(
+      await relay(code, [
+        ["today", 1],
+        ["0.4.0", 2],
+      ]),
+    ).toEqual([1, 2, 7]);
   });
 });
 

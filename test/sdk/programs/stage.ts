@@ -27,6 +27,7 @@ export const main = "main/1";
 const [minuteMs, hourMs] = [60_000, 3_600_000];
 /** Only the test moves time, so requests need no timeouts. */
 const retry = { timeoutMs: Infinity, attemptTimeoutMs: Infinity };
+const onWarning = () => undefined;
 
 /** @param defaults of all workers */
 export async function play(
@@ -39,7 +40,14 @@ export async function play(
   let workers = 0;
   // Every release gets the same seed for its first run.
   const newClient = (name: string, seeds = 0) =>
-    sdk.createClient({ endpoints: "http://memory", fetch, clock, retry, newSeed: () => chanceOf(++seeds, name).hex() });
+    sdk.createClient({
+      endpoints: "http://memory",
+      fetch,
+      clock,
+      retry,
+      onWarning,
+      newSeed: () => chanceOf(++seeds, name).hex(),
+    });
   const client = newClient("client");
   const settle = () => sleep(clock, minuteMs);
   const worker: Stage["worker"] = (options) => {
