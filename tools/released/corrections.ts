@@ -1,0 +1,46 @@
+/**
+ * The tests of releases that today's package fails, because their expected result was wrong.
+ */
+import { testsOf, type Tests } from "./verdict.js";
+
+export interface Correction {
+  /** What the release did wrong. Nothing else justifies another result. */
+  readonly kind: "lost data" | "repeated an effect" | "hung" | "contradicted its manual";
+  readonly why: string;
+  readonly tests: readonly Tests[];
+}
+
+export const corrections: readonly Correction[] = [
+  {
+    kind: "hung",
+    why: "A task with a limit waited for ever if its queue had only HTTP or Python workers. They now get it.",
+    tests: testsOf("0.3.0", {
+      "test/api/tasks.test.ts": [
+        "a task is left alone, with a warning, if the caller knows",
+        "a task is left alone, with a warning, if a worker knows",
+      ],
+      "python/tests/test_worker.py": ["test_a_task_with_a_limit_is_left_with_a_warning"],
+    }),
+  },
+  {
+    kind: "lost data",
+    why: "A step or activity that returned bytes had done its work, but its result was thrown away. It is now stored.",
+    tests: testsOf("0.3.0", {
+      "test/sdk/process/values.test.ts": ["refused > W14 W33 bytes"],
+      "python/tests/test_worker.py": ["test_what_no_retry_can_mend_fails_at_once"],
+    }),
+  },
+  {
+    kind: "repeated an effect",
+    why: "While a proxy refused the result of a step with 413, the step ran again and again. The run is now paused.",
+    tests: testsOf("0.3.0", { "test/sdk/worker/refusals.test.ts": ["after put-backs got a page with 413"] }),
+  },
+];
+
+/** A break of the promise to earlier programs that is known and not yet mended. */
+export interface OpenFault {
+  readonly fault: string;
+  readonly tests: readonly Tests[];
+}
+
+export const openFaults: readonly OpenFault[] = [];

@@ -1,0 +1,49 @@
+/**
+ * A reporter for vitest that appends a line of JSON with the result of each test to a report, as report.py does.
+ */
+import { appendFileSync } from "node:fs";
+import type { Reporter, SerializedError, TestModule } from "vitest/node";
+
+export interface Result {
+  readonly file: string;
+  /** The titles of the test and its suites, joined by " > ". It is "" for a failure of the file itself. */
+  readonly title: string;
+  readonly status: "passed" | "failed" | "skipped";
+  readonly message: string;
+  readonly ms: number;
+}
+
+export function failureOfFile(file: string, message: string): Result {
+  return { file, title: "", status: "failed", message, ms: 0 };
+}
+
+export function reporter(report: string): Reporter {
+  return {
+    onTestRunEnd(modules, unhandled) {
+      // A failed test leaves promises behind that nobody awaits. In any other file such an error is a failure itself.
+      const failed = modules.filter((module) => module.state() === "failed").map(({ moduleId }) => moduleId);
+      const unexplained = unhandled.filter((error) => !failed.includes(String(error["VITEST_TEST_PATH"])));
+      const results = modules.flatMap(resultsOf);
+      if (unexplained.length > 0) results.push(failureOfFile("(outside of the tests)", textOf(unexplained)));
+      for (const result of results) appendFileSync(report, `${JSON.stringify(result)}\n`);
+    },
+  };
+}
+
+function resultsOf(module: TestModule): Result[] {
+  const file = module.relativeModuleId;
+  const results = [...module.children.allTests()].map((test): Result => {
+    const { state, errors = [] } = test.result();
+    const ms = test.diagnostic()?.duration ?? 0;
+    if (state === "pending") return { file, title: test.fullName, status: "failed", message: "It has not ended.", ms };
+    return { file, title: test.fullName, status: state, message: textOf(errors), ms };
+  });
+  const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
+  return errors.length === 0 ? results : [...results, failureOfFile(file, textOf(errors))];
+}
+
+function textOf(errors: readonly SerializedError[]): string {
+  return errors
+    .flatMap(({ stack, message, diff }) => [stack ?? message, typeof diff === "string" ? diff : []].flat())
+    .join("\n");
+}

@@ -1,0 +1,106 @@
+/**
+ * The rules that leave out tests although they import only public names. None of them excuses a changed value.
+ */
+import { releases } from "./releases.js";
+import { testsOf, type Tests } from "./verdict.js";
+
+export interface FileRule {
+  readonly reason: string;
+  readonly covers: (file: { readonly path: string; readonly tier: string }) => boolean;
+}
+
+const named = (pattern: RegExp) => (file: { readonly path: string }) => pattern.test(file.path);
+
+export const leftOutFiles: readonly FileRule[] = [
+  { reason: "injects faults or load", covers: ({ tier }) => tier === "faults" || tier === "faults:isolated" },
+  // Of the other tiers, these repeat a story with a fault at each point or for a long time, or they kill or load nodes.
+  { reason: "injects faults or load", covers: named(/-crash\.|\/flow\/crash|_crashes|survival|seeded/) },
+  { reason: "injects faults or load", covers: named(/endless|long-chat|\/bench\/|\/worker\/memory/) },
+  { reason: "injects faults or load", covers: named(/\/e2e\/(disasters\/|(cluster|members|snapshot|sdk\/kill)\.)/) },
+  { reason: "needs other people's software", covers: ({ tier }) => tier.startsWith("integrations") },
+  // Today's own tests do so with the frozen builds of all releases.
+  { reason: "mixes releases", covers: named(/\/e2e\/.*upgrade|\/sdk\/(programs|takeover)\//) },
+  {
+    reason: "packs or inspects the repository",
+    covers: named(/^test\/deploy\/|\/embedded\/package\.|_wheel\.py$|reference\.|\/compatibility\//),
+  },
+];
+
+/** Tests that fail by an assertion about something which is no public interface. */
+export interface TestRule {
+  readonly asserts: string;
+  readonly tests: readonly Tests[];
+}
+
+export const notPublic: readonly TestRule[] = [
+  {
+    asserts: "the wording of a message",
+    tests: testsOf("0.3.0", {
+      "test/sdk/client/not-ready.test.ts": ["W17 not_ready: ", "a process that no worker takes", "without a wait"],
+      "test/sdk/features/options.test.ts": ["a definition with { concurency", "machines, their", "a client and its"],
+      "test/sdk/process/bugs.test.ts": ["a bug in a loop is still one"],
+      "test/sdk/process/dates.test.ts": ["W14 elsewhere it becomes text"],
+      "test/sdk/process/lost-changes.test.ts": ["a test cluster reads methods and handlers"],
+      "test/sdk/schedules-rules.test.ts": ["without a worker, a call says"],
+      "test/sdk/testing/explore.test.ts": [
+        "found: 'a cancellation interrupts its refund",
+        "found: 'does not await a s",
+      ],
+      "test/sdk/worker/guard.test.ts": ["crypto.random", "Date() is stopped", "process.hrtime"],
+      "test/sdk/worker/payload.test.ts": [
+        "what a process puts back > is warned of once",
+        "what a process puts back > however it is written",
+        "a process that the service does not take",
+      ],
+      "test/sdk/worker/refusals.test.ts": [
+        "a state whose Data names another process than its ID is not run > by a worker that has both",
+      ],
+    }),
+  },
+  {
+    asserts: "the data, states or channels that the SDK stores for itself",
+    tests: testsOf("0.3.0", {
+      "test/runs/timeline.test.ts": ["a run in format 4 has no version"],
+      "test/sdk/features/combinations.test.ts": ["a run that waits for a limit has a format", "all features in a"],
+      "test/sdk/features/limits.test.ts": [
+        "concurrency; a",
+        "concurrency by key; a",
+        "rate; a",
+        "rate by key; a",
+        "both; a",
+      ],
+      "test/sdk/process/leaving.test.ts": [
+        "channels of processes that are forgotten > are deleted with the last",
+        "channels of processes that are forgotten > so that another process",
+      ],
+    }),
+  },
+  {
+    asserts: "the requests of the SDK, or when it polls",
+    tests: testsOf("0.3.0", {
+      "test/sdk/features/limits.test.ts": ["a delete of a run and of one that waits"],
+      "test/sdk/limits/starts.test.ts": ["a run that first "],
+    }),
+  },
+  {
+    asserts: "a complete list of routes or members",
+    tests: testsOf("0.3.0", {
+      "test/sdk/client/routes.test.ts": ["every route of the running service"],
+      "test/sdk/worker/log.test.ts": ["a line for each failure > names the process"],
+    }),
+  },
+  {
+    asserts: "the paths of the files in the package",
+    tests: releases.flatMap((release) => testsOf(release, { "test/sdk/types.test.ts": ["W49 no declaration has"] })),
+  },
+  {
+    asserts: "that a client works with older nodes, although nodes are upgraded first",
+    tests: testsOf("0.3.0", {
+      "test/sdk/client/headers.test.ts": ["health with `ready` goes on"],
+      "test/sdk/features/exact-streams.test.ts": [
+        "so it does for a task, at nodes of 0.2.0",
+        "a worker of 0.2.0 goes on",
+      ],
+    }),
+  },
+];
