@@ -1,6 +1,6 @@
 /**
  * `npm run dev` is `slct dev`.
  */
-import { runCommand } from "../src/cli/program.js";
+import { main } from "../src/cli/main.js";
 
-await runCommand(["dev", ...process.argv.slice(2)]);
+await main(["dev", ...process.argv.slice(2)]);

@@ -19,5 +19,5 @@ if (ofNode || first === "serve") {
 } else {
   // A script would take exit code 0 for the first case of its select.
   onSignal(() => process.exit(130));
-  await (await import("./cli/program.js")).runCommand(process.argv.slice(2));
+  await (await import("./cli/main.js")).main(process.argv.slice(2));
 }

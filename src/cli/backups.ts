@@ -21,6 +21,7 @@ import { flagOf, variableOf } from "../options.js";
 import { fetchArchive, isStoreUrl, verify, withArchive, type Moment, type Source } from "./continuous-backup.js";
 import { Unfinished, UsageError } from "./errors.js";
 import { readSettings } from "./init.js";
+import type { Invocation } from "./invocation.js";
 import type { Output } from "./output.js";
 import type { Shell } from "./shell.js";
 
@@ -37,7 +38,7 @@ export async function backUp(shell: Shell, file: string, stale?: boolean): Promi
     );
   const { archive, summary } = await save(file, (partial) => download(shell, partial, stale));
   await shell.out.done(summary, file, described(archive));
-  if (stale) process.stderr.write(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
+  if (stale) shell.out.warn(`This backup may lack acknowledged writes at the end of the log. ${rescueHint}\n`);
 }
 
 /** `slct backup --data-dir`: needs no running node. */
@@ -51,7 +52,7 @@ export async function backUpDirectory(out: Output, file: string, dataDir: string
       `(${unconfirmed} entries were not known to be committed).`,
     `Next, with a new cluster ID: slct restore --from ${file}`,
   ];
-  process.stderr.write(`${lines.join("\n")}\n`);
+  out.warn(`${lines.join("\n")}\n`);
 }
 
 /** Replaces `file` only by an archive that is complete and valid. */
@@ -70,10 +71,10 @@ async function save<T>(file: string, write: (partial: string) => Promise<T>) {
   }
 }
 
-async function download({ requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
+async function download({ out, requester, signal }: Shell, file: string, stale?: boolean): Promise<void> {
   const { headers } = await requester.send("GET", "/healthz", { signal });
   if (!stale && headers.get("slct-ready") === "false")
-    process.stderr.write(`The node is not ready, and the backup may wait for a leader. ${rescueHint}\n`);
+    out.warn(`The node is not ready, and the backup may wait for a leader. ${rescueHint}\n`);
   const call = { path: "/cluster/backup", query: stale ? { consistency: "stale" } : {}, timeoutMs: firstByteMs };
   for (let tries = 0; tries < downloadsMax; tries++) {
     try {
@@ -90,11 +91,17 @@ async function download({ requester, signal }: Shell, file: string, stale?: bool
 }
 
 /** `slct backup verify` and `slct restore --check`. */
-export async function check(out: Output, from: string, moment: Moment, settings?: string): Promise<void> {
-  if (!isStoreUrl(from)) return void process.stdout.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
+export async function check(
+  out: Output,
+  invocation: Invocation,
+  from: string,
+  moment: Moment,
+  settings?: string,
+): Promise<void> {
+  if (!isStoreUrl(from)) return out.write(`${described(await inspectArchive(fileOf(from, moment)))}\n`);
   const variables = variablesIn(settings);
   const fromCluster = moment.fromCluster ?? variables[variableOf("clusterId")];
-  process.exitCode = await verify(out, sourceOf(from, { ...moment, fromCluster }, variables));
+  invocation.exitCode = await verify(out, sourceOf(from, { ...moment, fromCluster }, variables, invocation));
 }
 
 function variablesIn(settings: string | undefined): Variables {
@@ -112,13 +119,13 @@ interface Restore extends Moment, NodeFlags {
   readonly settings?: string;
 }
 
-export async function restore(out: Output, options: Restore): Promise<void> {
+export async function restore(out: Output, invocation: Invocation, options: Restore): Promise<void> {
   const { from, to, embedded, check: isCheck, settings, at, index, fromCluster, backupKeyFile, ...flags } = options;
   const moment = { at, index, fromCluster, backupKeyFile };
   const file = isStoreUrl(from) ? undefined : fileOf(from, { ...moment, to });
-  if (isCheck) return check(out, from, moment, settings);
+  if (isCheck) return check(out, invocation, from, moment, settings);
   const variables = variablesIn(settings);
-  const source = sourceOf(from, moment, variables);
+  const source = sourceOf(from, moment, variables, invocation);
   if (to !== undefined) return restoreFile(out, source, to);
   if ((file ?? settings ?? embedded) === undefined && Object.keys(flags).length === 0)
     throw new UsageError("say where the restore goes", "Add --to FILE, --settings FILE, or --embedded DIR");
@@ -131,8 +138,8 @@ export async function restore(out: Output, options: Restore): Promise<void> {
     );
 }
 
-function sourceOf(url: string, moment: Moment, variables: Variables): Source {
-  return { ...moment, url, env: { ...process.env, ...variables } };
+function sourceOf(url: string, moment: Moment, variables: Variables, { env, stop }: Invocation): Source {
+  return { ...moment, url, env: { ...env, ...variables }, signal: stop.signal };
 }
 
 /** @param urlFlags the flags that only a URL takes @throws UsageError */

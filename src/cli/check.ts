@@ -22,7 +22,6 @@ import { readCertificate, readPeerKeys, readTokens, type Reader } from "../files
 import { readSettings } from "./init.js";
 import { readText } from "./input.js";
 import type { Columns, Output } from "./output.js";
-import { stopSignal } from "./shell.js";
 import { sizeText } from "./text.js";
 import { hideSecrets } from "../../sdk/values/errors.js";
 
@@ -44,7 +43,12 @@ const columns: Columns<Finding> = {
 };
 
 /** @returns the exit code @throws ConfigError */
-export async function check(out: Output, argv: readonly string[], settings?: string): Promise<number> {
+export async function check(
+  out: Output,
+  argv: readonly string[],
+  settings: string | undefined,
+  signal: AbortSignal,
+): Promise<number> {
   const file = settings ? readSettings(settings) : { variables: process.env, warnings: [] };
   const { node, api, backup, largeValues, warnings } = parseConfig({
     argv,
@@ -66,8 +70,8 @@ export async function check(out: Output, argv: readonly string[], settings?: str
     ...(peerKeyFile && { "peer keys": () => `${checked(readPeerKeys, [peerKeyFile]).length} in ${peerKeyFile}` }),
     ...(tls && { certificate: () => checkCertificate(tls) }),
     disk: () => checkDisk(node),
-    ...(backup && { backup: () => checkBackup(backup, node) }),
-    ...(largeValues && { "large values": () => checkValues(largeValues, node) }),
+    ...(backup && { backup: () => checkBackup(backup, node, signal) }),
+    ...(largeValues && { "large values": () => checkValues(largeValues, node, signal) }),
     "API port": () => checkPort(`${urlHost(api.host)}:${api.port}`),
   };
   for (const member of members) {
@@ -130,22 +134,33 @@ function storeVariables(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("SLCT_")));
 }
 
-async function checkBackup({ objects, keys }: BackupTarget, { clusterId }: NodeConfig): Promise<string> {
-  const text = await checkStore(objects, `${clusterId}/`, (key) => objects.put(key, sample, { signal: stopSignal }));
+async function checkBackup(
+  { objects, keys }: BackupTarget,
+  { clusterId }: NodeConfig,
+  signal: AbortSignal,
+): Promise<string> {
+  const text = await checkStore(objects, `${clusterId}/`, signal, (key) => objects.put(key, sample, { signal }));
   return keys.length > 0 ? `${text}, encrypted` : text;
 }
 
-function checkValues({ stores: [objects] }: ValuesTarget, { clusterId }: NodeConfig): Promise<string> {
+function checkValues(
+  { stores: [objects] }: ValuesTarget,
+  { clusterId }: NodeConfig,
+  signal: AbortSignal,
+): Promise<string> {
   const sha256 = createHash("sha256").update(sample).digest("hex");
   const upload = { bytes: sample.length, sha256, chunks: Readable.from([sample]) };
-  return checkStore(objects, valuesPrefixOf(clusterId), (key) =>
-    objects.putStream(key, upload, { signal: stopSignal }),
-  );
+  return checkStore(objects, valuesPrefixOf(clusterId), signal, (key) => objects.putStream(key, upload, { signal }));
 }
 
 /** Tries each of the four calls that a node needs, on an object of its own. */
-async function checkStore(objects: ObjectStore, prefix: string, put: (key: string) => Promise<void>): Promise<string> {
-  const [key, options] = [`${prefix}check-${randomUUID()}`, { signal: stopSignal }];
+async function checkStore(
+  objects: ObjectStore,
+  prefix: string,
+  signal: AbortSignal,
+  put: (key: string) => Promise<void>,
+): Promise<string> {
+  const [key, options] = [`${prefix}check-${randomUUID()}`, { signal }];
   await put(key);
   try {
     const isListed = (await objects.list(key, options)[Symbol.asyncIterator]().next()).done !== true;

@@ -16,7 +16,7 @@ export async function openConsole(command: CommandUnknownOpts): Promise<void> {
     process.stdout.write(`${page}\n`);
     return openBrowser(page);
   }
-  const { endpoints, token } = await reachPlace(flags);
+  const { endpoints, token } = await reachPlace(flags, process.env);
   // The browser is not opened: its arguments would show the token to the other users of the machine.
   process.stdout.write(`${endpoints[0]}/console#token=${token}\n`);
   process.stderr.write(

@@ -16,7 +16,6 @@ import { ConfigError } from "../config.js";
 import { variableOf } from "../options.js";
 import { exits, noteOf, Stopped, UsageError } from "./errors.js";
 import type { Output } from "./output.js";
-import { stopSignal } from "./shell.js";
 
 /** The flags that say which backup, and which moment of it. */
 export interface Moment {
@@ -31,6 +30,7 @@ export interface Source extends Moment {
   readonly url: string;
   /** Has the credentials of the store, and perhaps the name of the key file. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  readonly signal: AbortSignal;
   /** The ID of the cluster that the restore makes. */
   readonly newClusterId?: string;
 }
@@ -55,7 +55,7 @@ export async function fetchArchive(source: Source, file: string): Promise<Fetche
     store: openObjectStore(url, env),
     keys,
     clusterId: fromCluster,
-    signal: stopSignal,
+    signal: source.signal,
   });
   if (folder.clusterId !== undefined && folder.clusterId === source.newClusterId)
     throw new ConfigError([

@@ -18,7 +18,7 @@ interface Line {
 
 export async function importStates(shell: Shell): Promise<void> {
   const counts = { Created: 0, Existing: 0 };
-  for await (const lines of batchesOf(inputLines(shell.signal))) {
+  for await (const lines of batchesOf(inputLines(shell.invocation))) {
     const results = await createAll(shell, lines);
     for (const [n, line] of lines.entries()) counts[results[n] ?? (await createOne(shell, line))] += 1;
   }

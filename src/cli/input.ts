@@ -5,17 +5,18 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { addAbortSignal } from "node:stream";
 import { UsageError } from "./errors.js";
+import type { Invocation } from "./invocation.js";
 import { visible } from "./text.js";
 
 /** More than the service takes as one value. */
 const lineLengthMax = 4 * 1024 * 1024;
 
 /** @throws UsageError if there is no pipe or file, or no UTF-8 in it */
-export async function* inputLines(signal: AbortSignal): AsyncGenerator<string> {
-  if (process.stdin.isTTY) throw new UsageError("there is nothing to read", "Give a value, or a pipe: … | slct …");
+export async function* inputLines({ stdin, stop }: Invocation): AsyncGenerator<string> {
+  if (stdin.isTTY) throw new UsageError("there is nothing to read", "Give a value, or a pipe: … | slct …");
   const decoder = new TextDecoder("utf-8", { fatal: true });
   let rest = "";
-  for await (const bytes of addAbortSignal(signal, process.stdin) as AsyncIterable<Uint8Array>) {
+  for await (const bytes of addAbortSignal(stop.signal, stdin) as AsyncIterable<Uint8Array>) {
     const lines = (rest + decoded(() => decoder.decode(bytes, { stream: true }))).split("\n");
     rest = lines.pop() ?? "";
     if (rest.length > lineLengthMax) throw new UsageError(`a line has more than ${lineLengthMax} characters`);
@@ -36,10 +37,10 @@ export function readText(file: string, { fatal = false } = {}): string {
 }
 
 /** Asks the person at the terminal. Scripts are not asked. Ctrl-C and Ctrl-D mean no. */
-export async function confirm(question: string, signal: AbortSignal): Promise<boolean> {
-  if (!process.stdin.isTTY) return true;
-  process.stderr.write(`${visible(question)} (y/n) `);
-  const terminal = createInterface({ input: process.stdin, signal });
+export async function confirm(question: string, { stdin, stderr, stop }: Invocation): Promise<boolean> {
+  if (!stdin.isTTY) return true;
+  stderr.write(`${visible(question)} (y/n) `);
+  const terminal = createInterface({ input: stdin, signal: stop.signal });
   const answer = await terminal[Symbol.asyncIterator]().next();
   terminal.close();
   return !answer.done && /^y/i.test(answer.value);

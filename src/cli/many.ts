@@ -95,7 +95,7 @@ export async function eachOf(
         returned ||= code ?? 0;
       } catch (error) {
         if (!isSlctError(error) || error.status === undefined) throw error;
-        process.stderr.write(messageOf(error));
+        shell.out.warn(messageOf(error));
         refused ||= exitCodeOf(error);
       }
     }
@@ -106,6 +106,6 @@ export async function eachOf(
 async function* inputIds(shell: Shell, pathOf: (id: string) => string): AsyncGenerator<string> {
   const read = async (id: string) => shell.call("GET", pathOf(id));
   const exists = (id: string) => read(id).then(() => true, unless("not_found", "bad_id", "bad_request", "forbidden"));
-  for await (const line of inputLines(shell.signal))
+  for await (const line of inputLines(shell.invocation))
     yield line === line.trim() || (await exists(line)) ? line : line.trim();
 }

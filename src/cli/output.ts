@@ -1,15 +1,13 @@
 /**
  * Prints results: tables for people, JSON lines or names for programs.
  */
-import type { Writable } from "node:stream";
 import { styleText } from "node:util";
+import type { Invocation, OutputStream } from "./invocation.js";
 import { writeJson } from "./json.js";
 import { aligned, visible } from "./text.js";
 
 export const formats = ["table", "json", "name"] as const;
 export type Format = (typeof formats)[number];
-
-type Stream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
 
 /** Columns of a table, by their title. */
 export type Columns<T> = Readonly<Record<string, (item: T) => string>>;
@@ -20,11 +18,19 @@ const clearScreen = "\u001b[H\u001b[2J";
 
 export class Output {
   readonly format: Format;
-  readonly #stream: Stream;
+  readonly #stream: OutputStream;
+  readonly #stderr: OutputStream;
+  readonly #env: Invocation["env"];
 
-  constructor(stream: Stream, format: Format) {
-    this.#stream = stream;
+  constructor({ stdout, stderr, env }: Invocation, format: Format) {
+    this.#stream = stdout;
+    this.#stderr = stderr;
+    this.#env = env;
     this.format = format;
+  }
+
+  get isTerminal(): boolean {
+    return this.#stream.isTTY === true;
   }
 
   get columns(): number {
@@ -52,13 +58,13 @@ export class Output {
 
   /** Only terminals get colours, and only without `NO_COLOR`. */
   styled(style: "bold" | "green" | "red", text: string): string {
-    const isWanted = this.#stream.isTTY && !process.env["NO_COLOR"] && process.env["TERM"] !== "dumb";
+    const isWanted = this.isTerminal && !this.#env["NO_COLOR"] && this.#env["TERM"] !== "dumb";
     return isWanted ? styleText(style, text) : text;
   }
 
   /** Text of users: as it is for programs, and with escapes for a terminal. */
   plain(text: string): string {
-    return this.#stream.isTTY ? visible(text) : text;
+    return this.isTerminal ? visible(text) : text;
   }
 
   /** Resolves when the text is written. @throws Error if nobody reads it any longer (`EPIPE`) */
@@ -68,6 +74,11 @@ export class Output {
     });
   }
 
+  /** Writes to the standard error, so that the text does not mix with results. */
+  warn(text: string): void {
+    this.#stderr.write(text);
+  }
+
   /** A value as one line of JSON. */
   json(value: unknown): Promise<void> {
     return this.write(`${writeJson(value)}\n`);
@@ -75,7 +86,7 @@ export class Output {
 
   /** A text that replaces the last one, in a terminal. */
   screen(text: string, watched: boolean): Promise<void> {
-    return this.write(watched && this.#stream.isTTY ? clearScreen + text : text);
+    return this.write(watched && this.isTerminal ? clearScreen + text : text);
   }
 }
 

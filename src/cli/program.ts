@@ -3,7 +3,6 @@
  */
 import { Command, CommanderError, Help, Option } from "@commander-js/extra-typings";
 import { hideSecrets } from "../../sdk/values/errors.js";
-import { onSignal } from "../signals.js";
 import { addAliases } from "./commands/aliases.js";
 import { addCluster } from "./commands/cluster.js";
 import { addCompletion } from "./commands/completion.js";
@@ -22,8 +21,8 @@ import { addFindings, addTimers } from "./commands/why.js";
 import { addWorkers } from "./commands/workers.js";
 import { exitCodeOf, exits, messageOf, Unfinished } from "./errors.js";
 import { addExamples } from "./examples.js";
+import { setInvocation, type Invocation } from "./invocation.js";
 import { formats } from "./output.js";
-import { interrupt } from "./shell.js";
 
 const mainGroup = "Commands:";
 const groups = {
@@ -40,10 +39,7 @@ const footer = `
 "slct COMMAND --help" shows options and examples. "slct serve --help" shows the
 flags of a node, such as --data-dir and --election-timeout-ms.`;
 
-/** After a signal, a command has this long to clean up. */
-const stopMs = 3000;
-
-export function buildProgram(): Command {
+export function buildProgram({ stdout, stderr }: Pick<Invocation, "stdout" | "stderr"> = process): Command {
   const program: Command = new Command("slct")
     .description("Durable workflows on one primitive, select. To try it: slct dev")
     .option("-e, --endpoints <urls>", "nodes, separated by commas (SLCT_ENDPOINTS; http://127.0.0.1:8081)")
@@ -53,7 +49,11 @@ export function buildProgram(): Command {
     .option("--codec <file>", "module whose default export is the codec of your runs")
     .configureHelp({ showGlobalOptions: true, subcommandTerm: (command) => command.name(), formatItemList })
     .addOption(new Option("-o, --output <format>", "how results are printed").choices(formats))
-    .configureOutput({ outputError: (text, write) => write(hideSecrets(withHint(program, text))) })
+    .configureOutput({
+      writeOut: (text) => stdout.write(text),
+      writeErr: (text) => stderr.write(text),
+      outputError: (text, write) => write(hideSecrets(withHint(program, text))),
+    })
     .showHelpAfterError("(--help shows all options)")
     .exitOverride();
   for (const [title, adders] of Object.entries(groups)) for (const add of adders) add(program.commandsGroup(title));
@@ -80,24 +80,22 @@ function withHint(program: Command, error: string): string {
   return isVerb ? `${unknown}\n(Did you mean slct run ${word}?)\n` : error;
 }
 
-/** Runs one command and sets the exit code of this process. */
-export async function runCommand(argv: readonly string[]): Promise<void> {
-  let interrupted = false;
-  onSignal(() => {
-    interrupted = true;
-    interrupt();
-    setTimeout(() => process.exit(exits.interrupted), stopMs).unref();
-  });
-  // The reader of a pipe may end first, as `head` does. Then writing throws.
-  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+/** @returns the exit code */
+export async function runCommand(argv: readonly string[], invocation: Invocation): Promise<number> {
+  const { stderr, stop } = invocation;
+  const program = buildProgram(invocation);
+  setInvocation(program, invocation);
   try {
-    await buildProgram().parseAsync(argv, { from: "user" });
+    await program.parseAsync(argv, { from: "user" });
+    return invocation.exitCode ?? 0;
   } catch (error) {
-    process.exitCode = interrupted ? exits.interrupted : codeOf(error);
-    if (interrupted) process.stderr.write(error instanceof Unfinished ? `\n${error.next}\n` : "");
-    else if (!isReported(error)) process.stderr.write(messageOf(error));
-    // Ends the other requests of the command.
-    interrupt();
+    if (stop.signal.aborted) {
+      if (error instanceof Unfinished) stderr.write(`\n${error.next}\n`);
+      return exits.interrupted;
+    }
+    if (!isReported(error)) stderr.write(messageOf(error));
+    stop.abort(new Error("interrupted"));
+    return codeOf(error);
   }
 }
 

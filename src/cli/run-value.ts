@@ -10,6 +10,7 @@ import type { Json } from "../../sdk/client.js";
 import { key } from "./arguments.js";
 import { UsageError } from "./errors.js";
 import { decoded } from "./input.js";
+import type { Invocation } from "./invocation.js";
 import { inputOf } from "./json.js";
 
 export interface ValueFlags {
@@ -27,27 +28,27 @@ export const bytesOption = () => new Option("--bytes", "the file is the value as
 export async function runValueOf(
   written: string | undefined,
   { file, text, bytes }: ValueFlags,
-  signal: AbortSignal,
+  invocation: Invocation,
 ): Promise<Json | Uint8Array | undefined> {
   if (file === undefined) {
     if (bytes) throw new UsageError("--bytes needs --file");
     return written === undefined || text ? written : inputOf(written);
   }
   if (written !== undefined) throw new UsageError("give a value or --file, not both");
-  const content = await readAll(file, signal);
+  const content = await readAll(file, invocation);
   // The client would store a Buffer as its JSON.
   if (bytes) return new Uint8Array(content.buffer, content.byteOffset, content.length);
   const whole = decoded(() => new TextDecoder("utf-8", { fatal: true }).decode(content));
   return text ? whole : inputOf(whole);
 }
 
-async function readAll(file: string, signal: AbortSignal): Promise<Buffer> {
-  if (file === "-" && process.stdin.isTTY) throw new UsageError("there is nothing to read", "Give a pipe: … | slct …");
+async function readAll(file: string, { stdin, stop }: Invocation): Promise<Buffer> {
+  if (file === "-" && stdin.isTTY) throw new UsageError("there is nothing to read", "Give a pipe: … | slct …");
   const name = file === "-" ? "the input" : file;
   const chunks: Buffer[] = [];
   let length = 0;
   try {
-    const stream = addAbortSignal(signal, file === "-" ? process.stdin : createReadStream(file));
+    const stream = addAbortSignal(stop.signal, file === "-" ? stdin : createReadStream(file));
     for await (const chunk of stream as AsyncIterable<Buffer>) {
       if ((length += chunk.length) > valueBytesMax) break;
       chunks.push(chunk);

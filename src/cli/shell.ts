@@ -9,6 +9,7 @@ import { Requester, type MutationOptions } from "../../sdk/client/request.js";
 import { Transport, type Call } from "../../sdk/client/transport.js";
 import { loadCodecs } from "./codecs.js";
 import { isPassing, messageOf, noteOf } from "./errors.js";
+import { invocationOf, type Invocation } from "./invocation.js";
 import { readJson, writeJson } from "./json.js";
 import { Output, type Format } from "./output.js";
 import { folderOf, placeOf, type Chosen } from "./settings.js";
@@ -26,6 +27,7 @@ export interface Shell {
   /** Options of a call that waits long. Once a node has answered, the call outlives a restart of the cluster. */
   readonly patient: () => Promise<CallOptions>;
   readonly out: Output;
+  readonly invocation: Invocation;
   readonly suggest: Suggest;
   /** Aborts on SIGINT and SIGTERM. */
   readonly signal: AbortSignal;
@@ -47,13 +49,13 @@ const outageMs = 600_000;
 const watchMs = 1000;
 
 export function outputOf(command: CommandUnknownOpts): Output {
-  return new Output(process.stdout, (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
+  return new Output(invocationOf(command), (command.optsWithGlobals()["output"] as Format | undefined) ?? "table");
 }
 
 /** The node of an embedded folder is started if it does not run, and stays as long as the command. */
-export async function reachPlace(flags: Chosen): Promise<ReturnType<typeof placeOf>> {
-  const dir = folderOf(flags, process.env);
-  if (dir === undefined) return placeOf(flags, process.env);
+export async function reachPlace(flags: Chosen, env: Invocation["env"]): Promise<ReturnType<typeof placeOf>> {
+  const dir = folderOf(flags, env);
+  if (dir === undefined) return placeOf(flags, env);
   const { visit } = await import("../embedded/attachment.js");
   const { endpoint, token } = await visit(dir).catch((error: unknown) => {
     // The advice for an SlctError is about the endpoints of a cluster.
@@ -62,10 +64,20 @@ export async function reachPlace(flags: Chosen): Promise<ReturnType<typeof place
   return { endpoints: [endpoint()], token };
 }
 
-async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Promise<Shell> {
+async function openShell(command: CommandUnknownOpts): Promise<Shell> {
+  const invocation = invocationOf(command);
+  const { env, fetch } = invocation;
+  const { signal } = invocation.stop;
+  const out = outputOf(command);
   const flags = command.optsWithGlobals();
-  const namespace = (flags["namespace"] as string | undefined) ?? (process.env["SLCT_NAMESPACE"] || undefined);
-  const place = { ...(await reachPlace(flags)), namespace, retry: { timeoutMs: contactMs }, onWarning };
+  const namespace = (flags["namespace"] as string | undefined) ?? (env["SLCT_NAMESPACE"] || undefined);
+  const place = {
+    ...(await reachPlace(flags, env)),
+    ...(fetch && { fetch }),
+    namespace,
+    retry: { timeoutMs: contactMs },
+    onWarning: warningPrinter(out),
+  };
   const requester = new Requester(new Transport(place));
   const codecs = await loadCodecs(flags["codec"] as string | undefined);
   const client = createClient({ ...place, codec: codecs });
@@ -76,7 +88,8 @@ async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Prom
     requester,
     codecs,
     patient: () => (contact ??= client.health({ signal }).then(() => ({ signal, timeoutMs: outageMs }))),
-    out: outputOf(command),
+    out,
+    invocation,
     suggest: suggester(flags),
     signal,
     call: async (method, path, { query, body, waitMs, ...options } = {}) => {
@@ -87,25 +100,17 @@ async function openShell(command: CommandUnknownOpts, signal: AbortSignal): Prom
   };
 }
 
-const warned = new Set<string>();
 /** The most warnings that are remembered, so that they are not repeated. */
 const warnedMax = 10_000;
 
-function onWarning(warning: string): void {
-  if (warned.has(warning)) return;
-  if (warned.size < warnedMax) warned.add(warning);
-  const meaning = warning === "soft-limit" ? " (the request is larger than recommended)" : "";
-  process.stderr.write(noteOf(`warning of the service: ${warning}${meaning}`));
-}
-
-const stopped = new AbortController();
-
-/** For a command that needs no cluster: {@link Shell.signal}. */
-export const stopSignal = stopped.signal;
-
-/** Ends the command that runs. Its calls throw the reason. */
-export function interrupt(): void {
-  stopped.abort(new Error("interrupted"));
+function warningPrinter(out: Output): (warning: string) => void {
+  const warned = new Set<string>();
+  return (warning) => {
+    if (warned.has(warning)) return;
+    if (warned.size < warnedMax) warned.add(warning);
+    const meaning = warning === "soft-limit" ? " (the request is larger than recommended)" : "";
+    out.warn(noteOf(`warning of the service: ${warning}${meaning}`));
+  };
 }
 
 /**
@@ -117,8 +122,8 @@ export function act<Args extends unknown[]>(
 ): (...args: Args) => Promise<void> {
   return async (...args) => {
     const command = args.at(-1) as CommandUnknownOpts;
-    const code = await run(await openShell(command, stopped.signal), ...args);
-    process.exitCode = code ?? 0;
+    const code = await run(await openShell(command), ...args);
+    invocationOf(command).exitCode = code ?? 0;
   };
 }
 
@@ -128,7 +133,7 @@ export async function show(shell: Shell, watch: boolean | undefined, read: () =>
   do {
     const text = await read().catch((error: unknown) => {
       if (last === undefined || !isPassing(error)) throw error;
-      process.stderr.write(messageOf(error));
+      shell.out.warn(messageOf(error));
       return "";
     });
     if (text !== last) await shell.out.screen(text, watch === true);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freeRun } from "../../src/cli/local/free-ports.js";
 import { newToken } from "../../src/cli/token.js";
-import { slct } from "./cli/command.js";
+import { spawnSlct } from "./cli/command.js";
 import { waitFor } from "./harness.js";
 
 const [admin, stolen] = [newToken("ops", { admin: true }), newToken("shop", { write: [""] })];
@@ -32,11 +32,11 @@ async function openPair() {
         .map(([name, value]) => `  \r\n\tSLCT_${name}=${value}\r\n`)
         .join(""),
     );
-    const node = slct(api, ["serve", "--settings", file("env")]);
+    const node = spawnSlct(api, ["serve", "--settings", file("env")]);
     onTestFinished(async () => void (node.child.kill("SIGKILL"), await node));
     const ask = (path: string, { Token } = admin) =>
       fetch(api + path, { headers: { authorization: `Bearer ${Token}` } });
-    return { node, write, ask, check: () => slct(api, ["check", "--settings", file("env")]) };
+    return { node, write, ask, check: () => spawnSlct(api, ["check", "--settings", file("env")]) };
   };
   const pair = [open(0), open(1)] as const;
   for (const { ask } of pair)
@@ -83,7 +83,7 @@ test.for([
   ["--peer-key-file", "ab".repeat(32)],
 ])("a node does not print a secret that is given to %s", async ([flag = "", secret = ""]) => {
   const own = ["--id", "n1", "--cluster-id", "c", "--data-dir", join(tmpdir(), "slct-unused"), "--callback-slots", "0"];
-  const { code, err } = await slct("", ["serve", ...own, flag, secret]);
+  const { code, err } = await spawnSlct("", ["serve", ...own, flag, secret]);
   expect(code).toBe(78);
   expect(err).toContain(flag);
   expect(err).not.toContain(secret.slice(-20));

@@ -27,12 +27,12 @@ export function addAliases(program: Command): void {
 }
 
 /** Warns if a run of version 1 will wait while workers poll for its workflow. */
-async function firstVersion({ client, signal, suggest }: Shell, name: string): Promise<string> {
+async function firstVersion({ client, out, signal, suggest }: Shell, name: string): Promise<string> {
   // The start must not fail for the sake of a warning.
   const known = await client.listWorkers({ prefix: prefixOf(name), signal, retry: false }).catch(() => undefined);
   const offers = known?.Workers.flatMap(({ Active, Types }) => (Active ? Types : [])) ?? [];
   const isLacking = offers.length > 0 && offers.every(({ Serves }) => Serves && !isServed(Serves, "1"));
   const warning = `slct start takes version 1, and no worker has version 1 of ${name}. The run will wait for one`;
-  if (isLacking) process.stderr.write(noteOf(warning, `For the newest version, use: ${suggest("run start", name)}`));
+  if (isLacking) out.warn(noteOf(warning, `For the newest version, use: ${suggest("run start", name)}`));
   return "1";
 }

@@ -4,6 +4,7 @@
 import { Option, type Command } from "@commander-js/extra-typings";
 import { instant, whole } from "../arguments.js";
 import { exits, UsageError } from "../errors.js";
+import { invocationOf } from "../invocation.js";
 import { act, outputOf } from "../shell.js";
 
 const at = () =>
@@ -33,7 +34,8 @@ export function addBackup(program: Command): void {
     .action(async (file, url, { stale, dataDir, settings, ...moment }, command) => {
       const { backUp, backUpDirectory, check } = await import("../backups.js");
       // `verify` is no subcommand, because `slct backup verify` saves a file of that name.
-      if (url !== undefined && file === "verify") return check(outputOf(command), url, moment, settings);
+      if (url !== undefined && file === "verify")
+        return check(outputOf(command), invocationOf(command), url, moment, settings);
       if (url !== undefined || settings !== undefined || Object.keys(moment).length > 0)
         throw new UsageError("give one file to save to", "Or test a backup: slct backup verify URL");
       if (dataDir !== undefined) return backUpDirectory(outputOf(command), file, dataDir);
@@ -72,6 +74,6 @@ export function addRestore(program: Command): void {
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : exits.config))
     .action(async (options, command) => {
       process.umask(0o077);
-      await (await import("../backups.js")).restore(outputOf(command), options);
+      await (await import("../backups.js")).restore(outputOf(command), invocationOf(command), options);
     });
 }

@@ -70,8 +70,8 @@ function addMembers(member: Command): void {
     .description("remove a node. Its ID cannot be used again")
     .option("-y, --yes", "do not ask for confirmation")
     .action(
-      act(async ({ client, out, signal }, id, { yes }) => {
-        if (!yes && !(await confirm(`Remove ${id} permanently?`, signal))) return 1;
+      act(async ({ client, invocation, out, signal }, id, { yes }) => {
+        if (!yes && !(await confirm(`Remove ${id} permanently?`, invocation))) return 1;
         return out.done(await client.removeMember(id, { signal, timeoutMs: changeMs }), id, `${id} is removed`);
       }),
     );

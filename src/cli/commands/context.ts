@@ -4,18 +4,20 @@
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { noteOf, UsageError } from "../errors.js";
+import { invocationOf } from "../invocation.js";
 import type { Columns } from "../output.js";
 import { checkedTokenFile, contextOf, listOf, readContexts, writeContexts, type Chosen } from "../settings.js";
 import { outputOf } from "../shell.js";
 
 export function addContexts(program: Command): void {
+  const env = () => invocationOf(program).env;
   const context = program.command("context").description("save the endpoints and token files of clusters under names");
 
   context
     .command("ls")
     .description("list the contexts; the current one has a *")
     .action((_, command) => {
-      const { current, contexts } = readContexts(process.env);
+      const { current, contexts } = readContexts(env());
       const rows = Object.entries(contexts).map(([name, place]) => ({ name, current: name === current, ...place }));
       const columns: Columns<(typeof rows)[number]> = {
         NAME: (row) => row.name,
@@ -33,34 +35,34 @@ export function addContexts(program: Command): void {
     )
     .action((name) => {
       const given: Chosen & { readonly namespace?: string } = program.opts();
-      const { contexts } = readContexts(process.env);
+      const { contexts } = readContexts(env());
       const before = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
       const endpoints = given.endpoints === undefined ? before?.endpoints : listOf(given.endpoints);
       const example = `slct context set ${name} --endpoints URL,…`;
       if (endpoints === undefined) throw new UsageError("--endpoints is missing", example);
       const token = given.tokenFile !== undefined && { tokenFile: resolve(checkedTokenFile(given.tokenFile)) };
       const place = { ...before, endpoints, ...token };
-      writeContexts(process.env, { current: name, contexts: { ...contexts, [name]: place } });
+      writeContexts(env(), { current: name, contexts: { ...contexts, [name]: place } });
       if (given.namespace !== undefined)
-        process.stderr.write(noteOf("a context does not store --namespace", "Set the variable SLCT_NAMESPACE."));
+        outputOf(program).warn(noteOf("a context does not store --namespace", "Set the variable SLCT_NAMESPACE."));
     });
 
   context
     .command("use <name>")
     .description("make a context the current one")
     .action((name) => {
-      const { contexts } = readContexts(process.env);
+      const { contexts } = readContexts(env());
       contextOf({ contexts }, name);
-      writeContexts(process.env, { current: name, contexts });
+      writeContexts(env(), { current: name, contexts });
     });
 
   context
     .command("rm <name>")
     .description("remove a context")
     .action((name) => {
-      const { current, contexts } = readContexts(process.env);
+      const { current, contexts } = readContexts(env());
       contextOf({ contexts }, name);
       const rest = Object.fromEntries(Object.entries(contexts).filter(([other]) => other !== name));
-      writeContexts(process.env, { ...(current !== undefined && current !== name && { current }), contexts: rest });
+      writeContexts(env(), { ...(current !== undefined && current !== name && { current }), contexts: rest });
     });
 }

@@ -67,7 +67,7 @@ async function decoded(bytes: Uint8Array, codecs: Codecs): Promise<Uint8Array> {
 
 /** A terminal would obey control characters, so it gets escapes for them. */
 async function print({ out }: Shell, content: Chunks): Promise<void> {
-  const decoder = process.stdout.isTTY ? new TextDecoder() : undefined;
+  const decoder = out.isTerminal ? new TextDecoder() : undefined;
   for await (const chunk of content)
     await out.write(decoder ? visible(decoder.decode(chunk, { stream: true })) : chunk);
   if (decoder) await out.write(`${decoder.decode()}\n`);

@@ -5,6 +5,7 @@
  */
 import type { Command } from "@commander-js/extra-typings";
 import { whole } from "../arguments.js";
+import { invocationOf } from "../invocation.js";
 import { outputOf } from "../shell.js";
 import { newToken } from "../token.js";
 import { addRestore } from "./backups.js";
@@ -51,7 +52,9 @@ export function addNodes(program: Command): void {
     .option("--settings <file>", "read the SLCT_* variables from this file, not from the environment")
     .allowUnknownOption()
     .action(async (flags, { settings }, command) => {
-      process.exitCode = await (await import("../check.js")).check(outputOf(command), flags, settings);
+      const { check } = await import("../check.js");
+      const invocation = invocationOf(command);
+      invocation.exitCode = await check(outputOf(command), flags, settings, invocation.stop.signal);
     });
   // src/main.ts starts the node without this parser.
   program
@@ -91,7 +94,7 @@ export function addTokens(program: Command): void {
     .option("--states <n>", "at most so many states", whole(1))
     .action((name, rights, command) => {
       const [made, out] = [newToken(name, rights), outputOf(command)];
-      process.stderr.write("The token, which is shown only now, and its line for the tokens file:\n");
+      out.warn("The token, which is shown only now, and its line for the tokens file:\n");
       return out.format === "json" ? out.json(made) : out.write(`${made.Token}\n${made.Line}\n`);
     });
 }

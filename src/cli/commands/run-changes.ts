@@ -79,7 +79,7 @@ async function apply(shell: Shell, action: Action, id: string, options: Options)
       return client.retry(id, detailsOf(shell, options));
     case "resume": {
       const done = await client.resumeRun(id, detailsOf(shell, options)).catch(unless("ended"));
-      for (const warning of done?.Warnings ?? []) process.stderr.write(noteOf(warning));
+      for (const warning of done?.Warnings ?? []) shell.out.warn(noteOf(warning));
       return done?.Resumed === true;
     }
   }
@@ -90,7 +90,7 @@ async function changeTersely(shell: Shell, action: Action, id: string, options: 
   await shell.out.done({ ID: id, [verbs[action].field]: isChanged }, id);
   if (isChanged) return 0;
   const run = shell.client.getRun(id, { signal: shell.signal });
-  process.stderr.write(await run.then((found) => unchangedNote(shell, action, found, options), messageOf));
+  shell.out.warn(await run.then((found) => unchangedNote(shell, action, found, options), messageOf));
   return 1;
 }
 
@@ -116,7 +116,7 @@ function mayApply(action: Action, { Status, Problem, EndedAt }: RunOut, { now }:
 
 async function reportUnchanged(shell: Shell, action: Action, run: RunOut, options: Options): Promise<number> {
   if (shell.out.format === "json") await shell.out.json({ ID: run.ID, [verbs[action].field]: false });
-  process.stderr.write(unchangedNote(shell, action, run, options));
+  shell.out.warn(unchangedNote(shell, action, run, options));
   return 1;
 }
 

@@ -60,7 +60,7 @@ export function addCheck(run: Command): void {
 /** @returns the exit code */
 async function print(report: CheckReport, out: Output, words: string): Promise<number> {
   await (out.format === "json" ? out.json(report) : out.write(textOf(report, out)));
-  for (const advice of adviceFor(report, words)) process.stderr.write(noteOf(advice));
+  for (const advice of adviceFor(report, words)) out.warn(noteOf(advice));
   return report.ok ? 0 : 1;
 }
 

@@ -8,6 +8,7 @@ import { countText } from "../../../protocol/phrase.js";
 import type { Export } from "../archive/export.js";
 import { instant, key, time, whole } from "../arguments.js";
 import { noteOf } from "../errors.js";
+import { invocationOf } from "../invocation.js";
 import { act, type Shell } from "../shell.js";
 
 /** These two bound the memory: an export holds one file, and the timelines of a few runs. */
@@ -47,7 +48,9 @@ function untilOf(text: string): number {
 }
 
 function namespaceOf(command: CommandUnknownOpts): string {
-  return (command.optsWithGlobals()["namespace"] as string | undefined) ?? process.env["SLCT_NAMESPACE"] ?? "";
+  return (
+    (command.optsWithGlobals()["namespace"] as string | undefined) ?? invocationOf(command).env["SLCT_NAMESPACE"] ?? ""
+  );
 }
 
 async function runExport(shell: Shell, flags: Flags, namespace: string): Promise<void> {
@@ -57,8 +60,8 @@ async function runExport(shell: Shell, flags: Flags, namespace: string): Promise
   const { exportRuns } = await import("../archive/export.js");
   const { hourOf } = await import("../archive/files.js");
   const { to, until = hourOf(Date.now()), prefix = "" } = flags;
-  const store = openObjectStore(/^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`, process.env);
-  const warn = (message: string) => void process.stderr.write(noteOf(message));
+  const store = openObjectStore(/^[a-z][\w+.-]+:/i.test(to) ? to : `file:${resolve(to)}`, shell.invocation.env);
+  const warn = (message: string) => out.warn(noteOf(message));
   const allowsEncoded = flags.allowEncoded ?? false;
   const calls = await patient();
   const { headers } = await requester.send("GET", "/token", calls);

@@ -67,7 +67,7 @@ interface Change extends ChangeRunsOptions {
 
 /** @returns the exit code */
 export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions, change: Change): Promise<number> {
-  const { client, out, signal } = shell;
+  const { client, invocation, out } = shell;
   const { type, prefix, status, codeVersion, label: labels, dryRun = false, yes } = options;
   const { onEffect, afterRefusals, ...given } = change;
   const filter = {
@@ -80,9 +80,9 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
   // A page of changes can take longer than other requests.
   const details = { ...given, ...(await shell.patient()) };
   const { done } = verbs[verb];
-  if (!dryRun && !yes && process.stdin.isTTY) {
+  if (!dryRun && !yes && invocation.stdin.isTTY) {
     const { length } = (await client.changeRuns(verb, filter, { ...details, dryRun: true })).Changed;
-    if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, signal))) return 1;
+    if (length > 0 && !(await confirm(`${countText(length, "run")} will be ${done}. Go on?`, invocation))) return 1;
   }
   const { Changed, Refused } = await client.changeRuns(verb, filter, { ...details, dryRun }).catch((error: unknown) => {
     // Only a wrong filter is always refused before the first change.
@@ -90,8 +90,8 @@ export async function changeAll(shell: Shell, verb: Verb, options: FilterOptions
     throw error;
   });
   for (const id of Changed) await report(shell, verb, id, dryRun);
-  for (const { ID, Error } of Refused) process.stderr.write(noteOf(`${ID}: ${Error.Message}`));
-  if (Refused.length > 0 && !dryRun && afterRefusals) process.stderr.write(noteOf(afterRefusals));
+  for (const { ID, Error } of Refused) out.warn(noteOf(`${ID}: ${Error.Message}`));
+  if (Refused.length > 0 && !dryRun && afterRefusals) out.warn(noteOf(afterRefusals));
   if (out.format === "table")
     await out.write(`${countText(Changed.length, "run")} ${dryRun ? "would be " : ""}${done}.\n`);
   return Refused.length > 0 ? 1 : 0;

@@ -7,6 +7,7 @@ import { randomHex } from "../../../sdk/client/request.js";
 import { time } from "../arguments.js";
 import { UsageError } from "../errors.js";
 import { repeatable, requestIdOption } from "../repeatable.js";
+import type { Invocation } from "../invocation.js";
 import { bytesOption, fileOption, runValueOf, type ValueFlags } from "../run-value.js";
 import { act, type Shell } from "../shell.js";
 import { option } from "../suggestions.js";
@@ -40,7 +41,7 @@ async function tellOne(shell: Shell, [id, name, written]: Words, options: TellOp
   const { dryRun, requestId = randomHex(8) } = options;
   if (name === undefined)
     throw new UsageError("the name of the signal is missing", `See what the run waits for: ${suggest("run why", id)}`);
-  const value = await valueOf(written, options, signal);
+  const value = await valueOf(written, options, shell.invocation);
   if (dryRun) {
     const { EndedAt, Status } = await client.getRun(id, { signal });
     if (EndedAt !== undefined) throw new SlctError("ended", `${id} has ended: it is ${Status}`, { status: 409 });
@@ -59,7 +60,7 @@ async function tellAll(shell: Shell, [name, written, extra]: Words, options: Tel
   if (extra !== undefined) throw new UsageError("give an ID or a filter, not both", example);
   const flag = option("request-id", requestId);
   const afterRefusals = `To tell only the runs that lack the signal, repeat the command with ${flag}`;
-  const change = { name, value: await valueOf(written, options, shell.signal), requestId, afterRefusals };
+  const change = { name, value: await valueOf(written, options, shell.invocation), requestId, afterRefusals };
   return repeatable(flag, (onEffect) => changeAll(shell, "tell", options, { ...change, onEffect }));
 }
 
@@ -73,17 +74,25 @@ export function addAsk(run: Command): void {
     .addOption(bytesOption())
     .addOption(requestIdOption())
     .action(
-      act(async ({ client, out, signal }, id, name, written, { wait, requestId = randomHex(8), ...flags }) => {
-        const value = await valueOf(written, flags, signal);
-        const answer = await repeatable(option("request-id", requestId), () =>
-          client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
-        );
-        await out.json(answer ?? null);
-      }),
+      act(
+        async (
+          { client, invocation, out, signal },
+          id,
+          name,
+          written,
+          { wait, requestId = randomHex(8), ...flags },
+        ) => {
+          const value = await valueOf(written, flags, invocation);
+          const answer = await repeatable(option("request-id", requestId), () =>
+            client.run(id).ask(name, value, { signal, requestId, ...(wait && { wait }) }),
+          );
+          await out.json(answer ?? null);
+        },
+      ),
     );
 }
 
-async function valueOf(written: string | undefined, flags: ValueFlags, signal: AbortSignal): Promise<Json> {
+async function valueOf(written: string | undefined, flags: ValueFlags, invocation: Invocation): Promise<Json> {
   // The client takes bytes wherever it takes JSON.
-  return ((await runValueOf(written, flags, signal)) ?? null) as Json;
+  return ((await runValueOf(written, flags, invocation)) ?? null) as Json;
 }

@@ -52,7 +52,7 @@ async function print(shell: Shell, id: string, name: string, options: Options): 
     run !== undefined && !Object.hasOwn(run.Streams ?? {}, name);
   const before = await getRun();
   if (options.follow && lacks(before) && before.EndedAt === undefined && before.Streams)
-    process.stderr.write(noteOf(`waiting, because ${absence(before, name, " yet")}`));
+    out.warn(noteOf(`waiting, because ${absence(before, name, " yet")}`));
   const text = new StreamText(out);
   try {
     for await (const one of client.subscribe(id, name, { ...(await shell.patient()), ...options, signal }))
@@ -63,7 +63,7 @@ async function print(shell: Shell, id: string, name: string, options: Options): 
   const after = await getRun().catch(unless("not_found"));
   if (text.isEmpty && lacks(after))
     throw new SlctError("not_found", absence(readable(after), name, ""), { status: 404 });
-  if (after?.Error) process.stderr.write(noteOf(`${id} is ${after.Status}: ${after.Error.Message}`));
+  if (after?.Error) out.warn(noteOf(`${id} is ${after.Status}: ${after.Error.Message}`));
 }
 
 function absence({ ID, Streams = {} }: RunOut, name: string, when: string): string {

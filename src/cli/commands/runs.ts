@@ -71,7 +71,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
       act(async (shell, name, text, flags) => {
         const { client, out, signal } = shell;
         const { id = crypto.randomUUID(), at, codeVersion, activity, label, timeout, priority } = flags;
-        const input = await runValueOf(text, flags, signal);
+        const input = await runValueOf(text, flags, shell.invocation);
         const options = {
           id,
           signal,
@@ -85,7 +85,7 @@ export function addStart(parent: Command, byDefault?: DefaultVersion): void {
         const started = await repeatable(option("id", id), () =>
           definition ? client.start(definition, input, options) : client.start(name, input, options),
         );
-        if (!started.created) process.stderr.write(noteOf(`${started.id} exists already`));
+        if (!started.created) out.warn(noteOf(`${started.id} exists already`));
         await out.done(started, started.id);
       }),
     );
@@ -135,7 +135,7 @@ function addFork(run: Command): void {
       act(async ({ client, out, signal }, original, { from, id = crypto.randomUUID(), codeVersion: version }) => {
         const options = { id, signal, ...(from && { from }), ...(version && { version }) };
         const started = await repeatable(option("id", id), () => client.fork(original, options));
-        if (!started.created) process.stderr.write(noteOf(`${started.id} exists already`));
+        if (!started.created) out.warn(noteOf(`${started.id} exists already`));
         await out.done(started, started.id);
       }),
     );

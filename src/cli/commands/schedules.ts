@@ -47,7 +47,7 @@ export function addSchedules(program: Command): void {
     .option("-y, --yes", "do not ask for confirmation")
     .action(
       act(async (shell, name, { yes }) => {
-        if (!yes && !(await confirm(`Remove the schedule ${name}?`, shell.signal))) return 1;
+        if (!yes && !(await confirm(`Remove the schedule ${name}?`, shell.invocation))) return 1;
         return change(shell, name, "remove");
       }),
     );
@@ -80,7 +80,7 @@ async function trigger(shell: Shell, name: string): Promise<number | void> {
   if (id !== undefined) return shell.out.done({ Name: name, ID: id }, id);
   if (shell.out.format === "json") await shell.out.json({ Name: name, Skipped: true });
   const why = `${name} has skipped this run, because an earlier one has not ended (overlap: ${overlap})`;
-  process.stderr.write(noteOf(why, `See its last run: ${shell.suggest("schedule show", name)}`));
+  shell.out.warn(noteOf(why, `See its last run: ${shell.suggest("schedule show", name)}`));
   return 1;
 }
 

@@ -33,7 +33,7 @@ export function addStates(program: Command): void {
     .action(
       act(async (shell, id, json) => {
         const lines: string[] = [];
-        if (json === undefined) for await (const line of inputLines(shell.signal)) lines.push(line);
+        if (json === undefined) for await (const line of inputLines(shell.invocation)) lines.push(line);
         await shell.out.json(await shell.call("PUT", statePath(id), { body: valueOf(json ?? lines.join("\n")) }));
       }),
     );
@@ -163,7 +163,7 @@ function addRemoval(
     .option("-y, --yes", "do not ask for confirmation")
     .action(
       act(async (shell, names, { yes }) => {
-        if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.signal))) return 1;
+        if (!yes && !(await confirm(`Delete ${names.join(", ")}?`, shell.invocation))) return 1;
         return each(shell, names, (name) => remove(shell, name), pathOf);
       }),
     );

@@ -58,7 +58,7 @@ export function addValues(program: Command): void {
       act(async (shell, chan, value, options) => {
         // Only a pipe may have empty lines. An empty argument usually comes from a variable that is not set.
         if (value !== undefined) valueOf(value, options.text);
-        const lines = value === undefined ? inputLines(shell.signal) : [value];
+        const lines = value === undefined ? inputLines(shell.invocation) : [value];
         await withId(options, (id, onEffect) => send(shell, { ...options, chan, id, onEffect, lines }));
       }),
     );
@@ -160,7 +160,7 @@ async function receive(
     });
     const json = writeJson(Data);
     if (!Ok) {
-      process.stderr.write(noteOf(`channel ${chan} is closed${Data === null ? "" : `: ${json}`}`));
+      shell.out.warn(noteOf(`channel ${chan} is closed${Data === null ? "" : `: ${json}`}`));
       return follow ? 0 : 1;
     }
     try {

@@ -80,7 +80,7 @@ function table<T>(shell: Shell, path: string, given: Options, { columns, nameOf,
     const shown = shell.out.format === "table" && forPeople ? await forPeople(first, shell) : first;
     const text = shell.out.list(shown, columns, (row) => String(nameOf(row)));
     if (shell.out.format === "table") return (text || "None.\n") + note;
-    process.stderr.write(note);
+    shell.out.warn(note);
     return text;
   });
 }

@@ -42,7 +42,7 @@ async function readQueues(shell: Shell, prefix: string): Promise<string> {
 function withLimits({ out }: Shell, text: string, known: { KnownSince: number; Complete: boolean }): string {
   const cut = known.Complete ? "" : "The list is cut. Narrow it with --prefix.";
   if (out.format !== "table") {
-    if (cut) process.stderr.write(noteOf(cut));
+    if (cut) out.warn(noteOf(cut));
     return text;
   }
   const isYoung = text === "" && Date.now() - known.KnownSince < memoryMs;

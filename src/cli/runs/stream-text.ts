@@ -59,9 +59,7 @@ export class StreamText {
       await this.endLine();
       const step = first.stepName === "" ? "a step" : `step ${JSON.stringify(first.stepName)}`;
       const values = count === 1 ? "the value" : `the ${count} values`;
-      process.stderr.write(
-        noteOf(`a retry voids ${values} that attempt ${first.attempt} of ${step} has published above`),
-      );
+      this.#out.warn(noteOf(`a retry voids ${values} that attempt ${first.attempt} of ${step} has published above`));
     }
   }
 }

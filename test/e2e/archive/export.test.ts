@@ -15,7 +15,7 @@ import { linesIn } from "./lines.js";
 const idsIn = async (folder: string) => (await linesIn(openObjectStore(`file:${folder}`, {}))).map(({ ID }) => ID);
 
 describe("with the default retention", () => {
-  const { api, client, deploy, dir, shell, slct } = useStage();
+  const { api, client, deploy, dir, shell, slct, spawn } = useStage();
 
   test("an export that is killed and repeated while runs end has each finished run once", async () => {
     const child = durable("job.part", { version: 1 }, (p, n: number) => p.step("double", () => 2 * n));
@@ -30,7 +30,7 @@ describe("with the default retention", () => {
     const codes = [];
     for (let round = 0; round < 3; round++) {
       await finishSome();
-      const exporting = slct(line);
+      const exporting = spawn(line);
       await Promise.all([
         finishSome(),
         once(exporting.child.stdout ?? process, "data").then(() => exporting.child.kill("SIGKILL")),

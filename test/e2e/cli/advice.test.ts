@@ -14,7 +14,7 @@ import { suggester } from "../../../src/cli/suggestions.js";
 import { waitFor } from "../harness.js";
 import { has, isWaiting, printed, useStage } from "./stage.js";
 
-const { api, client, deploy, shell, slct, until } = useStage(["--attempts-max=2"]);
+const { api, client, deploy, shell, slct, spawn, until } = useStage(["--attempts-max=2"]);
 
 /** Checks the words before the command, and gives the command. */
 async function advice(id: string, words = ""): Promise<string> {
@@ -246,7 +246,7 @@ test.concurrent("a plain state that is paused, pending, running and done", async
   await client().putState("task", { Selects: [{ ID: "1", Cases: [{ Op: 4 }] }] });
   await client().pauseState("task");
   await follow("task");
-  const watching = slct((await advice("task", "start a worker, then ")).replace("slct ", ""));
+  const watching = spawn((await advice("task", "start a worker, then ")).replace("slct ", ""));
   let Lock: string | undefined;
   for await (const chunk of on(watching.child.stdout ?? watching.child, "data")) {
     if (String(chunk).startsWith("task: running")) break;

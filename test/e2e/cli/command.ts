@@ -5,12 +5,9 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { invoke, type Ran } from "../../cli/invoke.js";
 
-export interface Ran {
-  readonly code: number | null;
-  readonly out: string;
-  readonly err: string;
-}
+export type { Ran };
 
 export interface Started extends PromiseLike<Ran> {
   readonly child: ChildProcess;
@@ -20,8 +17,27 @@ export interface Started extends PromiseLike<Ran> {
 
 export const program = fileURLToPath(new URL("../../../dist/src/main.js", import.meta.url));
 
-/** @param input without it, the command has no standard input */
+/** With one of these words, a command works on this machine, or loads a module. */
+const needsProcess =
+  /^(check|completion|console|dev|edit|embed|host|init|restore|serve|verify|--codec|--data-dir|--version)$/;
+
+/**
+ * Calls the command in this process if it only talks to a cluster, because a process takes 0.7 s of CPU to start.
+ * @param input without it, the command has no standard input
+ */
 export function slct(
+  endpoints: string,
+  args: readonly string[],
+  input?: string | Uint8Array,
+  variables: Readonly<Record<string, string>> = {},
+): PromiseLike<Ran> {
+  const isLocal = !endpoints.startsWith("http://") || args.some((word) => needsProcess.test(word));
+  if (isLocal) return spawnSlct(endpoints, args, input, variables);
+  return invoke(args, { input, env: { SLCT_ENDPOINTS: endpoints, ...variables } });
+}
+
+/** Starts the command in a process of its own, for tests of signals and pipes. */
+export function spawnSlct(
   endpoints: string,
   args: readonly string[],
   input?: string | Uint8Array,

@@ -8,7 +8,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
 import { runAll } from "../console.js";
 import { waitFor } from "../harness.js";
-import { shellVariables, slct as run, type Started } from "./command.js";
+import { shellVariables, spawnSlct as run, type Started } from "./command.js";
 import { needs } from "../../needs.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-cli-"));

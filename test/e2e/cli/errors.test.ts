@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { getPriority, setPriority, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { hashOf } from "../../../api/access/tokens.js";
@@ -88,10 +88,7 @@ test("when every connection breaks, each command gives up and says what to do", 
     ...["retry p/1", "history s", "findings", "timers", "chan traffic c", "state import", "run ls", "workers"],
   ];
   const checks = lines.map(async (line) => {
-    const command = run(broken, words(line));
-    // So many processes at once would leave no CPU for the nodes of another test file.
-    setPriority(command.child.pid ?? NaN, Math.max(10, getPriority()));
-    const { code, out, err } = await command;
+    const { code, out, err } = await run(broken, words(line));
     // On a busy machine the last attempt may run out of time first.
     expect(`${code} ${out}${err}`, line).toMatch(/^69 slct: .* reached\n.*--endpoints|^75 slct: .* in time\n/);
   });

@@ -10,7 +10,7 @@ import type { RunOut } from "../../../protocol/runs.js";
 import { createClient, type Client } from "../../../sdk/client.js";
 import { worker, type Worker, type WorkerOptions } from "../../../sdk/sdk.js";
 import { TestCluster, waitFor } from "../harness.js";
-import { shellVariables, slct, type Ran } from "./command.js";
+import { shellVariables, slct, spawnSlct, type Ran } from "./command.js";
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 
@@ -43,6 +43,8 @@ export function useStage(flags: readonly string[] = []) {
     },
     /** Runs the command. The words of `line` are separated by spaces. */
     slct: (line: string, input?: string) => slct(api(), line.split(" "), input),
+    /** Like `slct`, in a process that the test can end. */
+    spawn: (line: string) => spawnSlct(api(), line.split(" ")),
     /** Runs a line in a shell. */
     shell: (line: string) =>
       new Promise<Ran>((resolve) => {

@@ -3,7 +3,7 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { TestCluster, waitFor } from "../harness.js";
-import { slct as run, type Ran } from "./command.js";
+import { slct as run, spawnSlct, type Ran } from "./command.js";
 
 let cluster: TestCluster;
 let endpoints: string;
@@ -71,13 +71,13 @@ test("lines go through a channel in order, once, and while a node dies", async (
 });
 
 test("a value that nobody reads is not lost, and a signal ends a wait", async () => {
-  const reader = slct("recv", "jobs", "--follow", "--text");
+  const reader = spawnSlct(endpoints, ["recv", "jobs", "--follow", "--text"]);
   await receivers("jobs");
   reader.child.stdout?.destroy();
   expect((await slct("send", "jobs", "--text", "a b")).code).toBe(0);
   expect(codeAnd(await reader)).toEqual([70, 'slct: nobody has read the last value: "a b"']);
 
-  const waiting = slct("recv", "jobs", "--request-id", "mine");
+  const waiting = spawnSlct(endpoints, ["recv", "jobs", "--request-id", "mine"]);
   await receivers("jobs");
   waiting.child.kill("SIGINT");
   const { code, err } = await waiting;

@@ -10,7 +10,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { freeRun, isFree } from "../../../src/cli/local/free-ports.js";
 import { builtFile, projectDir } from "../../../src/cli/local/project.js";
 import { createClient } from "../../../sdk/client.js";
-import { slct } from "../cli/command.js";
+import { spawnSlct } from "../cli/command.js";
 import { waitFor } from "../harness.js";
 
 const dir = mkdtempSync(join(tmpdir(), "slct-systems-"));
@@ -22,7 +22,7 @@ test.each(["darwin", "win32"])(
     const [port, data, PRETEND_CALLS] = [await freeRun(1), join(dir, PRETEND), join(dir, `${PRETEND}.calls`)];
     const NODE_OPTIONS = `--import "${builtFile("test/e2e/systems/pretend.js")}"`;
     const run = (...args: string[]) =>
-      slct(`127.0.0.1:${port}`, args, undefined, { PRETEND, PRETEND_CALLS, NODE_OPTIONS, XDG_CONFIG_HOME: dir });
+      spawnSlct(`127.0.0.1:${port}`, args, undefined, { PRETEND, PRETEND_CALLS, NODE_OPTIONS, XDG_CONFIG_HOME: dir });
     const client = createClient(`http://127.0.0.1:${port}`);
     const withNode = async (use: () => Promise<unknown>) => {
       const dev = run("dev", "--data", data, "--port", `${port}`);

@@ -1,0 +1,29 @@
+/** The command uses the streams, the variables and the `fetch` that it is given. */
+import { afterAll, expect, test } from "vitest";
+import { createTestCluster } from "../../testkit/testing.js";
+import { invoke } from "./invoke.js";
+
+const cluster = createTestCluster();
+const { fetch } = cluster;
+const env = { SLCT_ENDPOINTS: "http://memory" };
+afterAll(() => cluster.close());
+
+test("two commands at a time keep their namespaces, their outputs and their exit codes apart", async () => {
+  const inShop = { fetch, env: { ...env, SLCT_NAMESPACE: "shop" } };
+  await invoke(["chan", "make", "jobs", "1"], inShop);
+  await invoke(["send", "jobs"], { ...inShop, input: '{"n":1}\n' });
+  const [received, missing] = await Promise.all([
+    invoke(["recv", "jobs"], inShop),
+    invoke(["chan", "get", "jobs"], { fetch, env }),
+  ]);
+  expect(received).toEqual({ code: 0, out: '{"n":1}\n', err: "" });
+  expect(missing).toEqual({ code: 66, out: "", err: expect.stringContaining("jobs") as string });
+});
+
+test("an interrupted wait says how to continue", async () => {
+  const stop = new AbortController();
+  const waiting = invoke(["recv", "empty", "--request-id", "mine"], { fetch, env, stop });
+  await cluster.untilQuiescent();
+  stop.abort(new Error("interrupted"));
+  expect(await waiting).toEqual({ code: 130, out: "", err: expect.stringContaining("--request-id mine") as string });
+});
