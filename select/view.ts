@@ -42,9 +42,14 @@ export class MapView implements View {
 
   /** Records whose key starts with `prefix`, in the order of their keys. */
   entries(prefix = ""): [key: string, value: unknown][] {
-    return [...this.#records]
-      .filter(([key]) => key.startsWith(prefix))
-      .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+    return this.entriesWhere((key) => key.startsWith(prefix));
+  }
+
+  /** It sorts only the records that match, so a small range of a large view is cheap. */
+  entriesWhere(matches: (key: string) => boolean): [key: string, value: unknown][] {
+    const keys: string[] = [];
+    for (const key of this.#records.keys()) if (matches(key)) keys.push(key);
+    return keys.sort().map((key) => [key, this.#records.get(key)]);
   }
 
   [Symbol.iterator](): IterableIterator<[key: string, value: unknown]> {

@@ -241,12 +241,6 @@ export class MemoryNode implements Node {
 function readable(view: MapView): queries.Readable {
   return {
     get: (key) => view.get(key),
-    range: ({ gte, lt, limit }) =>
-      Promise.resolve(
-        view
-          .entries()
-          .filter(([key]) => key >= gte && key < lt)
-          .slice(0, limit),
-      ),
+    range: ({ gte, lt, limit }) => Promise.resolve(view.entriesWhere((key) => key >= gte && key < lt).slice(0, limit)),
   };
 }

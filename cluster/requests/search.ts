@@ -239,13 +239,24 @@ async function withRows<T>(store: Readable, use: (rows: Rows) => Promise<T>): Pr
     rows,
     records.flatMap(([, after]) => (after.anonymous ? [] : { before: undefined, after })),
   );
+  const sorted = [...rows.keys()].sort(compareKeys);
   return use({
     get: (key) => rows.get(key),
     keys: ({ gte, lt, reverse, limit }) => {
-      const found = [...rows.keys()]
-        .filter((key) => compareKeys(key, gte) >= 0 && compareKeys(key, lt) < 0)
-        .sort(compareKeys);
+      const found = sorted.slice(countBelow(gte, sorted), countBelow(lt, sorted));
       return Promise.resolve((reverse ? found.reverse() : found).slice(0, limit));
     },
   });
+}
+
+/** How many of the sorted keys come before `key`. It searches by halves, because a count of types asks once for each type. */
+function countBelow(key: string, sorted: readonly string[]): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareKeys(sorted[middle] ?? "", key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

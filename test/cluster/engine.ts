@@ -68,8 +68,7 @@ export class Engine {
   /** The records in the key order of LevelDB. */
   range(options: { gte: string; lt: string; limit: number }): [string, unknown][] {
     return this.view
-      .entries()
-      .filter(([key]) => compareKeys(key, options.gte) >= 0 && compareKeys(key, options.lt) < 0)
+      .entriesWhere((key) => compareKeys(key, options.gte) >= 0 && compareKeys(key, options.lt) < 0)
       .sort(([a], [b]) => compareKeys(a, b))
       .slice(0, options.limit);
   }
