@@ -1,8 +1,19 @@
 /**
  * Runs programs in a folder that has installed one of the packages.
  */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, inject } from "vitest";
+import { builtFile, projectDir } from "../../src/cli/local/project.js";
 import { run } from "./files.js";
+
+/** All tests install the files of `npm run packages`, so the project is packed only once. */
+export function packedFile(name: string): string {
+  const { version } = JSON.parse(readFileSync(join(projectDir, "package.json"), "utf8")) as { version: string };
+  const file = builtFile(`packages/${name}-${version}.tgz`);
+  if (!existsSync(file)) throw new Error(`${file} is missing. Run this first: npm run packages`);
+  return file;
+}
 
 /** @returns what the program prints */
 export async function runIn(cwd: string, program: string, ...args: string[]): Promise<string> {
